@@ -36,7 +36,7 @@ func TestCommandsSayWhatTheyDestroy(t *testing.T) {
 		"topic delete orders":                             "permanently deletes 3 of 3 records",
 	}
 	for line, want := range commands {
-		c.run("", line+" --dry-run", cli.ExitOK, want, "groups: billing")
+		c.run("", line+" --dry-run", cli.ExitOK, want, "by checkout", "groups: billing")
 		c.run("", line+" --dry-run --output json", cli.ExitOK, `"total_records": 3`)
 	}
 

@@ -2,6 +2,7 @@ package console
 
 import (
 	"troupe/cmd/troupe/internal/clienttext"
+	"troupe/cmd/troupe/internal/loss"
 	"troupe/gateway/protocol"
 	"troupe/partitions/catalog"
 )
@@ -15,6 +16,7 @@ type clientsSection struct {
 	More    int
 	History string // empty if the clients could not be listed
 	Caveats []string
+	Uses    []string // a summary, for forms that delete records
 }
 
 // clientsOf returns nil if the user may not list clients.
@@ -24,9 +26,11 @@ func (v *visit) clientsOf(topic string) *clientsSection {
 	}
 	list := new(protocol.ListClientsResponse)
 	if err := v.request(v.r.Context(), &protocol.ListClientsRequest{Topic: topic}, list); err != nil {
-		return &clientsSection{Caveats: []string{err.Error()}}
+		return &clientsSection{Caveats: []string{err.Error()}, Uses: loss.Uses(nil, err)}
 	}
 	rows := clienttext.Rows(list, topic)
 	shown := min(len(rows), maxClientRows)
-	return &clientsSection{rows[:shown], len(rows) - shown, clienttext.History(list), clienttext.Caveats(list)}
+	return &clientsSection{
+		rows[:shown], len(rows) - shown, clienttext.History(list), clienttext.Caveats(list), loss.Uses(list, nil),
+	}
 }

@@ -53,6 +53,9 @@ func (v *visit) confirmLoss(change *protocol.AlterTopicRequest, l loss.Loss) err
 	if v.form("typed") != "" && !v.typed(l.Topic) {
 		v.setFormError(&formError{"setting not changed: the name you typed does not match the topic name"})
 	}
+	if clients := v.clientsOf(l.Topic); clients != nil {
+		l.Uses = clients.Uses
+	}
 	p := &lossPage{
 		Path: topicPath(l.Topic), Setting: v.form("setting"), Value: v.form("value"),
 		Durations: loss.Durations(catalog.Settings(), change.Settings), Loss: l,

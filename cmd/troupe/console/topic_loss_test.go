@@ -25,9 +25,9 @@ func TestSettingsThatDeleteRecordsAreConfirmed(t *testing.T) {
 	}
 	const typo = "setting=retention.ms&value=6M"
 	post("setting=retention.ms&value=6d", 303)
-	post(typo, 200, "means 6 minutes", "1 of 2 records")
+	post(typo, 200, "means 6 minutes", "1 of 2 records", "<li>written ")
 	post(typo+"&typed=cats", 400, "does not match", "1 of 2 records")
-	expectPage(t, topic, nil, 200, "518400000", "Protect topic")
+	expectPage(t, topic, nil, 200, "518400000", "Protect topic", "<li>written ")
 	post("setting=deletion.protection&value=true", 303)
 	expectPage(t, topic, nil, 200, "Lift protection", "!/topics/pets/delete")
 	post(typo, 400, "is protected")

@@ -23,7 +23,7 @@ import (
 const (
 	// lookupTimeout limits each request that only a preview needs, so that an outage delays no command much.
 	lookupTimeout = 3 * time.Second
-	// previewItems limits the topics in a preview's text, and the clients, groups and queues of each.
+	// previewItems limits the topics in a preview's text, and the groups and queues of each.
 	previewItems = 5
 )
 
@@ -109,6 +109,7 @@ func usesOf(ctx context.Context, broker *client.Client, topic string) []string {
 	defer cancel()
 	var uses, groups, queues []string
 	lookups := []func(){
+		func() { uses = loss.Uses(broker.ListClients(ctx, client.ClientFilter{Topic: topic})) },
 		func() {
 			if resp, _ := broker.GroupLag(ctx, protocol.GroupLagRequest{Topic: topic}); resp != nil {
 				for _, g := range resp.Groups {
