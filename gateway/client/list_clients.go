@@ -11,6 +11,14 @@ import (
 // ClientFilter selects clients by topic, user and client ID. The zero value selects all.
 type ClientFilter = protocol.ListClientsRequest
 
+// The result of [Client.ListClients]. See package protocol for the fields.
+type (
+	ListClientsResponse = protocol.ListClientsResponse
+	ListedClient        = protocol.ListedClient
+	TopicTraffic        = protocol.TopicTraffic
+	ClientError         = protocol.ClientError
+)
+
 // ListClients returns the clients of all brokers that are connected, or were within the last 15
 // minutes. It needs the permission to describe the cluster, and omits topics that the user may not
 // describe. A broker that is down causes no error: the response lists it as missing.

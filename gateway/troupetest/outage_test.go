@@ -199,6 +199,7 @@ func (o *outage) security() {
 		Entity: client.QuotaEntity{User: "ann"}, Set: map[string]float64{"producer_byte_rate": 1000},
 	}))
 	o.ok(c.ListQuotas(ctx))
+	o.ok(c.ListClients(ctx, client.ClientFilter{}))
 }
 
 func (o *outage) restore() {
