@@ -23,7 +23,11 @@ func ClientReporterOf(b Broker) ClientReporter { return optional[ClientReporter]
 func (f *Fetch) Track(conn *activity.Conn, now time.Duration) {
 	tally := conn.Reads(now)
 	for i := range f.Parts {
-		if p := &f.Parts[i]; p.Err == nil || len(p.Batches) > 0 {
+		switch p := &f.Parts[i]; {
+		case p.Err != nil && len(p.Batches) == 0:
+		case len(p.Batches) == int(p.Next-p.Offset): // one record each, so no header has to be read
+			tally.Add(p.Partition.Topic, len(p.Batches), bytesOf(p.Batches))
+		default:
 			tally.AddBatches(p.Partition.Topic, p.Batches...)
 		}
 	}
