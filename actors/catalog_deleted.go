@@ -13,11 +13,11 @@ import (
 const (
 	// emptinessRetry is the pause after a partition could not say whether it is empty.
 	emptinessRetry = 5 * time.Second
-	// markerPatience is how long an unavailable partition of a deleted topic may hold up a transaction. Kafka's
+	// markerTimeout is how long an unavailable partition of a deleted topic may hold up a transaction. Kafka's
 	// producers wait for a minute.
-	markerPatience = 30 * time.Second
-	// erasurePatience is for how many measurements a short disk waits for files that are being deleted.
-	erasurePatience = 10
+	markerTimeout = 30 * time.Second
+	// erasureWait is for how many measurements a short disk waits for files that are being deleted.
+	erasureWait = 10
 )
 
 // deletedTopics is the catalog actor's state for proposing purges. The catalog's leader proposes those of
@@ -105,7 +105,7 @@ func (t *deletedTopics) freeDisk(c *catalogActor) {
 		disk := planner.DiskSpace{Total: stored - freed + free, Free: free}
 		return space.Total > 0 && (free <= 0 || disk.Crowded() || t.lacksRoom && 2*freed < kept)
 	}
-	if short() && (outdated || t.erasing) && t.waited < erasurePatience {
+	if short() && (outdated || t.erasing) && t.waited < erasureWait {
 		t.waited++
 		t.lacksRoom = false
 		return
@@ -202,11 +202,11 @@ func (r *Router) noteMarker(p id.Partition, err error) {
 		}
 		now := c.seams.Clock.Now().Elapsed
 		f, found := w.failures[p.Number]
-		if !found || now-f.last > markerPatience+c.limits.ForwardWait {
+		if !found || now-f.last > markerTimeout+c.limits.ForwardWait {
 			f.first = now
 		}
 		f.last = now
-		if w.failures[p.Number] = f; now-f.first >= markerPatience {
+		if w.failures[p.Number] = f; now-f.first >= markerTimeout {
 			w.purge(c, "a transaction waits for one of its partitions: "+err.Error())
 		}
 	}})

@@ -22,3 +22,27 @@ func TestDeletedTopicIsDrainedButNotBalanced(t *testing.T) {
 		t.Error("the topic has not left the draining broker")
 	}
 }
+
+func TestStuckMovesOfADeletedTopicDoNotBlockADrain(t *testing.T) {
+	w := newModelCluster(t, 1, 2, 3, 4)
+	w.settle()
+	w.apply(catalog.Raise{Level: catalog.Undo})
+	w.must(catalog.KeepDeletedTopics{})
+	w.create("damaged", 64, nil)
+	w.create("orders", 16, nil)
+	w.must(catalog.Drain{Node: 2, On: true})
+	for round := range 50 {
+		if round == 10 {
+			w.must(catalog.HideTopic{Topic: catalog.FirstUserTopic})
+		}
+		for _, step := range w.planner.Next(w.input()) {
+			w.must(step.Command)
+		}
+		for at, a := range w.input().assignments {
+			if a.Moving() && at.Topic != catalog.FirstUserTopic {
+				w.must(a.Moved(at))
+			}
+		}
+	}
+	w.must(catalog.Dismiss{Node: 2})
+}

@@ -88,10 +88,10 @@ func (p *Planner) current(in *Input, sites []membership.Site, dead []id.Node) []
 			down = append(down, s.Node)
 		}
 	}
-	moving := false
+	moving, deletedSlots := false, p.deletedSlots(in)
 	for at, a := range in.assignments {
 		deleted := in.deleted(at.Topic)
-		if deleted && (a.Moving() || p.leaves(in, nodesOf(a.Replicas), dead) == 0) {
+		if deleted && (deletedSlots <= 0 || a.Moving() || p.leaves(in, nodesOf(a.Replicas), dead) == 0) {
 			continue
 		}
 		moving = moving || a.Moving()
@@ -102,7 +102,9 @@ func (p *Planner) current(in *Input, sites []membership.Site, dead []id.Node) []
 			one.Replicas = p.wanted(in, at, a, brokers)
 		}
 		one.Pinned = a.Pinned || len(replaced(a, down)) > 0 // it needs all of its available replicas
-		one.Pinned = one.Pinned || deleted
+		if deleted && !one.Busy {
+			one.Pinned, deletedSlots = true, deletedSlots-1
+		}
 		one.Recent = in.State.Version-a.Version < recentRecords &&
 			slices.ContainsFunc(a.Replicas, func(r partitions.Placed) bool { return !slices.Contains(a.Founders, r) })
 		if at == catalog.Partition() && len(a.Replicas) == 1 {

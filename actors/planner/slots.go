@@ -42,7 +42,7 @@ func (p *Planner) newSlots(in *Input) *slots {
 		s.receiving[u] = map[id.Node]int{}
 	}
 	for at, a := range in.assignments {
-		if a.Moving() && (!in.deleted(at.Topic) || in.urgencyOfRunning(a) > routine) {
+		if a.Moving() && !in.deleted(at.Topic) {
 			s.occupy(in.urgencyOfRunning(a), nodesOf(incoming(a)))
 		}
 	}
@@ -122,4 +122,18 @@ func incoming(a catalog.Assignment) []partitions.Placed {
 		return nil
 	}
 	return slices.DeleteFunc(slices.Clone(a.Replicas), func(r partitions.Placed) bool { return r.Replica < a.Fresh })
+}
+
+// deletedSlots returns how many more partitions of deleted topics may move. They have a limit of their own, so
+// that live ones never wait for a move that cannot finish.
+func (p *Planner) deletedSlots(in *Input) int {
+	free := p.Moves
+	for d := range in.State.Deleted.Values() {
+		for _, a := range d.Topic.Partitions {
+			if a.Moving() {
+				free--
+			}
+		}
+	}
+	return free
 }

@@ -118,8 +118,11 @@ func (s *State) Assignment(p id.Partition) (a Assignment, ok bool) {
 // Name returns a partition's name as TOPIC/N. If the topic does not exist, it uses the topic's ID.
 func (s *State) Name(p id.Partition) string {
 	if s != nil {
-		if t := s.StoredTopic(p.Topic); t != nil {
+		if t := s.Topics.At(p.Topic); t != nil {
 			return fmt.Sprintf("%s/%d", t.Name, p.Number)
+		}
+		if d := s.Deleted.At(p.Topic); d != nil {
+			return fmt.Sprintf("%s/%d (deleted)", d.Topic.Name, p.Number)
 		}
 	}
 	return p.String()

@@ -66,12 +66,12 @@ func (all ruleSubjects) cover(s ruleSubject) bool {
 		all[ruleSubject{allUsers, "*"}]
 }
 
-// isBroad reports whether the subject may include any user. The catalog does not know who is in a group.
+// isBroad reports whether the subject may include any user. The catalog does not know a group's members.
 func (s ruleSubject) isBroad() bool {
 	return s.principal == allUsers || strings.HasPrefix(s.principal, GroupPrincipal)
 }
 
-// readRules returns whom the ACLs allow and deny to read a topic.
+// readRules returns the subjects that the ACLs allow and deny to read a topic.
 func (s *Security) readRules(topic id.Topic) (allowed, denied ruleSubjects) {
 	allowed, denied = ruleSubjects{{UserPrincipal + Anonymous, "*"}: true}, ruleSubjects{}
 	for i := range s.Rules {
