@@ -40,6 +40,15 @@ func (c *calendar) wantKept(when string, want ...id.TopicID) {
 	}
 }
 
+// awaitUpload lets the local retention pass, and then segment.ms.
+func (c *calendar) awaitUpload() {
+	c.advance(2*time.Hour, true)
+	c.advance(2*time.Hour, true)
+	if c.usage()[gauge{objectCount, ".segment"}] == 0 {
+		c.Fatal("nothing is tiered")
+	}
+}
+
 // begin writes two records in a transaction, and returns the request that commits it.
 func (c *calendar) begin(topic string) *protocol.EndTransactionRequest {
 	req := &protocol.InitTransactionsRequest{TransactionalID: c.name(), TimeoutMillis: 600_000, Producer: -1, Epoch: -1}
@@ -72,18 +81,20 @@ func undeleteWhole(c *calendar) {
 	})
 	acquire := func(topic string) protocol.Delivery {
 		req := &protocol.AcquireRequest{Queue: "q", Topics: []string{topic}, MaxRecords: 1, MaxBytes: 1 << 20, WaitMillis: 900}
-		return c.call(req).(*protocol.AcquireResponse).Deliveries[0]
+		resp := c.call(req).(*protocol.AcquireResponse)
+		if len(resp.Deliveries) != 1 || len(resp.Deliveries[0].Acquired) != 1 {
+			c.Fatalf("want one record of %s, got %+v", topic, resp)
+		}
+		return resp.Deliveries[0]
 	}
 	d := acquire("tiered")
 	c.call(&protocol.AcknowledgeRequest{Queue: "q", Acks: []protocol.Ack{
 		{Topic: d.Topic, QueueID: d.QueueID, Lock: d.Lock, Count: 1, Type: protocol.AckAccept},
 	}})
-	c.advance(3*time.Hour, true)
-	if c.usage()[gauge{objectCount, ".segment"}] == 0 {
-		c.Fatal("nothing is tiered")
-	}
+	c.awaitUpload()
 	commit := c.begin("tiered")
 	c.keepDown(c.world.cluster.brokers[2])
+	c.run(settleTime)
 	topic := c.hide("tiered")
 	c.createTopic("tiered", nil)
 	c.call(commit)
@@ -128,7 +139,7 @@ func deletionEndsWaits(c *calendar) {
 
 func deletedTopicsExpire(c *calendar) {
 	c.produce("tiered")
-	c.advance(3*time.Hour, true)
+	c.awaitUpload()
 	tiered := c.hide("tiered")
 	c.hide("plain")
 	c.run(time.Second)

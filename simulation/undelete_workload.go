@@ -68,7 +68,7 @@ func (x *undeleteWorkload) administer() {
 	for _, topic := range slices.Sorted(maps.Keys(x.hidden)) {
 		x.tend(b, topic)
 	}
-	if w.load && !x.excused() && chance(x.random, 20) && w.plan.turn("undeleter") {
+	if w.load && !x.excused() && chance(x.random, 60) && w.plan.turn("undeleter") {
 		x.deleteByMistake(b)
 	}
 }
