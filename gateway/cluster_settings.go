@@ -20,7 +20,8 @@ func (s *Session) clusterSettings(c call, r *protocol.ClusterSettingsRequest, se
 			c.reject(s.clientError("cluster settings", err))
 			return
 		}
-		c.reply(&protocol.ClusterSettingsResponse{Settings: s.broker.Catalog().ClusterSettings})
+		state := s.broker.Catalog()
+		c.reply(&protocol.ClusterSettingsResponse{Settings: state.ClusterSettings, DefaultSettings: state.ClusterDefaults()})
 	}
 	if len(r.Settings)+len(r.Unset) == 0 {
 		s.broker.Refresh(done)

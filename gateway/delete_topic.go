@@ -25,11 +25,22 @@ func (s *Session) deleteTopic(c call, r *protocol.DeleteTopicRequest, seen excha
 		c.reject(s.clientError(subject(r.Topic), err))
 		return
 	}
-	s.broker.DeleteTopic(topic.ID, func(err error) {
+	done := func(err error) {
 		if err != nil {
 			c.reject(s.clientError(subject(r.Topic), err))
 			return
 		}
 		c.reply(&protocol.DeleteTopicResponse{TopicID: topic.ID})
+	}
+	broker := exchange.UndeleterOf(s.broker)
+	if !r.Purge || broker == nil {
+		s.broker.DeleteTopic(topic.ID, done)
+		return
+	}
+	broker.PurgeTopic(topic.ID, func(err error) {
+		if err == nil {
+			s.identity.TellChange("topic deleted", "topic", r.Topic, "purge", true)
+		}
+		done(err)
 	})
 }

@@ -42,6 +42,9 @@ func (s *Session) describeTopic(c call, r *protocol.DescribeTopicRequest, seen e
 		Partitions: make([]protocol.DescribedPartition, len(selected)),
 		Compacted:  topic.Compacted(), PartitionCount: int32(len(topic.Partitions)), Mirror: mirrorPhase(topic),
 	}
+	if seen.Keeps(topic) {
+		resp.UndeleteMillis = seen.DeletedRetention().Milliseconds()
+	}
 	if s.identity.May(seen.Security, catalog.OperationDescribeConfigs, catalog.ResourceTopic, r.Topic) {
 		describeSettings(resp, topic, c.version)
 	} else {

@@ -47,6 +47,7 @@ func exported(state *catalog.State, credentials bool) *protocol.ExportMetadataRe
 	resp := &protocol.ExportMetadataResponse{
 		Cluster: state.Cluster, Settings: state.ClusterSettings, Rules: listedRules(state.Security.Rules),
 		Revocations: listedRevocations(state.Security), Quotas: listedQuotas(state.Security),
+		DefaultSettings: state.ClusterDefaults(),
 	}
 	for t := range state.Topics.Values() {
 		if !exchange.Internal(t) {

@@ -129,6 +129,10 @@ func everyRequest(t testing.TB) map[protocol.API]aclCase {
 		protocol.APIRestoreRecords:       {&protocol.RestoreRecordsRequest{Topic: "orders"}, one(cluster(alter))},
 		protocol.APIAdvanceRestore:       {&protocol.AdvanceRestoreRequest{Topic: "orders"}, one(cluster(alter))},
 
+		protocol.APIListDeletedTopics: {&protocol.ListDeletedTopicsRequest{Topic: "orders"}, one(topic(describe))},
+		protocol.APIUndeleteTopic:     {&protocol.UndeleteTopicRequest{Topic: "orders"}, one(cluster(alter))},
+		protocol.APIPurgeDeletedTopic: {&protocol.PurgeDeletedTopicRequest{Topic: "orders"}, one(topic(remove))},
+
 		protocol.APIInitTransactions:          {&protocol.InitTransactionsRequest{TransactionalID: "copier"}, one(transaction(write))},
 		protocol.APIEndTransaction:            {&protocol.EndTransactionRequest{TransactionalID: "copier"}, one(transaction(write))},
 		protocol.APIListTransactions:          {&protocol.ListTransactionsRequest{}, one(transaction(describe))},

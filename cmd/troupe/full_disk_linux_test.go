@@ -130,3 +130,22 @@ func TestTrimFreesAFullFollower(t *testing.T) {
 	awaitTopic(t, members[0].Gateway, "pets", "the third has caught up", fullyInSync)
 	must(t, "more\n", "produce", "pets", at)
 }
+
+// The broker would keep the topic for a day if it had the room.
+func TestDeleteFreesAFullDisk(t *testing.T) {
+	testenv.Long(t)
+	t.Setenv("TROUPE_DATA_RESERVE_BYTES", "1MiB")
+	disk := smallDisk(t)
+	c := transactionTest{t, brokerAt(t, disk, "127.0.0.1:0").Gateway}
+	c.run("", "topic create pets", cli.ExitOK)
+	c.run("", "topic create vets", cli.ExitOK)
+	lines := strings.Repeat(strings.Repeat("x", 1000)+"\n", 2000)
+	c.run(strings.Repeat(lines, 6), "produce pets --compression none", cli.ExitOK)
+	fill(t, disk)
+	c.run("", "topic delete pets", cli.ExitOK)
+	await(t, c.broker, "the purge", func(broker *client.Client) (bool, error) {
+		listed, err := broker.ListDeletedTopics(t.Context(), "")
+		return err == nil && len(listed.Topics) == 0, err
+	})
+	c.run(lines, "produce vets --compression none", cli.ExitOK)
+}

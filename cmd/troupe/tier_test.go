@@ -163,7 +163,7 @@ func TestTieredStorage(t *testing.T) {
 	restored := c.restoreElsewhere(server)
 	restored.readAll()
 	restored.recoverFromOneReplica()
-	restored.must("topic", "delete", "orders")
+	restored.must("topic", "delete", "orders", "--purge")
 	await(t, restored.members[0].Gateway, "an empty prefix", func(*client.Client) (bool, error) {
 		return len(restored.keys("")) == 0, nil
 	})

@@ -55,6 +55,15 @@ func (c *Client) ClusterSettings(ctx context.Context, set map[string]string, uns
 	return resp.Settings, nil
 }
 
+// ClusterDefaults returns the defaults of cluster-wide settings that depend on how the cluster was created.
+func (c *Client) ClusterDefaults(ctx context.Context) (map[string]string, error) {
+	resp := new(protocol.ClusterSettingsResponse)
+	if err := c.cluster.query(ctx, "cluster settings", new(protocol.ClusterSettingsRequest), resp); err != nil {
+		return nil, err
+	}
+	return resp.DefaultSettings, nil
+}
+
 // AddPartitions increases a topic's total partition count to partitions and returns the new count.
 // The count can never be decreased. AddPartitions is idempotent and retries if a response is lost.
 //
@@ -81,7 +90,7 @@ func (c *Client) AddPartitions(ctx context.Context, topic string, partitions int
 }
 
 // DeleteTopic deletes a topic and all its records. It fails with UNKNOWN_TOPIC_OR_PARTITION if the
-// topic does not exist.
+// topic does not exist. The cluster may keep it for [Client.UndeleteTopic].
 func (c *Client) DeleteTopic(ctx context.Context, topic string) error {
 	return c.cluster.callWithRetry(ctx, "delete topic "+topic, &protocol.DeleteTopicRequest{Topic: topic}, new(protocol.DeleteTopicResponse), retryIfNotDone)
 }

@@ -30,6 +30,12 @@ type (
 	// An Outcome reports whether a failed request took effect.
 	Outcome = protocol.Outcome
 
+	// Argument and result types of the methods for deleted topics.
+	DeletedTopic              = protocol.DeletedTopic
+	ListDeletedTopicsResponse = protocol.ListDeletedTopicsResponse
+	UndeleteTopicRequest      = protocol.UndeleteTopicRequest
+	UndeleteTopicResponse     = protocol.UndeleteTopicResponse
+
 	// Argument and result types of the admin methods. See package protocol for their fields.
 	AssignReplicasRequest   = protocol.AssignReplicasRequest
 	AssignReplicasResponse  = protocol.AssignReplicasResponse
@@ -146,6 +152,7 @@ const (
 	CodeMoveUnderWay       = protocol.CodeMoveUnderWay
 	CodeNotRecoverable     = protocol.CodeNotRecoverable
 	CodeNotCompacted       = protocol.CodeNotCompacted
+	CodeTopicGainsReaders  = protocol.CodeTopicGainsReaders
 	CodeInvalidGroup       = protocol.CodeInvalidGroup
 	CodeUnknownGroup       = protocol.CodeUnknownGroup
 	CodeGroupInUse         = protocol.CodeGroupInUse

@@ -41,9 +41,14 @@ func (s CatalogView) ListsGroup(name string) bool {
 // Knows reports whether the catalog has a partition, and allows the client to use it. If not, the
 // partition or the ACL may just have been created through another broker.
 func (s CatalogView) Knows(name string, topic id.TopicID, number int32) bool {
-	// IDs only grow, so a higher one belongs to a topic that this broker does not know yet.
 	t := s.Topic(id.Topic(name))
-	return t != nil && topic <= t.ID && int(number) < len(t.Partitions) && s.CheckTopic(name) == nil
+	return t != nil && !s.mayReplace(topic, t) && int(number) < len(t.Partitions) && s.CheckTopic(name) == nil
+}
+
+// mayReplace reports whether a newer catalog could give t's name to the topic with the given ID. That
+// would be a new topic, whose ID is higher, or an undeleted one.
+func (s CatalogView) mayReplace(topic id.TopicID, t *catalog.Topic) bool {
+	return topic > t.ID || topic != 0 && topic != t.ID && s.StoredTopic(topic) != nil
 }
 
 // missing returns the error for a topic or a partition that the catalog does not have.
@@ -67,7 +72,7 @@ func (s CatalogView) Resolve(name string, topic id.TopicID) (*catalog.Topic, err
 		return nil, s.missing("the topic does not exist")
 	case topic == 0 || topic == t.ID:
 		return t, nil
-	case topic > t.ID && s.Doubt != nil:
+	case s.mayReplace(topic, t) && s.Doubt != nil:
 		return nil, s.missing(fmt.Sprintf("topic ID mismatch: the topic has ID %v but the request has %v", t.ID, topic))
 	}
 	return nil, fmt.Errorf("topic ID mismatch: the topic has ID %v but the request has %v: %w", t.ID, topic,

@@ -52,6 +52,7 @@ var Codes = []struct {
 	{partitions.ErrClosed, protocol.CodeOutcomeUnknown},
 
 	{catalog.ErrTopicExists, protocol.CodeTopicExists},
+	{catalog.ErrNewReaders, protocol.CodeTopicGainsReaders},
 	{catalog.ErrInvalidName, protocol.CodeInvalidTopicName},
 	{catalog.ErrInvalidSetting, protocol.CodeInvalidSetting},
 	{catalog.ErrInvalidPartitions, protocol.CodeInvalidPartitions},

@@ -238,8 +238,11 @@ func (s *Session) brokerConfigs(state *catalog.State, name string) (all []config
 			continue // Kafka has no such setting
 		}
 		o := config{Setting: setting}
-		if o.Name == catalog.DefaultReplicationFactor {
+		switch o.Name {
+		case catalog.DefaultReplicationFactor:
 			o.Default = strconv.Itoa(s.cfg.Broker.Catalog().DefaultReplicas())
+		case catalog.DeletedTopicRetention:
+			o.Default = cmp.Or(state.ClusterDefaults()[o.Name], "0")
 		}
 		o.fromStored(kmsg.ConfigSourceDynamicBrokerConfig, o.Name, state.BrokerSettings.At(name))
 		o.fromStored(kmsg.ConfigSourceDynamicDefaultBrokerConfig, o.Name, state.ClusterSettings)

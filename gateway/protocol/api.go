@@ -89,6 +89,10 @@ const (
 
 	APICopyOffsets API = 110
 
+	APIListDeletedTopics API = 114
+	APIUndeleteTopic     API = 115
+	APIPurgeDeletedTopic API = 116
+
 	APIDemoteNode API = 120
 
 	APIListClients API = 125
@@ -110,10 +114,10 @@ var apis = []struct {
 	{APIDismissNode, "DismissNode", 1, func() Message { return new(DismissNodeRequest) }, func() Message { return new(DismissNodeResponse) }},
 	{APIPlanMoves, "PlanMoves", 2, func() Message { return new(PlanMovesRequest) }, func() Message { return new(PlanMovesResponse) }},
 	{APIAuthenticate, "Authenticate", 1, func() Message { return new(AuthenticateRequest) }, func() Message { return new(AuthenticateResponse) }},
-	{APIClusterSettings, "ClusterSettings", 1, func() Message { return new(ClusterSettingsRequest) }, func() Message { return new(ClusterSettingsResponse) }},
+	{APIClusterSettings, "ClusterSettings", 2, func() Message { return new(ClusterSettingsRequest) }, func() Message { return new(ClusterSettingsResponse) }},
 	{APICreateTopic, "CreateTopic", 2, func() Message { return new(CreateTopicRequest) }, func() Message { return new(CreateTopicResponse) }},
-	{APIDeleteTopic, "DeleteTopic", 1, func() Message { return new(DeleteTopicRequest) }, func() Message { return new(DeleteTopicResponse) }},
-	{APIDescribeTopic, "DescribeTopic", 13, func() Message { return new(DescribeTopicRequest) }, func() Message { return new(DescribeTopicResponse) }},
+	{APIDeleteTopic, "DeleteTopic", 2, func() Message { return new(DeleteTopicRequest) }, func() Message { return new(DeleteTopicResponse) }},
+	{APIDescribeTopic, "DescribeTopic", 14, func() Message { return new(DescribeTopicRequest) }, func() Message { return new(DescribeTopicResponse) }},
 	{APIAlterTopic, "AlterTopic", 2, func() Message { return new(AlterTopicRequest) }, func() Message { return new(AlterTopicResponse) }},
 	{APIAssignReplicas, "AssignReplicas", 1, func() Message { return new(AssignReplicasRequest) }, func() Message { return new(AssignReplicasResponse) }},
 	{APIRecoverPartition, "RecoverPartition", 3, func() Message { return new(RecoverPartitionRequest) }, func() Message { return new(RecoverPartitionResponse) }},
@@ -141,7 +145,7 @@ var apis = []struct {
 	{APIListRevocations, "ListRevocations", 1, func() Message { return new(ListRevocationsRequest) }, func() Message { return new(ListRevocationsResponse) }},
 	{APIRevokeCertificates, "RevokeCertificates", 1, func() Message { return new(RevokeCertificatesRequest) }, func() Message { return new(RevokeCertificatesResponse) }},
 	{APIUnrevokeCertificates, "UnrevokeCertificates", 1, func() Message { return new(UnrevokeCertificatesRequest) }, func() Message { return new(UnrevokeCertificatesResponse) }},
-	{APIExportMetadata, "ExportMetadata", 2, func() Message { return new(ExportMetadataRequest) }, func() Message { return new(ExportMetadataResponse) }},
+	{APIExportMetadata, "ExportMetadata", 3, func() Message { return new(ExportMetadataRequest) }, func() Message { return new(ExportMetadataResponse) }},
 	{APIRestoreUser, "RestoreUser", 1, func() Message { return new(RestoreUserRequest) }, func() Message { return new(RestoreUserResponse) }},
 	{APIRestoreGroup, "RestoreGroup", 1, func() Message { return new(RestoreGroupRequest) }, func() Message { return new(RestoreGroupResponse) }},
 	{APIRestoreTopic, "RestoreTopic", 2, func() Message { return new(RestoreTopicRequest) }, func() Message { return new(RestoreTopicResponse) }},
@@ -199,6 +203,12 @@ var apis = []struct {
 		func() Message { return new(AbandonPurgesResponse) }},
 	{APICopyOffsets, "CopyOffsets", 1, func() Message { return new(CopyOffsetsRequest) },
 		func() Message { return new(CopyOffsetsResponse) }},
+	{APIListDeletedTopics, "ListDeletedTopics", 1, func() Message { return new(ListDeletedTopicsRequest) },
+		func() Message { return new(ListDeletedTopicsResponse) }},
+	{APIUndeleteTopic, "UndeleteTopic", 1, func() Message { return new(UndeleteTopicRequest) },
+		func() Message { return new(UndeleteTopicResponse) }},
+	{APIPurgeDeletedTopic, "PurgeDeletedTopic", 1, func() Message { return new(PurgeDeletedTopicRequest) },
+		func() Message { return new(PurgeDeletedTopicResponse) }},
 	{APIDemoteNode, "DemoteNode", 1, func() Message { return new(DemoteNodeRequest) },
 		func() Message { return new(DemoteNodeResponse) }},
 	{APIListClients, "ListClients", 1, func() Message { return new(ListClientsRequest) },

@@ -32,6 +32,8 @@ type ExportMetadataResponse struct {
 	Quotas      []Quota
 
 	RetiredMirrors []RetiredMirror
+	// DefaultSettings is as in ClusterSettingsResponse.
+	DefaultSettings map[string]string
 }
 
 // RetiredMirror is a mirror that was deleted after its cut-over.

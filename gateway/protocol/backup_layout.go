@@ -11,6 +11,7 @@ func (m *ExportMetadataResponse) layout() []field {
 		listField("users", &m.Users, maxSecurityItems), listField("rules", &m.Rules, maxSecurityItems),
 		listField("revocations", &m.Revocations, maxSecurityItems), listField("quotas", &m.Quotas, maxSecurityItems),
 		listField("retired_mirrors", &m.RetiredMirrors, maxResponseItems),
+		settingsField("default_settings", &m.DefaultSettings),
 	}
 }
 

@@ -9,6 +9,8 @@ type ClusterSettingsRequest struct {
 // ClusterSettingsResponse is sent once the responding broker has applied the new settings.
 type ClusterSettingsResponse struct {
 	Settings map[string]string // all that are set, in canonical form
+	// DefaultSettings has the defaults that depend on how the cluster was created.
+	DefaultSettings map[string]string
 }
 
 // API returns APIClusterSettings.
@@ -28,7 +30,7 @@ func (m *ClusterSettingsRequest) encode(w *writer) { w.put(m.layout()) }
 func (m *ClusterSettingsRequest) decode(r *reader) { readStruct(r, m) }
 
 func (m *ClusterSettingsResponse) layout() []field {
-	return []field{settingsField("settings", &m.Settings)}
+	return []field{settingsField("settings", &m.Settings), settingsField("default_settings", &m.DefaultSettings)}
 }
 
 func (m *ClusterSettingsResponse) encode(w *writer) { w.put(m.layout()) }

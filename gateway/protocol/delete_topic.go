@@ -6,6 +6,7 @@ import "troupe/partitions/id"
 type DeleteTopicRequest struct {
 	Topic   string
 	TopicID id.TopicID // expected topic id, or 0 for any
+	Purge   bool       // erase it even if the cluster keeps deleted topics
 }
 
 // DeleteTopicResponse is sent once the responding broker has applied the deletion.
@@ -20,7 +21,7 @@ func (*DeleteTopicRequest) API() API { return APIDeleteTopic }
 func (*DeleteTopicResponse) API() API { return APIDeleteTopic }
 
 func (m *DeleteTopicRequest) layout() []field {
-	return []field{textField("topic", &m.Topic).required(), topicIDField(&m.TopicID)}
+	return []field{textField("topic", &m.Topic).required(), topicIDField(&m.TopicID), boolField("purge", &m.Purge)}
 }
 
 func (m *DeleteTopicRequest) encode(w *writer) { w.put(m.layout()) }

@@ -36,6 +36,8 @@ type DescribeTopicResponse struct {
 	PartitionCount int32
 	// Mirror is as in MetadataTopic.
 	Mirror string
+	// UndeleteMillis is how long the topic could be undeleted at most. If it is 0, a deletion is final.
+	UndeleteMillis int64
 }
 
 // DescribedPartition describes a partition as its leader sees it.
@@ -120,6 +122,7 @@ func (m *DescribeTopicResponse) layout() []field {
 		boolField("compacted", &m.Compacted),
 		intField("partition_count", &m.PartitionCount, 0),
 		textField("mirror", &m.Mirror),
+		intField("undelete_ms", &m.UndeleteMillis, 0),
 	}
 }
 

@@ -58,6 +58,8 @@ const (
 	CodeNotRecoverable Code = 43
 	CodeNotCompacted   Code = 44
 
+	CodeTopicGainsReaders Code = 45
+
 	CodeInvalidGroup    Code = 50
 	CodeUnknownGroup    Code = 51
 	CodeGroupInUse      Code = 52
@@ -253,6 +255,10 @@ var kinds = []ErrorKind{
 			"suitable to recover from.", detailsNone},
 	{CodeNotCompacted, "TOPIC_NOT_COMPACTED", false, NotDone,
 		"Compaction is not enabled for the topic. The message gives the reason.", detailsNone},
+
+	{CodeTopicGainsReaders, "TOPIC_GAINS_READERS", false, NotDone,
+		"Undeleting the topic would show its records to users that could not read them. The message names them.",
+		detailsNone},
 
 	{CodeInvalidGroup, "INVALID_GROUP", false, NotDone,
 		"The group name is empty, too long or not valid text.", detailsNone},

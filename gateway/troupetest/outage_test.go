@@ -111,7 +111,13 @@ func (o *outage) topics() {
 	o.ok(c.CompactAndWait(ctx, "table", func([]client.CompactionProgress) {}))
 	o.ok(c.DeleteRecords(ctx, "new", map[int32]id.Offset{0: 1}))
 	o.ok(c.ListOffsets(ctx, "new", client.FromStart()))
+	o.ok(c.ClusterSettings(ctx, map[string]string{catalog.DeletedTopicRetention: "1d"}, nil))
 	o.ok(c.DeleteTopic(ctx, "table"))
+	o.ok(c.ListDeletedTopics(ctx, ""))
+	o.ok(c.UndeleteTopic(ctx, client.UndeleteTopicRequest{Topic: "table"}))
+	o.ok(c.DeleteTopic(ctx, "table"))
+	o.ok(c.PurgeDeletedTopic(ctx, "table", 0))
+	o.ok(c.ClusterSettings(ctx, nil, []string{catalog.DeletedTopicRetention}))
 }
 
 func (o *outage) brokers() {

@@ -5,6 +5,7 @@ import (
 	"crypto/tls"
 	"errors"
 	"fmt"
+	"slices"
 	"time"
 
 	"github.com/twmb/franz-go/pkg/kadm"
@@ -115,6 +116,33 @@ func (t Topic) Delete(ctx context.Context, seeds []string) error {
 		_, err := kadm.NewClient(c).DeleteTopic(ctx, t.Name)
 		return err
 	})
+}
+
+// Purge is Delete for a cluster that the caller has started. If that keeps deleted topics, Purge turns
+// that off first.
+func (t Topic) Purge(ctx context.Context, seeds []string) error {
+	const period = "deleted.topic.retention.ms"
+	err := withAdmin(ctx, seeds, t.TLS, func(ctx context.Context, c *kgo.Client) error {
+		admin := kadm.NewClient(c)
+		cluster, err := admin.BrokerMetadata(ctx)
+		if err != nil {
+			return err
+		}
+		brokers, err := admin.DescribeBrokerConfigs(ctx, cluster.Controller)
+		keeps := func(c kadm.Config) bool { return c.Key == period && c.MaybeValue() != "0" }
+		if err != nil || len(brokers) == 0 || !slices.ContainsFunc(brokers[0].Configs, keeps) {
+			return err
+		}
+		altered, err := admin.AlterBrokerConfigs(ctx, []kadm.AlterConfig{{Name: period, Value: new("0")}})
+		for _, a := range altered {
+			err = errors.Join(err, a.Err)
+		}
+		return err
+	})
+	if err != nil {
+		return err
+	}
+	return t.Delete(ctx, seeds)
 }
 
 // endOffsets returns the high watermark of each partition.

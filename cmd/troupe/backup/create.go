@@ -167,7 +167,7 @@ func (b *creation) removeLeftovers(ctx context.Context, fenced []manifestFile, t
 
 // describe returns a manifest that lacks offsets and segments.
 func (b *creation) describe(e *protocol.ExportMetadataResponse) (*Manifest, error) {
-	m := &Manifest{ID: rand.Uint64() | 1, Cluster: e.Cluster.String(), Settings: e.Settings}
+	m := &Manifest{ID: rand.Uint64() | 1, Cluster: e.Cluster.String(), Settings: e.Settings, DefaultSettings: e.DefaultSettings}
 	name := func(t protocol.ExportedTopic) string { return t.Topic }
 	topics, err := choose(b.Selection, e.Topics, name, "the cluster", b.Observer)
 	if err != nil {

@@ -47,6 +47,8 @@ type Manifest struct {
 	// Schemas is nil if the schema registry was never used, or if NoSchemas says that it was left out.
 	Schemas   *SchemaFile `json:"schemas,omitempty"`
 	NoSchemas bool        `json:"no_schemas,omitempty"`
+	// DefaultSettings has the defaults that depend on how the cluster was created.
+	DefaultSettings map[string]string `json:"default_settings,omitempty"`
 }
 
 // User is a user. It has no credentials if the backup was created without them.

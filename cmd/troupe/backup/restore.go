@@ -13,6 +13,7 @@ import (
 	"troupe/gateway/client"
 	"troupe/gateway/protocol"
 	"troupe/partitions/batch"
+	"troupe/partitions/catalog"
 )
 
 // RestoreOptions configure Restore.
@@ -197,7 +198,7 @@ func (r *restoration) plan(ctx context.Context) (*Restored, error) {
 // clusterSettings returns the cluster-wide settings that the cluster does not have. It leaves a
 // cluster with other topics alone, because a default retention could delete their records.
 func (r *restoration) clusterSettings() map[string]string {
-	settings := r.portable(r.manifest.Settings)
+	settings := r.portable(catalog.SettingsOfCopy(r.manifest.Settings, r.manifest.DefaultSettings, r.target.DefaultSettings))
 	maps.DeleteFunc(settings, func(name, _ string) bool { _, set := r.target.Settings[name]; return set })
 	if len(settings) == 0 || len(r.Topics) > 0 {
 		return nil

@@ -75,7 +75,7 @@ func (s *fixture) tearDown(ctx context.Context) error {
 	var err error
 	if s.created && !s.load.Keep {
 		ctx, cancel := context.WithTimeout(context.WithoutCancel(ctx), cleanupTimeout)
-		err = s.clients[0].DeleteTopic(ctx, s.topic)
+		err = s.clients[0].PurgeTopic(ctx, s.topic)
 		cancel()
 	}
 	for _, c := range s.clients {

@@ -53,7 +53,7 @@ func serveOnce(ctx context.Context, c *config.Effective, problems io.Writer, rea
 	sizes := c.SizeFor(machine)
 	b := &service{config: c.Config, named: c.Named, log: newLog(problems, c.Log), memory: memory, began: time.Now(), nonce: rand.Uint64(), stop: stop}
 	b.machine, b.sizes = machine, sizes
-	b.shown, b.onReady = consoleSettings(c), ready
+	b.shown, b.onReady, b.temporary = consoleSettings(c), ready, c.Temporary
 	if len(c.Ignored) > 0 {
 		b.log.Warn("ignoring environment variables that are not settings", "variables", strings.Join(c.Ignored, ","))
 	}

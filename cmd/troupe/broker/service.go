@@ -44,6 +44,8 @@ type service struct {
 	nonce   uint64                  // distinguishes this instance from one on a copied directory
 	stop    context.CancelCauseFunc // stops the broker from within, with a cause
 
+	temporary bool // as in config.Effective
+
 	listener      net.Listener
 	kafka         kafkaListeners
 	http          *httpServer
@@ -141,26 +143,27 @@ func (b *service) start(ctx context.Context) error {
 		return CannotOpen(b.config.Data.Directory, err)
 	}
 	node, err := actors.NewNode(actors.Options{
-		Seams:       seams,
-		Cluster:     cluster,
-		Epoch:       identity.Epoch,
-		Node:        identity.Node,
-		Incarnation: identity.Incarnation,
-		Members:     b.cluster,
-		Version:     terminal.Version(),
-		Site:        b.site(),
-		Bootstrap:   founding,
-		Readmission: readmission,
-		Rejoined:    b.rejoined,
-		Restart:     b.restart,
-		Level:       b.firstLevel(),
-		Kafka:       kafka,
-		KafkaSetup:  kafkaSetup,
-		DiskReserve: int64(b.config.Data.Reserve),
-		Limits:      b.actorLimits(),
-		Problems:    b.problems,
-		Log:         b.log,
-		Meter:       b.http.metrics.Actors,
+		Seams:             seams,
+		Cluster:           cluster,
+		Epoch:             identity.Epoch,
+		Node:              identity.Node,
+		Incarnation:       identity.Incarnation,
+		Members:           b.cluster,
+		Version:           terminal.Version(),
+		Site:              b.site(),
+		Bootstrap:         founding,
+		KeepDeletedTopics: !b.temporary,
+		Readmission:       readmission,
+		Rejoined:          b.rejoined,
+		Restart:           b.restart,
+		Level:             b.firstLevel(),
+		Kafka:             kafka,
+		KafkaSetup:        kafkaSetup,
+		DiskReserve:       int64(b.config.Data.Reserve),
+		Limits:            b.actorLimits(),
+		Problems:          b.problems,
+		Log:               b.log,
+		Meter:             b.http.metrics.Actors,
 	})
 	if err != nil {
 		return err

@@ -52,6 +52,8 @@ type Effective struct {
 	Ignored []string
 	// Warnings describes values that are in effect but are probably mistakes.
 	Warnings []string
+	// Temporary is set for a broker that serves one test.
+	Temporary bool
 }
 
 // Value is a setting in effect.

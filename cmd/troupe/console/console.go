@@ -160,6 +160,8 @@ var routes = map[string]page{
 	"GET /topics/{topic}/produce":       (*visit).produce,
 	produceRoute:                        (*visit).produceRecord,
 	"GET /moves":                        (*visit).moves,
+	"GET /deleted-topics":               (*visit).deletedTopics,
+	"POST /deleted-topics":              (*visit).changeDeletedTopic,
 	"GET /topics":                       (*visit).topics,
 	"POST /topics":                      (*visit).createTopic,
 	"GET /topics/{topic}":               (*visit).topic,

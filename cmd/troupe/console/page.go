@@ -234,6 +234,7 @@ var notices = map[string]string{
 		"this name stay valid until you revoke them with troupe cert revoke --name.",
 	"compacting": "Compaction requested. The table in the Compaction section shows the progress.",
 	"ruled":      "ACL created.", "unruled": "ACL removed.",
+	"undeleted": "Topic undeleted.", "purged": "Topic purged.",
 	"queue-reset": "Queue reset.", "queue-deleted": "Queue deleted.", "quotas-changed": "Quotas updated.",
 }
 

@@ -230,7 +230,7 @@ func (v *visit) deleteTopic() error {
 	if !v.typed(v.topicName()) {
 		return v.redisplay(&formError{"topic not deleted: the name you typed does not match the topic name"}, v.topic)
 	}
-	req := &protocol.DeleteTopicRequest{Topic: v.topicName()}
+	req := &protocol.DeleteTopicRequest{Topic: v.topicName(), Purge: v.form("purge") != ""}
 	if shown := v.form("topic-id"); shown != "" {
 		if req.TopicID = v.topicID(req.Topic); shown != fmt.Sprintf("%d", req.TopicID) {
 			return v.redisplay(&formError{"topic not deleted: it was created again after you opened its page"}, v.topic)

@@ -74,7 +74,11 @@ func (s *suite) deleteTopics(ctx context.Context, contenders ...*contender) erro
 		if c.topic.Name == "" {
 			continue
 		}
-		if err := c.topic.Delete(ctx, c.cluster.Seeds); err != nil {
+		remove := c.topic.Delete
+		if c.name == results.Troupe || c.name == results.Before {
+			remove = c.topic.Purge
+		}
+		if err := remove(ctx, c.cluster.Seeds); err != nil {
 			return fmt.Errorf("%s: %w", c.name, err)
 		}
 		remaining[c.cluster] -= c.topic.Partitions * c.topic.Replicas

@@ -141,7 +141,7 @@ func (b *tieredBench) deleteTopic(ctx context.Context) error {
 		return err
 	}
 	began := time.Now()
-	if err := b.topic.Delete(ctx, b.Cluster.Seeds); err != nil {
+	if err := b.Admin.PurgeTopic(ctx, b.topic.Name); err != nil {
 		return err
 	}
 	err = rig.Await(ctx, "emptying the bucket", func() error {

@@ -78,7 +78,7 @@ func (b *tieredBench) measureLatency(ctx context.Context) (err error) {
 	}
 	judge("uploads", uploads)
 	judge("cold reads", coldReads)
-	return errors.Join(plain.Delete(ctx, b.Cluster.Seeds), uploading.Delete(ctx, b.Cluster.Seeds))
+	return errors.Join(b.Admin.PurgeTopic(ctx, plain.Name), b.Admin.PurgeTopic(ctx, uploading.Name))
 }
 
 // openProbe creates a topic, and fills its partitions unevenly, so that their uploads are spread over

@@ -99,5 +99,5 @@ func (c CatchUp) measure(ctx context.Context, cluster *local.Cluster, topic stri
 	}
 	err = awaitInSync()
 	pair = CatchUpPair{Missed: missed.Bytes, Alone: alone.Produce, CatchingUp: catching.Produce, Level: time.Since(began).Seconds()}
-	return pair, errors.Join(err, broker.DeleteTopic(ctx, topic))
+	return pair, errors.Join(err, broker.PurgeTopic(ctx, topic))
 }

@@ -68,7 +68,7 @@ func (b *Broker) compareProtocols(ctx context.Context, p Protocols, maxBytes int
 	if _, err := broker.CreateTopic(ctx, measuredTopic, 1, nil); err != nil {
 		return cost, err
 	}
-	defer func() { err = errors.Join(err, broker.DeleteTopic(context.WithoutCancel(ctx), measuredTopic)) }()
+	defer func() { err = errors.Join(err, broker.PurgeTopic(context.WithoutCancel(ctx), measuredTopic)) }()
 
 	protocols, addresses := bench.Protocols(), [2]string{b.Gateway, b.Kafka}
 	repeat := bench.Repeat{Address: b.Gateway, Protocol: protocols[0], Topic: measuredTopic, Batch: batch, InFlight: p.InFlight,

@@ -85,7 +85,7 @@ func (b *Broker) deleteTopic(ctx context.Context, others int) error {
 		return err
 	}
 	defer broker.Close()
-	if err := broker.DeleteTopic(ctx, measuredTopic); err != nil && !errors.Is(err, client.ErrOutcomeUnknown) {
+	if err := broker.PurgeTopic(ctx, measuredTopic); err != nil && !errors.Is(err, client.ErrOutcomeUnknown) {
 		return err
 	}
 	var polls countdown

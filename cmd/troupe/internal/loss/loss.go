@@ -25,6 +25,7 @@ type Loss struct {
 	Estimate  string     `json:"estimate,omitempty"`   // qualifies Records; empty if it is a count
 	Uncounted int        `json:"uncounted_partitions"` // partitions that did not report their offsets
 	Uses      []string   `json:"uses,omitempty"`       // the topic's recent users; set by the caller
+	Deleted   bool       `json:"deleted,omitempty"`    // the topic is deleted already, and its name may be in use again
 }
 
 // OfTopic returns the loss of a whole topic.
@@ -41,6 +42,13 @@ func OfTopic(t *protocol.DescribeTopicResponse) Loss {
 	return l
 }
 
+// OfDeleted returns the loss of a topic that could be undeleted.
+func OfDeleted(t protocol.DeletedTopic) Loss {
+	return Loss{
+		Topic: t.Topic, TopicID: t.TopicID, Records: t.Records, Total: t.Records, Uncounted: int(t.Uncounted), Deleted: true,
+	}
+}
+
 // OfOffsets returns the loss of n offsets. In a sparse topic, some of them have no record.
 func OfOffsets(t *protocol.DescribeTopicResponse, n int64, sparse bool) Loss {
 	l := Loss{Topic: t.Topic, TopicID: t.TopicID, Records: n, Total: OfTopic(t).Total}
@@ -55,7 +63,11 @@ func (l Loss) None() bool { return l.Records == 0 && l.Uncounted == 0 }
 
 // String describes the lost records, such as "about 10 of 1,000 records in topic orders".
 func (l Loss) String() string {
-	text := fmt.Sprintf("%s %s of %s in topic %s", l.Estimate, humanize.Comma(l.Records), plural(l.Total, "record"), l.Topic)
+	topic := "topic " + l.Topic
+	if l.Deleted {
+		topic = "deleted " + topic
+	}
+	text := fmt.Sprintf("%s %s of %s in %s", l.Estimate, humanize.Comma(l.Records), plural(l.Total, "record"), topic)
 	if l.Uncounted > 0 {
 		text += ", and an unknown number in " + plural(int64(l.Uncounted), "unavailable partition")
 	}

@@ -36,7 +36,9 @@ func (m *Migration) exportTarget(ctx context.Context) (map[string]client.Exporte
 		topics[t.Topic] = t
 	}
 	for _, t := range exported.RetiredMirrors {
-		retired[t.Topic] = t.Backup
+		if live := topics[t.Topic]; !live.Mirror || live.Backup != t.Backup { // otherwise it was undeleted
+			retired[t.Topic] = t.Backup
+		}
 	}
 	return topics, retired, nil
 }

@@ -100,7 +100,7 @@ func (p *Pass) CopyUsers(ctx context.Context, source, target *client.ExportMetad
 func (p *Pass) CopySettings(ctx context.Context, source, target *client.ExportMetadataResponse) error {
 	inUse := slices.ContainsFunc(target.Topics, func(t client.ExportedTopic) bool { return !isMirroring(t) })
 	issuer, missing := target.Settings[catalog.OIDCIssuer], map[string]string{}
-	for name, value := range source.Settings {
+	for name, value := range catalog.SettingsOfCopy(source.Settings, source.DefaultSettings, target.DefaultSettings) {
 		have, set := target.Settings[name]
 		reason := ""
 		switch isOIDC := strings.HasPrefix(name, "oidc."); {

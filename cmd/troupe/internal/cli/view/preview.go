@@ -41,7 +41,9 @@ func (p *Preview) Run(ctx context.Context, s *cli.Session, broker *client.Client
 	p.Losses = slices.DeleteFunc(append([]loss.Loss{}, p.Losses...), loss.Loss.None)
 	slices.SortStableFunc(p.Losses, func(a, b loss.Loss) int { return cmp.Compare(b.Records, a.Records) })
 	if err := task.Range(ctx, min(len(p.Losses), previewItems), previewItems, func(ctx context.Context, i int) error {
-		p.Losses[i].Uses = usesOf(ctx, broker, p.Losses[i].Topic)
+		if !p.Losses[i].Deleted {
+			p.Losses[i].Uses = usesOf(ctx, broker, p.Losses[i].Topic)
+		}
 		return nil
 	}); err != nil {
 		return err
@@ -69,6 +71,9 @@ func (p *Preview) Run(ctx context.Context, s *cli.Session, broker *client.Client
 // checkUnchanged fails if a name has come to mean another topic while the question was open.
 func (p *Preview) checkUnchanged(ctx context.Context, broker *client.Client) error {
 	return task.Each(ctx, p.Losses, cli.DescribeConcurrency, func(ctx context.Context, l loss.Loss) error {
+		if l.Deleted {
+			return nil
+		}
 		t, err := broker.DescribeTopic(ctx, l.Topic)
 		if err == nil && t.TopicID != l.TopicID {
 			err = fmt.Errorf("topic %s was created again meanwhile; nothing changed", l.Topic)

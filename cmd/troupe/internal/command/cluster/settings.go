@@ -1,6 +1,7 @@
 package cluster
 
 import (
+	"cmp"
 	"context"
 	"fmt"
 	"maps"
@@ -83,12 +84,26 @@ func changeSettings(ctx context.Context, s *cli.Session, broker *client.Client, 
 			return err
 		}
 	}
+	defaults, err := broker.ClusterDefaults(ctx)
+	if err != nil {
+		return err
+	}
+	purged, err := purgedBy(ctx, broker, set, unset, defaults)
+	if err != nil {
+		return err
+	}
+	preview.Losses = append(preview.Losses, purged...)
 	return preview.Run(ctx, s, broker, func() error {
 		stored, err := storeSettings(ctx, broker, set, unset, dryRun)
 		if err != nil {
 			return err
 		}
 		values := (&catalog.State{ClusterSettings: stored}).ScopedValues(catalog.ScopeCluster, "")
+		for i, v := range values {
+			if value, ok := defaults[v.Name]; ok {
+				values[i].Default, values[i].Value, values[i].Common = value, cmp.Or(stored[v.Name], value), true
+			}
+		}
 		if s.Output == "json" {
 			return s.JSON(map[string]any{"settings": view.JSONSettingsOf(values), "losses": preview.Losses})
 		}

@@ -43,6 +43,7 @@ func serveTemporary(c *cobra.Command, s *cli.Session, flags *settingFlags) (err 
 	if err := checkTemporary(&effective.Config); err != nil {
 		return err
 	}
+	effective.Temporary = true
 	return broker.ServeAndNotify(ctx, effective, s.Problems, func(a broker.Addresses) error {
 		return json.NewEncoder(s.Out).Encode(struct {
 			broker.Addresses

@@ -4,6 +4,8 @@ import (
 	"cmp"
 	"context"
 	"errors"
+	"fmt"
+	"time"
 
 	"github.com/spf13/cobra"
 
@@ -15,46 +17,80 @@ import (
 	"troupe/partitions/catalog"
 )
 
+// deleteFlags holds the flags of topic delete.
+type deleteFlags struct{ ifExists, dryRun, purge bool }
+
 func topicDeleteCommand(s *cli.Session) *cobra.Command {
-	var ifExists, dryRun bool
+	var f deleteFlags
 	command := &cobra.Command{
-		Use:               "delete TOPIC",
-		Aliases:           []string{"rm"},
-		Short:             "Delete a topic and all its records",
+		Use:     "delete TOPIC",
+		Aliases: []string{"rm"},
+		Short:   "Delete a topic and all its records",
+		Long: `Delete a topic and all its records. Its name is free at once.
+
+Without --purge, the cluster keeps the topic for "troupe topic undelete" until the cluster setting
+deleted.topic.retention.ms has passed, or until it needs the room.`,
 		Example:           "  troupe topic delete hello --dry-run   # preview the deletion",
 		Args:              cli.OneTopic,
 		ValidArgsFunction: cli.TopicNames(s),
 		RunE: s.Connected(func(c *cobra.Command, arguments []string, broker *client.Client) error {
-			return deleteTopic(c.Context(), s, broker, arguments[0], ifExists, dryRun)
+			return deleteTopic(c.Context(), s, broker, arguments[0], f)
 		}),
 	}
-	command.Flags().BoolVar(&ifExists, "if-exists", false, "succeed if the topic does not exist")
-	command.Flags().BoolVar(&dryRun, "dry-run", false, "show what would be deleted without deleting it")
+	command.Flags().BoolVar(&f.ifExists, "if-exists", false, "succeed if the topic does not exist")
+	command.Flags().BoolVar(&f.dryRun, "dry-run", false, "show what would be deleted without deleting it")
+	command.Flags().BoolVar(&f.purge, "purge", false, "erase the topic now, so that it cannot be undeleted")
 	s.YesFlag(command)
 	return command
 }
 
-func deleteTopic(ctx context.Context, s *cli.Session, broker *client.Client, name string, ifExists, dryRun bool) error {
+func deleteTopic(ctx context.Context, s *cli.Session, broker *client.Client, name string, f deleteFlags) error {
 	topic, err := broker.DescribeTopic(ctx, name)
 	if err == nil {
-		err = checkDeletable(ctx, s, broker, topic, dryRun)
+		err = deleteDescribed(ctx, s, broker, topic, f)
 	}
-	if err == nil {
-		preview := &view.Preview{Losses: []loss.Loss{loss.OfTopic(topic)}, DryRun: dryRun}
-		err = preview.Run(ctx, s, broker, func() error {
-			done := "would delete"
-			if !dryRun {
-				if err := broker.DeleteTopic(ctx, name); err != nil {
-					return err
-				}
-				done = "deleted"
-			}
-			return s.Resultf(map[string]any{"topic": name, "deleted": !dryRun, "losses": preview.Losses},
-				"%s topic %s with %s\n", done, name, recordsText(topic))
-		})
+	if !errors.Is(err, protocol.CodeUnknownTopic) {
+		return err
 	}
-	if errors.Is(err, protocol.CodeUnknownTopic) && ifExists {
+	if f.purge {
+		kept, err := broker.ListDeletedTopics(ctx, name)
+		if err != nil && !errors.Is(err, protocol.CodeUnknownAPI) {
+			return err
+		} else if err == nil && len(kept.Topics) > 0 {
+			return cli.Exitf(cli.ExitFailed, "topic %[1]s is deleted already, but not erased; run `troupe topic purge %[1]s`", name)
+		}
+	}
+	if f.ifExists {
 		return s.Resultf(map[string]any{"topic": name, "deleted": false}, "topic %s does not exist; nothing changed\n", name)
+	}
+	return err
+}
+
+func deleteDescribed(ctx context.Context, s *cli.Session, broker *client.Client, topic *protocol.DescribeTopicResponse,
+	f deleteFlags) error {
+	if err := checkDeletable(ctx, s, broker, topic, f.dryRun); err != nil {
+		return err
+	}
+	remove, lost := broker.DeleteTopic, loss.OfTopic(topic)
+	if f.purge {
+		remove = broker.PurgeTopic
+	}
+	kept := !f.purge && topic.UndeleteMillis > 0 && !lost.None()
+	preview := &view.Preview{Losses: []loss.Loss{lost}, Recoverable: kept, DryRun: f.dryRun}
+	err := preview.Run(ctx, s, broker, func() error {
+		done := "would delete"
+		if !f.dryRun {
+			if err := remove(ctx, topic.Topic); err != nil {
+				return err
+			}
+			done = "deleted"
+		}
+		return s.Resultf(map[string]any{"topic": topic.Topic, "deleted": !f.dryRun, "kept": kept, "losses": preview.Losses},
+			"%s topic %s with %s\n", done, topic.Topic, recordsText(topic))
+	})
+	if err == nil && kept && s.Output != "json" {
+		fmt.Fprintf(s.Problems, "`troupe topic undelete %s` can bring it back for %s, unless the cluster needs the room\n",
+			topic.Topic, view.ShortDuration(time.Duration(topic.UndeleteMillis)*time.Millisecond))
 	}
 	return err
 }

@@ -21,6 +21,7 @@ import (
 
 func topicListCommand(s *cli.Session) *cobra.Command {
 	var order string
+	var deleted bool
 	command := &cobra.Command{
 		Use:     "list",
 		Aliases: []string{"ls"},
@@ -37,7 +38,13 @@ if "troupe migrate run" has not reported for 30 seconds.`,
 			if order != "name" && order != "size" {
 				return terminal.Usagef("invalid value %q for --sort: must be name or size", order)
 			}
+			if deleted && c.Flags().Changed("sort") {
+				return terminal.Usagef("--sort cannot be used with --deleted")
+			}
 			return s.WithClient(c.Context(), func(broker *client.Client) error {
+				if deleted {
+					return listDeleted(c.Context(), s, broker)
+				}
 				topics, err := broker.ListTopics(c.Context())
 				if err != nil {
 					return err
@@ -59,6 +66,7 @@ if "troupe migrate run" has not reported for 30 seconds.`,
 	}
 	s.AllFlag(command)
 	command.Flags().StringVar(&order, "sort", "name", "sort order: name, or size (largest first)")
+	command.Flags().BoolVar(&deleted, "deleted", false, "list the topics that can be undeleted, the latest deletion first")
 	return command
 }
 

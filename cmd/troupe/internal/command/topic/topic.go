@@ -15,7 +15,8 @@ import (
 func Command(s *cli.Session) *cobra.Command {
 	return cli.Group("topic", "Manage topics and look up keys",
 		topicCreateCommand(s), topicListCommand(s), topicDescribeCommand(s), topicAlterCommand(s), topicTrimCommand(s),
-		topicCompactCommand(s), topicGetCommand(s), topicDeleteKeyCommand(s), topicDeleteCommand(s))
+		topicCompactCommand(s), topicGetCommand(s), topicDeleteKeyCommand(s), topicDeleteCommand(s),
+		topicUndeleteCommand(s), topicPurgeCommand(s))
 }
 
 // settingsHelp lists the settings a topic can have.

@@ -1,0 +1,73 @@
+package main
+
+import (
+	"testing"
+
+	"troupe/cmd/troupe/internal/cli"
+	"troupe/simulation/testenv"
+)
+
+func TestTopicUndelete(t *testing.T) {
+	testenv.Long(t)
+	t.Parallel()
+	c := transactionTest{t, startBroker(t).Gateway}
+	c.run("", "cluster settings", cli.ExitOK, "deleted.topic.retention.ms 86400000")
+	for _, records := range []string{"a\nb\n", "c\n"} {
+		c.run("", "topic create orders --partitions 1", cli.ExitOK)
+		c.run(records, "produce orders", cli.ExitOK)
+		c.run("", "topic delete orders", cli.ExitOK, "this deletes", "`troupe topic undelete orders`")
+	}
+	for _, step := range []struct {
+		line string
+		code int
+		want string
+	}{
+		{"topic list --deleted", cli.ExitOK, "EXPIRES orders t17 1 1 "},
+		{"topic list --deleted --output json", cli.ExitOK, `"records": 2`},
+		{"topic delete orders --purge --if-exists", cli.ExitFailed, "`troupe topic purge orders`"},
+		{"cluster settings --set deleted.topic.retention.ms=7 --dry-run", cli.ExitOK, "2 records in deleted topic orders"},
+		{"topic create orders", cli.ExitOK, ""},
+		{"topic undelete other", cli.ExitFailed, "is not among the deleted topics"},
+		{"topic undelete orders", cli.ExitFailed, "select it with --id"},
+		{"topic purge orders", cli.ExitFailed, "select it with --id"},
+		{"topic purge orders --id t18", cli.ExitFailed, "no deleted topic matches"},
+		{"topic undelete orders --id first", cli.ExitUsage, "such as t17"},
+		{"topic undelete orders --id t16", cli.ExitFailed, "another name with --as"},
+		{"acl allow ann read topic:old", cli.ExitOK, ""},
+		{"topic undelete orders --id t16 --as old", cli.ExitFailed, "--accept-new-readers"},
+		{"topic undelete orders --id t16 --as old --accept-new-readers", cli.ExitOK, "undeleted topic orders as old"},
+		{"consume old --until end", cli.ExitOK, "a b"},
+		{"topic purge orders --dry-run", cli.ExitOK, "permanently deletes 1 of 1 record"},
+		{"topic purge orders", cli.ExitOK, "purged deleted topic orders (t17)"},
+		{"topic describe orders", cli.ExitOK, "t18"},
+		{"topic delete old --purge", cli.ExitOK, "permanently deletes"},
+		{"bench produce --records 100 --warmup 1ms", cli.ExitOK, ""},
+		{"topic list --deleted", cli.ExitOK, "No deleted topics"},
+	} {
+		c.run("", step.line, step.code, step.want)
+	}
+}
+
+// Neither cluster has set the period: a new broker keeps deleted topics, and a temporary one does not.
+func TestCopiesKeepThePeriodOfDeletedTopics(t *testing.T) {
+	testenv.Long(t)
+	t.Parallel()
+	const keeps, erases = "No deleted topics", "erases deleted topics at once"
+	source := startTemporary(t, []string{"TMPDIR=" + t.TempDir()})
+	temporary, lasting := transactionTest{t, source.Gateway}, transactionTest{t, startBroker(t).Gateway}
+	off, on := t.TempDir(), t.TempDir()
+	temporary.run("", "topic list --deleted", cli.ExitOK, erases)
+	temporary.run("", "backup "+off, cli.ExitOK)
+	lasting.run("", "backup "+on, cli.ExitOK)
+
+	lasting.run("", "restore "+off, cli.ExitOK)
+	lasting.run("", "topic list --deleted", cli.ExitOK, erases)
+	temporary.run("", "restore "+on, cli.ExitOK)
+	temporary.run("", "topic list --deleted", cli.ExitOK, keeps)
+
+	temporary.run("", "cluster settings --unset deleted.topic.retention.ms", cli.ExitOK, "deleted.topic.retention.ms 0")
+	lasting.run("", "cluster settings --unset deleted.topic.retention.ms", cli.ExitOK)
+	temporary.run("", "topic create orders", cli.ExitOK)
+	lasting.run("", "migrate run --until-caught-up --from "+source.Kafka, cli.ExitOK)
+	lasting.run("", "topic list --deleted", cli.ExitOK, erases)
+}

@@ -1,0 +1,18 @@
+package exchange
+
+import (
+	"troupe/partitions/catalog"
+	"troupe/partitions/id"
+)
+
+// Undeleter is an optional interface of a Broker that keeps deleted topics for a while. actors.Router
+// implements it. Callers must write the audit log.
+type Undeleter interface {
+	UndeleteTopic(c catalog.UndeleteTopic, done func(*catalog.Topic, error))
+	// PurgeTopic deletes a live topic without keeping it.
+	PurgeTopic(topic id.TopicID, done func(error))
+	PurgeDeleted(c catalog.PurgeDeleted, done func(error))
+}
+
+// UndeleterOf returns the broker's Undeleter, or nil.
+func UndeleterOf(b Broker) Undeleter { return optional[Undeleter](b) }
