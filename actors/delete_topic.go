@@ -47,7 +47,7 @@ func (r *Router) PurgeDeleted(c catalog.PurgeDeleted, done func(error)) {
 	r.submitToCatalog(&deleteTopicRequest{command: c, done: done})
 }
 
-// UndeleteTopic proposes to make a deleted topic live again. It completes as CreateTopic does.
+// UndeleteTopic proposes to make a deleted topic live again, and sets At. It completes as CreateTopic does.
 //
 // Errors: those of catalog.UndeleteTopic.Check, and those of a produce to the catalog's partition.
 func (r *Router) UndeleteTopic(c catalog.UndeleteTopic, done func(*catalog.Topic, error)) {
@@ -55,6 +55,7 @@ func (r *Router) UndeleteTopic(c catalog.UndeleteTopic, done func(*catalog.Topic
 		done(nil, r.plannerInput(state).Below("undeleting a topic needs", catalog.Undo))
 		return
 	}
+	c.At = r.Now().Time
 	r.submitToCatalog(&createRequest{command: c, logMessage: "topic undeleted", done: done})
 }
 

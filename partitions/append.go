@@ -159,6 +159,9 @@ func (r *Replica) propose(p Produce, h batch.Header, now Moment) (err error) {
 			return err
 		}
 	default:
+		if err := r.checkRenamed(&h); err != nil {
+			return err
+		}
 		v, err := r.producer(h.Producer).checkSequence(h)
 		if err != nil {
 			return err

@@ -291,6 +291,9 @@ type Settings struct {
 	// RequireKey rejects new records without a key. It is set for compacted topics, even while a
 	// restore suspends their compaction.
 	RequireKey bool
+
+	// Renamed is when the topic last got another name, or 0. The replica applies it: see checkRenamed.
+	Renamed id.Timestamp
 }
 
 // StateMachine is the state machine of an internal partition: a pure function of the partition's records.

@@ -3,12 +3,14 @@ package simulation
 import (
 	"errors"
 	"slices"
+	"strings"
 	"testing"
 	"time"
 
 	"troupe/actors"
 	"troupe/gateway/protocol"
 	"troupe/partitions"
+	"troupe/partitions/batch"
 	"troupe/partitions/catalog"
 	"troupe/partitions/id"
 	"troupe/simulation/testenv"
@@ -44,7 +46,7 @@ func (c *calendar) wantKept(when string, want ...id.TopicID) {
 func (c *calendar) awaitUpload() {
 	c.advance(2*time.Hour, true)
 	c.advance(2*time.Hour, true)
-	if c.usage()[gauge{objectCount, ".segment"}] == 0 {
+	if !slices.ContainsFunc(c.world.store.keys(""), func(key string) bool { return strings.HasSuffix(key, ".segment") }) {
 		c.Fatal("nothing is tiered")
 	}
 }
@@ -67,7 +69,7 @@ func TestDeletedTopics(t *testing.T) {
 	for name, test := range map[string]func(*calendar){
 		"come back whole": undeleteWhole, "end waits": deletionEndsWaits, "expire": deletedTopicsExpire,
 		"free a short disk": deletedTopicsFreeDisk, "harm nothing while offline": deletedTopicIsOffline,
-		"do not count for health": deletedTopicIsNotReported,
+		"do not count for health": deletedTopicIsNotReported, "drop no batch under a new name": renameRestartsSequences,
 	} {
 		t.Run(name, func(t *testing.T) { test(newCalendar(t, 0)) })
 	}
@@ -202,4 +204,28 @@ func deletedTopicIsNotReported(c *calendar) {
 		c.Errorf("%d partitions are under-replicated, and %d before the deletion", got, before)
 	}
 	c.wantKept("with a broker down", topic)
+}
+
+func renameRestartsSequences(c *calendar) {
+	p := c.call(&protocol.InitProducerRequest{}).(*protocol.InitProducerResponse)
+	c.write("plain", "", p.Producer, p.Epoch)
+	c.undelete(c.hide("plain"), "back")
+	c.run(time.Second)
+	builder := batch.NewBuilder(batch.None)
+	for range 2 {
+		builder.Append(c.world.scheduler.rightNow(), nil, []byte("new"), nil)
+	}
+	b, err := builder.Build(p.Producer, p.Epoch, 0)
+	must(c.T, err)
+	if c.call(&protocol.ProduceRequest{
+		Topic: "back", Acks: protocol.AcksQuorum,
+		Partitions: []protocol.ProducePartition{{Batch: b, ExpectEnd: protocol.NoOffset}},
+	}, protocol.CodeOutOfOrderSequence) != nil {
+		c.Error("a new batch was acknowledged as a duplicate")
+	}
+	for range 2 { // the second is a retry
+		if got := c.write("back", "", p.Producer, p.Epoch+1); got != 2 {
+			c.Errorf("the next epoch's batch has offset %d, want 2", got)
+		}
+	}
 }

@@ -129,6 +129,8 @@ type Topic struct {
 	// Tiered is set once RemoteStorageEnable has been true, and is never cleared: from then on the
 	// bucket may hold objects of the topic.
 	Tiered bool
+	// Renamed is when the topic was last undeleted under another name, or 0.
+	Renamed id.Timestamp
 }
 
 // empty returns the state before the first command.

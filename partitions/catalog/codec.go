@@ -61,7 +61,7 @@ import (
 //	46 KeepDeletedTopics (no body)
 //	47 HideTopic        topic uvarint | at varint
 //	48 PurgeDeleted     topic uvarint | version varint
-//	49 UndeleteTopic    topic uvarint | name string | allow new readers bool
+//	49 UndeleteTopic    topic uvarint | name string | allow new readers bool | at varint
 //
 //	string     uvarint length, bytes
 //	settings   uvarint n, n × (string name, string value), names ascending

@@ -143,7 +143,7 @@ var golden = []struct {
 	{KeepDeletedTopics{}, "012e"},
 	{HideTopic{Topic: 16, At: 5}, "012f" + "10" + "0a"},
 	{PurgeDeleted{Topic: 16, Version: 3}, "0130" + "10" + "06"},
-	{UndeleteTopic{Topic: 16, Name: "a", AllowNewReaders: true}, "0131" + "10" + "0161" + "01"},
+	{UndeleteTopic{Topic: 16, Name: "a", AllowNewReaders: true, At: 5}, "0131" + "10" + "0161" + "01" + "0a"},
 }
 
 func TestCommandBytes(t *testing.T) {

@@ -23,7 +23,8 @@ func (c PurgeDeleted) encode(b []byte) []byte {
 }
 
 func (c UndeleteTopic) encode(b []byte) []byte {
-	return appendBool(appendString(binary.AppendUvarint(b, uint64(c.Topic)), string(c.Name)), c.AllowNewReaders)
+	b = appendString(binary.AppendUvarint(b, uint64(c.Topic)), string(c.Name))
+	return binary.AppendVarint(appendBool(b, c.AllowNewReaders), int64(c.At))
 }
 
 func decodeDeletionCommand(kind commandKind, r *reader) Command {
@@ -37,7 +38,9 @@ func decodeDeletionCommand(kind commandKind, r *reader) Command {
 	case kindPurgeDeleted:
 		return PurgeDeleted{Topic: topic, Version: id.Offset(r.varint())}
 	case kindUndeleteTopic:
-		return UndeleteTopic{Topic: topic, Name: id.Topic(r.string()), AllowNewReaders: r.bool()}
+		return UndeleteTopic{
+			Topic: topic, Name: id.Topic(r.string()), AllowNewReaders: r.bool(), At: id.Timestamp(r.varint()),
+		}
 	}
 	return DeleteTopic{Topic: topic}
 }
@@ -48,6 +51,7 @@ func decodeDeletionCommand(kind commandKind, r *reader) Command {
 //	| uvarint n, n × (topic | tiered bool | inherited: settings | at varint | version varint), ids ascending
 //	| uvarint n, n × (queue id uvarint | name string | topic uvarint | opened varint | partitions varint
 //	  | earliest bool), ids ascending
+//	| for each of StoredTopics: renamed varint
 func (s *State) encodeDeleted(b []byte, format byte) []byte {
 	b = binary.AppendUvarint(appendBool(b, s.keepsDeleted), s.Undeletions)
 	b = binary.AppendUvarint(b, uint64(s.Deleted.Len()))
@@ -59,6 +63,9 @@ func (s *State) encodeDeleted(b []byte, format byte) []byte {
 	for queue, q := range s.queueIndex.suspended.All() {
 		b = appendString(binary.AppendUvarint(b, uint64(queue)), q.name)
 		b = q.opened.encode(binary.AppendUvarint(b, uint64(q.topic)))
+	}
+	for t := range s.StoredTopics() {
+		b = binary.AppendVarint(b, int64(t.Renamed))
 	}
 	return b
 }
@@ -91,5 +98,8 @@ func (s *State) decodeDeleted(r *reader, format byte) {
 			return
 		}
 		s.queueIndex.suspended, lastQueue = s.queueIndex.suspended.With(queue, q), queue
+	}
+	for t := range s.StoredTopics() {
+		t.Renamed = id.Timestamp(r.varint()) // no other state shares the topic yet
 	}
 }

@@ -59,7 +59,8 @@ const goldenSnapshotDeleted = "" +
 	"3a2f2f7265636f7264732f74726f7570650000010000000201017100000000000000000000000000000000000000010001120163a413" +
 	"18010000011572656d6f74652e73746f726167652e656e61626c65047472756502010407000000000000000104070000000000000000" +
 	"000c0c000000010508000000000000000105080000000000000000000c0c00000001010c726574656e74696f6e2e6d7304313030300a" +
-	"120101017112000400"
+	"120101017112000400" +
+	"0000000000"
 
 func TestUndeletedTopicHasItsSettingsAndQueues(t *testing.T) {
 	s := keeping(t)
@@ -85,8 +86,10 @@ func TestUndeletedTopicHasItsSettingsAndQueues(t *testing.T) {
 
 	s.want(UndeleteTopic{Topic: was.ID}, ErrTopicExists)
 	s.want(UndeleteTopic{Topic: was.ID, Name: "__groups"}, ErrInvalidName)
-	if back := s.want(UndeleteTopic{Topic: was.ID, Name: "d"}, nil).Topic; back.Effective() != was.Effective() {
-		t.Errorf("settings %+v, want %+v", back.Effective(), was.Effective())
+	want := was.Effective()
+	want.Renamed = first.At
+	if back := s.want(UndeleteTopic{Topic: was.ID, Name: "d"}, nil).Topic; back.Effective() != want {
+		t.Errorf("settings %+v, want %+v", back.Effective(), want)
 	}
 	s.wantQueues("q/18", "deleted")
 

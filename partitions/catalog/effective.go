@@ -45,6 +45,7 @@ func (t *Topic) Effective() partitions.Settings {
 			e.Retention.BySize, e.Retention.Bytes = true, n
 		}
 	}
+	e.Renamed = t.Renamed
 	if t.Tiered {
 		e.Tiering = t.tiering()
 	}

@@ -18,6 +18,7 @@ type UndeleteTopic struct {
 	Name  id.Topic // empty for the name that it had
 	// AllowNewReaders skips the checks that return ErrNewReaders.
 	AllowNewReaders bool
+	At              id.Timestamp
 }
 
 // Check returns the error with which a state would reject the command, or nil. It is ErrLevel,
@@ -43,6 +44,9 @@ func (c UndeleteTopic) apply(next *State) (Result, error) {
 	if readers := next.Security.newReaders(d.Topic.Name, t.Name); len(readers) > 0 && !c.AllowNewReaders {
 		return Result{}, fmt.Errorf("the ACLs may let %s read topic %q, but not topic %q: %w",
 			sample(readers), t.Name, d.Topic.Name, ErrNewReaders)
+	}
+	if t.Name != d.Topic.Name {
+		t.Renamed = max(c.At, d.At)
 	}
 	next.Deleted = next.Deleted.Without(t.ID)
 	next.Undeletions++

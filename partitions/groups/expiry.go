@@ -65,15 +65,20 @@ func (c *Coordinator) expireGroups() {
 // requestPurges asks to purge the older half of the deleted topics with commits here, if commits count toward a
 // limit that is near.
 func (c *Coordinator) requestPurges() {
-	near := func(u partitions.LimitUsage) bool {
-		return u.Near() && (u.Limit == partitions.LimitGroups || u.Limit == partitions.LimitAllGroupBytes ||
-			u.Limit == partitions.LimitGroupBytes)
-	}
-	if c.topics == nil || c.topics.Deleted.Len() == 0 || !slices.ContainsFunc(c.AppendLimitUsage(nil), near) {
+	if c.topics == nil || c.topics.Deleted.Len() == 0 {
 		return
 	}
+	all, inLargest := false, map[id.TopicID]bool{}
+	for _, u := range c.AppendLimitUsage(nil) {
+		all = all || u.Near() && (u.Limit == partitions.LimitGroups || u.Limit == partitions.LimitAllGroupBytes)
+		if g := c.machine.groups[u.Group]; g != nil && u.Near() && u.Limit == partitions.LimitGroupBytes {
+			for _, o := range g.Commits {
+				inLargest[o.Partition.Topic] = true
+			}
+		}
+	}
 	read := slices.DeleteFunc(c.topics.DeletedTopics(), func(d *catalog.DeletedTopic) bool {
-		return c.machine.topics[d.Topic.ID] == 0
+		return c.machine.topics[d.Topic.ID] == 0 || !all && !inLargest[d.Topic.ID]
 	})
 	for _, d := range read[:(len(read)+1)/2] {
 		c.sweep.purges = append(c.sweep.purges, d.Topic.ID)
