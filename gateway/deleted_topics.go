@@ -13,14 +13,18 @@ import (
 	"troupe/partitions/id"
 )
 
-// deletedTopicBytes is an upper bound on the size of an encoded protocol.DeletedTopic.
+// deletedTopicBytes is an upper bound on the size of an encoded protocol.DeletedTopic without its nodes.
 const deletedTopicBytes = catalog.MaxNameBytes + 160
 
 var listDeletedTopicsAPI = api{
 	number: protocol.APIListDeletedTopics, ordering: afterChanges,
 	needs: access.Needs{Topic: catalog.OperationDescribe}, run: by((*Session).listDeletedTopics),
 	size: sized(func(_ *Session, _ *protocol.ListDeletedTopicsRequest, state *catalog.State) int {
-		return deletedTopicBytes * state.Deleted.Len()
+		n := 0
+		for d := range state.Deleted.Values() {
+			n += deletedTopicBytes + memberBytes*len(nodesWithReplicas(d.Topic))
+		}
+		return n
 	}),
 }
 
@@ -61,11 +65,22 @@ func (s *Session) listDeletedTopics(c call, r *protocol.ListDeletedTopicsRequest
 		for i, d := range deleted {
 			resp.Topics[i] = protocol.DeletedTopic{
 				Topic: string(d.Topic.Name), TopicID: d.Topic.ID, Partitions: int32(len(d.Topic.Partitions)),
-				Deleted: d.At, Expires: d.At + id.Timestamp(period),
+				Deleted: d.At, Expires: d.At + id.Timestamp(period), Nodes: nodesWithReplicas(d.Topic),
 			}
 			s.measureDeleted(&resp.Topics[i], d.Topic.Compacted(), all.Done)
 		}
 	})
+}
+
+func nodesWithReplicas(t *catalog.Topic) (nodes []id.Node) {
+	for _, a := range t.Partitions {
+		for _, p := range a.All() {
+			if !slices.Contains(nodes, p.Node) {
+				nodes = append(nodes, p.Node)
+			}
+		}
+	}
+	return nodes
 }
 
 // measureDeleted sums up the records and bytes of a topic's partitions.
@@ -148,6 +163,10 @@ func (s *Session) undeleteTopic(c call, r *protocol.UndeleteTopicRequest, seen e
 
 func (s *Session) purgeDeletedTopic(c call, r *protocol.PurgeDeletedTopicRequest, seen exchange.CatalogView) {
 	s.resolveDeleted(c, seen, r.Topic, r.TopicID, func(broker exchange.Undeleter, d *catalog.DeletedTopic) {
+		if err := s.broker.Catalog().CheckDeletionEnabled(); err != nil {
+			c.reject(s.clientError(subject(r.Topic), err))
+			return
+		}
 		broker.PurgeDeleted(d.Purge(), func(err error) {
 			if err != nil {
 				c.reject(s.clientError(subject(r.Topic), err))

@@ -42,7 +42,7 @@ func (s *Session) describeTopic(c call, r *protocol.DescribeTopicRequest, seen e
 		Partitions: make([]protocol.DescribedPartition, len(selected)),
 		Compacted:  topic.Compacted(), PartitionCount: int32(len(topic.Partitions)), Mirror: mirrorPhase(topic),
 	}
-	if seen.Keeps(topic) {
+	if broker := exchange.UndeleterOf(s.broker); broker != nil && seen.Keeps(topic) && broker.HasRoomToKeep(topic) {
 		resp.UndeleteMillis = seen.DeletedRetention().Milliseconds()
 	}
 	if s.identity.May(seen.Security, catalog.OperationDescribeConfigs, catalog.ResourceTopic, r.Topic) {

@@ -142,7 +142,11 @@ func TestDeleteFreesAFullDisk(t *testing.T) {
 	lines := strings.Repeat(strings.Repeat("x", 1000)+"\n", 2000)
 	c.run(strings.Repeat(lines, 6), "produce pets --compression none", cli.ExitOK)
 	fill(t, disk)
-	c.run("", "topic delete pets", cli.ExitOK)
+	await(t, c.broker, "a measurement of the disk", func(broker *client.Client) (bool, error) {
+		topic, err := broker.DescribeTopic(t.Context(), "pets")
+		return err == nil && topic.UndeleteMillis == 0, err
+	})
+	c.run("", "topic delete pets", cli.ExitOK, "permanently deletes")
 	await(t, c.broker, "the purge", func(broker *client.Client) (bool, error) {
 		listed, err := broker.ListDeletedTopics(t.Context(), "")
 		return err == nil && len(listed.Topics) == 0, err

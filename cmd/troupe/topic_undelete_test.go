@@ -70,4 +70,7 @@ func TestCopiesKeepThePeriodOfDeletedTopics(t *testing.T) {
 	temporary.run("", "topic create orders", cli.ExitOK)
 	lasting.run("", "migrate run --until-caught-up --from "+source.Kafka, cli.ExitOK)
 	lasting.run("", "topic list --deleted", cli.ExitOK, erases)
+	temporary.run("", "cluster settings --set deleted.topic.retention.ms=2h", cli.ExitOK)
+	lasting.run("", "migrate run --until-caught-up --from "+source.Kafka, cli.ExitOK)
+	lasting.run("", "cluster settings", cli.ExitOK, "deleted.topic.retention.ms 7200000")
 }

@@ -182,7 +182,7 @@ func (t *topics) merge(meta *protocol.MetadataTopic, at map[id.Node]string, cata
 		old.updateLeaders(meta.Partitions, at)
 		return old
 	}
-	if old != nil && (!same || n < len(old.producers)) {
+	if old != nil && (!same || n < len(old.producers)) || old == nil && t.knowsID(meta.TopicID) {
 		t.identity = newIdentitySource()
 	}
 	merged := &topic{name: meta.Topic, id: meta.TopicID, producers: make([]*partitionProducer, n), leaders: make([]leaderHint, n), size: new(batchSize)}
@@ -209,6 +209,17 @@ func (t *topics) merge(meta *protocol.MetadataTopic, at map[id.Node]string, cata
 		endProducers(old, recreated(old.name))
 	}
 	return merged
+}
+
+// knowsID reports whether a topic is cached under any name. If it was undeleted under another, its
+// partitions have seen the sequence numbers that new partition producers start with.
+func (t *topics) knowsID(topicID id.TopicID) bool {
+	for _, known := range *t.known.Load() {
+		if known.id == topicID {
+			return true
+		}
+	}
+	return false
 }
 
 // forget drops a topic and ends its partition producers, if it has the given ID. An ID of 0 matches

@@ -8,6 +8,8 @@ import (
 // Undeleter is an optional interface of a Broker that keeps deleted topics for a while. actors.Router
 // implements it. Callers must write the audit log.
 type Undeleter interface {
+	// HasRoomToKeep reports false if a disk is so short of space that the topic may be purged at once.
+	HasRoomToKeep(t *catalog.Topic) bool
 	UndeleteTopic(c catalog.UndeleteTopic, done func(*catalog.Topic, error))
 	// PurgeTopic deletes a live topic without keeping it.
 	PurgeTopic(topic id.TopicID, done func(error))

@@ -21,8 +21,9 @@ type DeletedTopic struct {
 	Deleted, Expires id.Timestamp
 	Partitions       int32
 	Records          int64
-	Bytes            int64 // on the disk of one replica of each partition
-	Uncounted        int32 // unavailable partitions, which Records and Bytes leave out
+	Bytes            int64     // on the disk of one replica of each partition
+	Uncounted        int32     // unavailable partitions, which Records and Bytes leave out
+	Nodes            []id.Node // the brokers that have replicas of it
 }
 
 // UndeleteTopicRequest brings a deleted topic back.
@@ -57,7 +58,7 @@ func (m *DeletedTopic) layout() []field {
 		textField("topic", &m.Topic), topicIDField(&m.TopicID),
 		intField("deleted", &m.Deleted, 0), intField("expires", &m.Expires, 0),
 		intField("partitions", &m.Partitions, 0), intField("records", &m.Records, 0),
-		intField("bytes", &m.Bytes, 0), intField("uncounted", &m.Uncounted, 0),
+		intField("bytes", &m.Bytes, 0), intField("uncounted", &m.Uncounted, 0), nodesField("nodes", &m.Nodes),
 	}
 }
 

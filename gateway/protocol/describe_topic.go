@@ -36,7 +36,7 @@ type DescribeTopicResponse struct {
 	PartitionCount int32
 	// Mirror is as in MetadataTopic.
 	Mirror string
-	// UndeleteMillis is how long the topic could be undeleted at most. If it is 0, a deletion is final.
+	// UndeleteMillis is how long the topic could be undeleted at most. If it is 0, a deletion may be final.
 	UndeleteMillis int64
 }
 

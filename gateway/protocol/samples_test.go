@@ -114,6 +114,7 @@ func samples() []sample {
 		{"ListDeletedTopicsRequest", &ListDeletedTopicsRequest{Topic: "orders"}},
 		{"ListDeletedTopicsResponse", &ListDeletedTopicsResponse{UndeleteMillis: 60000, Topics: []DeletedTopic{{
 			Topic: "orders", TopicID: 17, Deleted: 1700000000000, Expires: 1700000060000, Partitions: 3, Records: 5, Bytes: 900, Uncounted: 1,
+			Nodes: []id.Node{1},
 		}}}},
 		{"UndeleteTopicRequest", &UndeleteTopicRequest{Topic: "orders", TopicID: 17, NewName: "old", AllowNewReaders: true}},
 		{"UndeleteTopicResponse", &UndeleteTopicResponse{Topic: "old", TopicID: 17, Catalog: 40}},

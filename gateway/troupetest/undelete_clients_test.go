@@ -114,6 +114,14 @@ func TestClientWritesToAnUndeletedTopic(t *testing.T) {
 	if err := c.ProduceSync(ctx, r); err != nil || r.Offset != 1 {
 		t.Errorf("got offset %d (%v), want 1", r.Offset, err)
 	}
+	admin.ok(c.DeleteTopic(ctx, "orders"))
+	admin.ok(c.ClusterSettings(ctx, map[string]string{catalog.DeleteTopicEnable: "false"}, nil))
+	admin.rejected(c.PurgeDeletedTopic(ctx, "orders", 0), client.CodeTopicDeletionDisabled)
+	admin.ok(c.UndeleteTopic(ctx, client.UndeleteTopicRequest{Topic: "orders", NewName: "old"}))
+	r = &client.Record{Topic: "old"}
+	if err := c.ProduceSync(ctx, r); err != nil || r.Offset != 2 {
+		t.Errorf("got offset %d (%v) under the new name, want 2", r.Offset, err)
+	}
 }
 
 func TestListOfDeletedTopicsHeedsACLs(t *testing.T) {
@@ -127,7 +135,7 @@ func TestListOfDeletedTopicsHeedsACLs(t *testing.T) {
 		admin.ok(c.DeleteTopic(ctx, topic))
 	}
 	listed, err := b.Client(t, client.WithLogin("ann", "a long password")).ListDeletedTopics(ctx, "")
-	if err != nil || len(listed.Topics) != 1 || listed.Topics[0].Topic != "orders" {
+	if err != nil || len(listed.Topics) != 1 || listed.Topics[0].Topic != "orders" || len(listed.Topics[0].Nodes) != 1 {
 		t.Errorf("got %+v (%v), want only orders", listed, err)
 	}
 }

@@ -96,16 +96,19 @@ func (p *Pass) CopyUsers(ctx context.Context, source, target *client.ExportMetad
 	return nil
 }
 
-// CopySettings sets the cluster settings that the target lacks.
+// CopySettings sets the cluster settings that the target lacks. The period of deleted topics follows the source.
 func (p *Pass) CopySettings(ctx context.Context, source, target *client.ExportMetadataResponse) error {
 	inUse := slices.ContainsFunc(target.Topics, func(t client.ExportedTopic) bool { return !isMirroring(t) })
 	issuer, missing := target.Settings[catalog.OIDCIssuer], map[string]string{}
-	for name, value := range catalog.SettingsOfCopy(source.Settings, source.DefaultSettings, target.DefaultSettings) {
+	current := map[string]string{}
+	maps.Copy(current, target.DefaultSettings)
+	maps.Copy(current, target.Settings)
+	for name, value := range catalog.SettingsOfCopy(source.Settings, source.DefaultSettings, current) {
 		have, set := target.Settings[name]
 		reason := ""
 		switch isOIDC := strings.HasPrefix(name, "oidc."); {
 		case set && (have == value || name == catalog.RemoteStorageURL):
-		case set:
+		case set && name != catalog.DeletedTopicRetention: // an earlier pass may have stored the source's default
 			reason = "the target keeps its own value"
 		case name == catalog.RemoteStorageURL:
 			reason = "the target needs a bucket of its own"

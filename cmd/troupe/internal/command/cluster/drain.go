@@ -4,6 +4,7 @@ import (
 	"context"
 	"errors"
 	"fmt"
+	"slices"
 	"strings"
 	"time"
 
@@ -12,6 +13,7 @@ import (
 	"troupe/cmd/troupe/health"
 	"troupe/cmd/troupe/internal/cli"
 	"troupe/cmd/troupe/internal/cli/view"
+	"troupe/cmd/troupe/internal/loss"
 	"troupe/cmd/troupe/terminal"
 	"troupe/gateway/client"
 	"troupe/gateway/protocol"
@@ -184,7 +186,7 @@ cancel with
 				if err != nil {
 					return err
 				}
-				if err := broker.DismissNode(c.Context(), node); err != nil {
+				if err := dismiss(c.Context(), s, broker, node); err != nil {
 					return err
 				}
 				return view.PrintNode(s, "broker %v was decommissioned; "+afterDecommission(cluster, node), node)
@@ -194,7 +196,21 @@ cancel with
 	command.Flags().BoolVar(&wait, "wait", true,
 		"wait until the broker is drained, then remove it; --wait=false only starts the drain")
 	command.Flags().BoolVar(&acceptLoss, "accept-loss", false, "remove a broker that may hold the newest records")
+	s.YesFlag(command)
 	return command
+}
+
+// dismiss removes a drained broker. It first names the deleted topics that are still there, which that purges.
+func dismiss(ctx context.Context, s *cli.Session, broker *client.Client, node id.Node) error {
+	var preview view.Preview
+	if listed, err := broker.ListDeletedTopics(ctx, ""); err == nil { // they never block a decommission
+		for _, t := range listed.Topics {
+			if slices.Contains(t.Nodes, node) {
+				preview.Losses = append(preview.Losses, loss.OfDeleted(t))
+			}
+		}
+	}
+	return preview.Run(ctx, s, broker, func() error { return broker.DismissNode(ctx, node) })
 }
 
 // checkNotNewest returns an error if a broker stays away because the others run on older data.
