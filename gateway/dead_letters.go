@@ -61,6 +61,7 @@ func (s *Session) redriveLetters(c call, r *protocol.RedriveLettersRequest, seen
 	step := s.newRedrive(seen, r.Queue, r.Missing, r.Cursor)
 	step.Chosen, step.Discard = true, r.Discard
 	s.queues.Redrive(step, func(err error) {
+		s.auditRedrive(step)
 		c.reply(&protocol.RedriveLettersResponse{
 			RedriveQueueResponse: s.redriveResponse(topic, step, err), Discarded: step.Discarded,
 		})
@@ -86,6 +87,21 @@ func (s *Session) newRedrive(seen exchange.CatalogView, queue string, missing pr
 		Allowed: func(op catalog.Operation, topic id.Topic) error {
 			return s.identity.Require(seen.Security, op, catalog.ResourceTopic, string(topic))
 		},
+	}
+}
+
+// auditRedrive logs the letters that a step has finished without their original records. The broker
+// logs the others.
+func (s *Session) auditRedrive(step *exchange.Redrive) {
+	if step.Copied > 0 {
+		s.identity.TellChange("dead letters redriven", "queue", step.Queue, "copies", step.Copied)
+	}
+	n := step.Discarded
+	if step.Missing == protocol.MissingDiscard {
+		n += step.Gone
+	}
+	if n > 0 {
+		s.identity.TellChange("dead letters discarded", "queue", step.Queue, "records", n)
 	}
 }
 

@@ -121,7 +121,10 @@ func (s *Session) redriveQueue(c call, r *protocol.RedriveQueueRequest, seen exc
 		return
 	}
 	step := s.newRedrive(seen, r.Queue, r.Missing, r.Cursor)
-	s.queues.Redrive(step, func(err error) { c.reply(new(s.redriveResponse(topic, step, err))) })
+	s.queues.Redrive(step, func(err error) {
+		s.auditRedrive(step)
+		c.reply(new(s.redriveResponse(topic, step, err)))
+	})
 }
 
 // deadLetterTopic returns the dead-letter topic of a queue, if the client may read both.

@@ -29,6 +29,7 @@ type Audit struct {
 // freely, or each name would get its own line.
 type event struct {
 	what, user, client string
+	topic              string // only of an existing topic
 	cause              tokenCause
 	operation          catalog.Operation
 	resource           catalog.ResourceType
@@ -104,3 +105,14 @@ func (i *Identity) TellChange(what string, attributes ...any) {
 		a.log.Info(what, slog.Group("audit", append([]any{"user", i.User(), "client", i.peer.Host}, attributes...)...))
 	}
 }
+
+// TellRoutineChange logs a change that clients make to an existing topic all the time, at most once per
+// auditInterval.
+func (i *Identity) TellRoutineChange(now time.Duration, what, topic string, attributes ...any) {
+	e := i.event(what)
+	e.topic = topic
+	i.policy.Audit.count(now, e, slog.LevelInfo, append([]any{"topic", topic}, attributes...)...)
+}
+
+// Audited reports whether the client's changes are logged.
+func (i *Identity) Audited() bool { return i != nil && i.policy.Audit != nil }

@@ -9,15 +9,16 @@ import (
 )
 
 // Audited returns a broker that writes to the audit log every change that one client makes to
-// users, ACLs, topics, queues and the cluster.
+// users, ACLs, topics, groups, queues and the cluster.
 func Audited(b Broker, by *access.Identity) Broker {
-	return &audited{FullBroker: withAllRoles(b), original: b, by: by}
+	return &audited{FullBroker: withAllRoles(b), original: b, by: by, groups: groupAudit{broker: b, by: by}}
 }
 
 type audited struct {
 	FullBroker
 	original Broker // as passed to Audited
 	by       *access.Identity
+	groups   groupAudit
 }
 
 // optional returns an interface that b may implement in addition to FullBroker, or nil. It looks

@@ -119,6 +119,7 @@ type election struct {
 	preferred partitions.Placed
 	deadline  time.Duration // as Moment.Elapsed
 	retried   bool
+	logged    bool // in the audit log
 	result    *kmsg.ElectLeadersResponseTopicPartition
 	done      func()
 }
@@ -151,6 +152,11 @@ func (e *election) begin(kind int8, view View) {
 func (e *election) transfer() {
 	cfg := &e.session.cfg
 	cfg.Broker.TransferLeader(e.partition, e.preferred.Replica, func(leads bool, err error) {
+		if t := cfg.Broker.Catalog().Topics.At(e.partition.Topic); t != nil && !leads && err == nil && !e.logged {
+			e.logged = true
+			cfg.Identity.TellChange("leader election requested", "topic", string(t.Name), "partition", e.partition.Number,
+				"broker", e.preferred.Node.String())
+		}
 		switch {
 		case leads && !e.retried:
 			e.fail(codeElectionNotNeeded, "the preferred replica is already the leader")
