@@ -8,6 +8,7 @@ import (
 	"strings"
 	"time"
 
+	"troupe/cmd/troupe/internal/position"
 	"troupe/gateway/protocol"
 	"troupe/partitions/catalog"
 )
@@ -149,15 +150,35 @@ func (v *visit) describeGroup(name string, reset groupReset) error {
 	})
 }
 
-// deleteGroup deletes a group whose name was typed.
+// deleteGroup deletes a group whose name was typed. If the form has the field "undo", the response
+// shows how to bring its offsets back.
 func (v *visit) deleteGroup() error {
 	name := v.r.URL.Query().Get("name")
 	err := error(&formError{"group not deleted: the name you typed does not match the group name"})
+	var undo []string
 	if v.typed(name) {
+		undo = v.undoDeletion(name)
 		err = v.request(v.r.Context(), &protocol.DeleteGroupRequest{Group: name}, new(protocol.DeleteGroupResponse))
 	}
 	if err != nil {
 		return v.redisplay(err, func() error { return v.describeGroup(name, groupReset{}) })
 	}
-	return v.redirect("/groups?done=group-deleted")
+	if len(undo) == 0 || !v.r.PostForm.Has("undo") {
+		return v.redirect("/groups?done=group-deleted")
+	}
+	return v.show("group-deleted", &pageData{Title: name, Section: "groups", Data: undo})
+}
+
+// undoDeletion returns the commands that commit a group's present offsets. It returns none if the user
+// cannot read them; the audit log has them anyway.
+func (v *visit) undoDeletion(group string) []string {
+	req, resp := &protocol.GroupOffsetsRequest{Group: group, IgnorePending: true}, new(protocol.GroupOffsetsResponse)
+	if v.request(v.r.Context(), req, resp) != nil {
+		return nil
+	}
+	var old []protocol.OffsetCommit
+	for _, o := range resp.Offsets {
+		old = append(old, protocol.OffsetCommit{Topic: o.Topic, Partition: o.Partition, Offset: o.Offset})
+	}
+	return position.UndoCommands(shell(group), v.brokerFlag(), old)
 }

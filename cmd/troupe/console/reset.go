@@ -23,6 +23,7 @@ type groupReset struct {
 	Form    resetForm
 	Targets []*lagRow // nil unless the page shows a preview or a result
 	Preview *preview  // nil for a result
+	Undo    []string  // for a result: the commands that undo it
 }
 
 // resetGroup resets a group's offsets if its name was typed. Otherwise it shows a preview.
@@ -53,7 +54,11 @@ func (v *visit) resetGroup() error {
 		if shown == nil { // without a preview, a reload would repeat a shift
 			return v.redirect(groupPath(name) + "&done=reset")
 		}
-		return v.describeGroup(name, groupReset{Targets: rows})
+		var old []protocol.OffsetCommit
+		for _, r := range rows {
+			old = append(old, protocol.OffsetCommit{Topic: r.Topic, Partition: r.Partition, Offset: r.Committed})
+		}
+		return v.describeGroup(name, groupReset{Targets: rows, Undo: position.UndoCommands(shell(name), v.brokerFlag(), old)})
 	}
 	return v.describeGroup(name, groupReset{Form: form, Targets: rows, Preview: resetPreview(form, targets)})
 }

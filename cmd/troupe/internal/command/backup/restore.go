@@ -25,7 +25,7 @@ If a topic's name is taken, restore it under another name with --topic and --as.
 without members are copied to the new name. Its queues are not restored.
 
 Schemas keep their IDs. With --topic, only the subjects that those topics need are restored. To bring back lost
-schemas while the topics exist, use --schemas-only.
+schemas while the topics exist, use --schemas-only. To bring back one consumer group, use --group.
 
 Clients cannot use a topic until its restore has finished. Run the same command again to resume an interrupted
 restore. Retention and compaction stay suspended until you run "troupe restore confirm".`
@@ -33,7 +33,7 @@ restore. Retention and compaction stay suspended until you run "troupe restore c
 // RestoreCommand returns `troupe restore`.
 func RestoreCommand(s *cli.Session) *cobra.Command {
 	var o backup.RestoreOptions
-	var rate string
+	var rate, group string
 	var number int
 	var bucket cli.BucketFlags
 	command := &cobra.Command{
@@ -43,20 +43,15 @@ func RestoreCommand(s *cli.Session) *cobra.Command {
 		Example: `  troupe restore /mnt/backups/prod --secret-file secret
   troupe restore s3://backups/prod --topic orders --replicas 1
   troupe restore /mnt/backups/prod --topic orders --as orders-old
+  troupe restore /mnt/backups/prod --group billing
   troupe restore confirm`,
 		Args: oneBackupDirectory,
 		RunE: func(c *cobra.Command, arguments []string) (err error) {
 			if o.Rate, err = cli.ParseRate(rate); err != nil {
 				return err
 			}
-			if r := o.Replicas; r != 0 && r != 1 && r != 3 && r != 5 {
-				return terminal.Usagef("invalid value %d for --replicas: must be 1, 3 or 5", r)
-			}
-			if c.Flags().Changed("as") && o.As == "" {
-				return terminal.Usagef("--as is empty; it must be a topic name")
-			}
-			if o.As != "" && len(o.Topics) != 1 {
-				return terminal.Usagef("--as requires exactly one --topic")
+			if err := checkRestoreFlags(c, o, group); err != nil {
+				return err
 			}
 			l, err := locate(c, &bucket, arguments[0])
 			if err != nil {
@@ -69,6 +64,9 @@ func RestoreCommand(s *cli.Session) *cobra.Command {
 			}
 			return s.WithClient(c.Context(), func(broker *client.Client) error {
 				o.Observer, o.Authenticated = observer, s.User.User != "" || s.User.Certificate != nil || s.User.Token != nil
+				if group != "" {
+					return restoreGroup(c.Context(), s, broker, m, group, o)
+				}
 				o.Operator = s.User.Operator()
 				done, err := d.Restore(c.Context(), broker, m, o)
 				written := observer.finish()
@@ -91,10 +89,28 @@ func RestoreCommand(s *cli.Session) *cobra.Command {
 	flags.BoolVar(&o.NoTiering, "no-tiering", false,
 		"turn off tiered storage for the restored topics, and keep all their records on the brokers' disks")
 	flags.BoolVar(&o.SchemasOnly, "schemas-only", false, "restore only the schema registry")
+	flags.StringVar(&group, "group", "", "restore only the offsets and settings of the consumer group with this `NAME`")
 	flags.BoolVar(&o.DryRun, "dry-run", false, "verify the backup and check the cluster, but change nothing")
 	bucket.Register(flags)
 	command.AddCommand(restoreConfirmCommand(s))
 	return command
+}
+
+// checkRestoreFlags rejects invalid values and combinations of restore's flags.
+func checkRestoreFlags(c *cobra.Command, o backup.RestoreOptions, group string) error {
+	switch r := o.Replicas; {
+	case r != 0 && r != 1 && r != 3 && r != 5:
+		return terminal.Usagef("invalid value %d for --replicas: must be 1, 3 or 5", r)
+	case c.Flags().Changed("group") && group == "":
+		return terminal.Usagef("--group is empty; it must be a group name")
+	case group != "" && (o.As != "" || r != 0 || o.AllAccess || o.SchemasOnly):
+		return terminal.Usagef("--group cannot be combined with --as, --replicas, --all-access or --schemas-only")
+	case c.Flags().Changed("as") && o.As == "":
+		return terminal.Usagef("--as is empty; it must be a topic name")
+	case o.As != "" && len(o.Topics) != 1:
+		return terminal.Usagef("--as requires exactly one --topic")
+	}
+	return nil
 }
 
 func showRestore(s *cli.Session, m *backup.Manifest, r *backup.Restored, written transferred,

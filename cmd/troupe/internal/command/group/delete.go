@@ -22,7 +22,7 @@ func groupDeleteCommand(s *cli.Session) *cobra.Command {
 		Use:   "delete GROUP",
 		Short: "Delete a consumer group and its committed offsets",
 		Long: `Delete a consumer group and its committed offsets. The group must have no members.
-Consumers that join it later start from their configured start position.
+Consumers that join it later start from their configured start position. The command prints how to undo it.
 
 With --topic, only the offsets in that topic are deleted, which removes it from the group's lag. The group can have
 members, as long as none of them subscribes to the topic.`,
@@ -41,17 +41,29 @@ members, as long as none of them subscribes to the topic.`,
 				if len(topics) > 0 {
 					return deleteGroupOffsets(c.Context(), s, broker, arguments[0], topics)
 				}
-				if err := broker.DeleteGroup(c.Context(), arguments[0]); err != nil {
-					return explainGroupInUse(err)
-				}
-				return s.Resultf(map[string]any{"group": arguments[0], "deleted": true},
-					"deleted group %s\n", view.Printable(arguments[0]))
+				return deleteGroup(c.Context(), s, broker, arguments[0])
 			})
 		},
 	}
 	command.Flags().StringSliceVar(&topics, "topic", nil, "delete only the offsets in this topic (repeatable)")
 	s.CompleteTopicFlag(command, "topic")
 	return command
+}
+
+func deleteGroup(ctx context.Context, s *cli.Session, broker *client.Client, group string) error {
+	// The deletion does not depend on this read, which an ACL can deny.
+	committed, readErr := broker.GroupOffsetsNoWait(ctx, group)
+	if err := broker.DeleteGroup(ctx, group); err != nil {
+		return explainGroupInUse(err)
+	}
+	if readErr != nil {
+		fmt.Fprintf(s.Problems, "the old offsets are only in the broker's audit log: %v\n", readErr)
+	}
+	old := commitsOf(committed)
+	err := s.Resultf(map[string]any{"group": group, "deleted": true, "before": protocol.FormatOffsets(old)},
+		"deleted group %s\n", view.Printable(group))
+	printUndo(s, group, old)
+	return err
 }
 
 // deleteGroupOffsets deletes a group's committed offsets in some topics.
@@ -84,13 +96,19 @@ func deleteGroupOffsets(ctx context.Context, s *cli.Session, broker *client.Clie
 			err = explainGroupInUse(fmt.Errorf("cannot delete the offsets in topic %s: %w", r.Topic, r.Err))
 		}
 	}
+	old := slices.DeleteFunc(commitsOf(committed), func(o protocol.OffsetCommit) bool {
+		return !slices.Contains(deleted[o.Topic], o.Partition)
+	})
 	if s.Output == "json" {
-		return errors.Join(err, s.JSON(map[string]any{"group": group, "deleted": false, "deleted_offsets": deleted}))
+		return errors.Join(err, s.JSON(map[string]any{
+			"group": group, "deleted": false, "deleted_offsets": deleted, "before": protocol.FormatOffsets(old),
+		}))
 	}
 	if count > 0 {
 		fmt.Fprintf(s.Out, "deleted %s of group %s in %s\n", terminal.Plural(count, "offset"), view.Printable(group),
 			view.TopicsText(slices.Collect(maps.Keys(deleted))))
 	}
+	printUndo(s, group, old)
 	return err
 }
 

@@ -16,6 +16,7 @@ import (
 	"troupe/cmd/troupe/internal/position"
 	"troupe/cmd/troupe/terminal"
 	"troupe/gateway/client"
+	"troupe/gateway/protocol"
 	"troupe/partitions/id"
 )
 
@@ -23,6 +24,7 @@ import (
 type groupResetFlags struct {
 	to        string
 	shift     int64
+	offsets   string
 	topic     string
 	partition int32 // -1: all
 	dryRun    bool
@@ -36,17 +38,27 @@ func groupResetCommand(s *cli.Session) *cobra.Command {
 		Long: `Reset a consumer group's committed offsets. The group must have no members.
 
 By default, every partition with a committed offset is reset. Use --topic and --partition to select partitions.
-If the new offset is outside a partition's range, the partition's start or end offset is used instead.`,
+If the new offset is outside a partition's range, the partition's start or end offset is used instead.
+
+To undo a reset or a deletion, pass the old offsets to --offsets. Both commands print them, and the broker's audit log
+has them as "before". An offset of "none" is deleted, and one beyond the partition's end is an error.`,
 		Example: `  troupe group reset billing --to -1h --dry-run      # preview rewinding by one hour
   troupe group reset billing --to 2015-05-18 --topic orders
-  troupe group reset billing --shift -100            # rewind each partition by 100 offsets`,
+  troupe group reset billing --shift -100            # rewind each partition by 100 offsets
+  troupe group reset billing --offsets orders:0=40,1=none,refunds:0=7`,
 		Args:              oneGroup,
 		ValidArgsFunction: groupNames(s),
 		RunE: func(c *cobra.Command, arguments []string) error {
 			shifts := c.Flags().Changed("shift")
+			if c.Flags().Changed("offsets") {
+				if slices.ContainsFunc([]string{"to", "shift", "topic", "partition"}, c.Flags().Changed) {
+					return terminal.Usagef("--offsets cannot be combined with --to, --shift, --topic or --partition")
+				}
+				return resetToList(c.Context(), s, arguments[0], r)
+			}
 			if shifts == (r.to != "") {
 				return terminal.Usagef("specify either --to (start, end, an offset, a time such as 2015-05-17, " +
-					"or a relative time such as -1h) or --shift (a number of offsets)")
+					"or a relative time such as -1h), --shift (a number of offsets) or --offsets (a list)")
 			}
 			if r.partition >= 0 && r.topic == "" {
 				return terminal.Usagef("--partition %d requires --topic", r.partition)
@@ -66,6 +78,7 @@ If the new offset is outside a partition's range, the partition's start or end o
 	f := command.Flags()
 	f.StringVar(&r.to, "to", "", "new position: start, end, an offset, a time, or a relative time such as -1h or -7d")
 	f.Int64Var(&r.shift, "shift", 0, "number to add to each committed offset (negative to rewind)")
+	f.StringVar(&r.offsets, "offsets", "", "`LIST` of new offsets, as TOPIC:PARTITION=OFFSET,PARTITION=OFFSET,...")
 	f.StringVar(&r.topic, "topic", "",
 		"topic to reset; the group does not need to have consumed it (default: all topics with committed offsets)")
 	f.Int32VarP(&r.partition, "partition", "p", -1, "partition to reset (requires --topic); -1 resets all partitions")
@@ -147,8 +160,14 @@ func setOffsets(ctx context.Context, broker *client.Client, group string, offset
 }
 
 func printReset(s *cli.Session, group string, rows []view.ResetRow, dryRun bool) error {
+	var old []protocol.OffsetCommit
+	for _, r := range rows {
+		old = append(old, protocol.OffsetCommit{Topic: r.Topic, Partition: r.Partition, Offset: r.Was})
+	}
 	if s.Output == "json" {
-		return s.JSON(map[string]any{"group": group, "reset": !dryRun, "partitions": rows})
+		return s.JSON(map[string]any{
+			"group": group, "reset": !dryRun, "partitions": rows, "before": protocol.FormatOffsets(old),
+		})
 	}
 	done := "reset"
 	if dryRun {
@@ -157,11 +176,18 @@ func printReset(s *cli.Session, group string, rows []view.ResetRow, dryRun bool)
 	fmt.Fprintf(s.Out, "%s group %s in %s\n\n", done, view.Printable(group), terminal.Plural(int64(len(rows)), "partition"))
 	table := [][]string{}
 	for _, r := range rows {
-		before := "-"
-		if r.Was != cli.NoOffset {
-			before = strconv.FormatInt(int64(r.Was), 10)
-		}
-		table = append(table, []string{r.Topic, strconv.Itoa(int(r.Partition)), before, strconv.FormatInt(int64(r.Is), 10)})
+		table = append(table, []string{r.Topic, strconv.Itoa(int(r.Partition)), offsetOrDash(r.Was), offsetOrDash(r.Is)})
 	}
-	return s.Table([]string{"TOPIC", "PARTITION", "OLD OFFSET", "NEW OFFSET"}, table)
+	err := s.Table([]string{"TOPIC", "PARTITION", "OLD OFFSET", "NEW OFFSET"}, table)
+	if !dryRun {
+		printUndo(s, group, old)
+	}
+	return err
+}
+
+func offsetOrDash(o id.Offset) string {
+	if o == cli.NoOffset {
+		return "-"
+	}
+	return strconv.FormatInt(int64(o), 10)
 }

@@ -1,0 +1,81 @@
+package main
+
+import (
+	"strings"
+	"testing"
+
+	"troupe/cmd/troupe/internal/cli"
+	"troupe/gateway/troupetest"
+)
+
+// startBilling starts a broker with the group billing, and returns its --broker flag.
+func startBilling(t *testing.T) string {
+	at := "--broker=" + troupetest.Start(t, troupetest.WithTopic("orders", 2), troupetest.WithTopic("refunds", 1)).Addr()
+	must(t, "a\nb\nc\n", "produce", "orders", "--partition=0", at)
+	must(t, "a\nb\n", "produce", "refunds", at)
+	must(t, "", "group", "reset", "billing", "--offsets=orders:0=2,refunds:0=1", at)
+	return at
+}
+
+// billingIsAt checks all offsets of the group billing.
+func billingIsAt(offsets string) commandCase {
+	return commandCase{"group reset billing --to end --dry-run --output json", cli.ExitOK, `"before": "` + offsets + `"`}
+}
+
+func TestGroupChangesCanBeUndone(t *testing.T) {
+	at, unchanged := startBilling(t), billingIsAt("orders:0=2,refunds:0=1")
+	for _, change := range []string{"reset billing --to end --topic orders", "delete billing --topic refunds",
+		"delete billing"} {
+		got := troupe(t, "", strings.Fields("group "+change+" "+at)...)
+		_, undo, found := strings.Cut(got.problems, "\n  troupe ")
+		if !found || !strings.Contains(undo, "--broker") {
+			t.Fatalf("%s: %+v", change, got)
+		}
+		must(t, "", strings.Fields(undo)...)
+		runCases(t, at, []commandCase{unchanged})
+	}
+	runCases(t, at, []commandCase{
+		{"group reset billing --offsets=", cli.ExitUsage, "TOPIC:PARTITION=OFFSET"},
+		{"group reset billing --offsets orders:0=1 --to end", cli.ExitUsage, "cannot be combined"},
+		{"group reset billing --offsets orders:0=1,refunds:0=3", cli.ExitFailed, "refunds/0 ends at offset 2"},
+		{"group reset billing --offsets orders:0=1,9=0", cli.ExitFailed, "UNKNOWN_TOPIC"},
+		{"group reset billing --offsets orders:0=1 --dry-run", cli.ExitOK, "would reset"},
+		unchanged,
+		{"topic trim refunds --before end", cli.ExitOK, ""},
+		{"group reset billing --offsets refunds:0=0", cli.ExitOK, "no longer has offset 0"},
+		{"group delete billing --output json", cli.ExitOK, `"before": "orders:0=2,refunds:0=2"`},
+	})
+}
+
+func TestRestoreOneGroup(t *testing.T) {
+	at, dir := startBilling(t), t.TempDir()
+	restore, restored := "restore "+dir+" --group billing", billingIsAt("orders:0=2,1=0,refunds:0=1")
+	runCases(t, at, []commandCase{
+		{"group reset other --offsets orders:0=1", cli.ExitOK, ""},
+		{"backup " + dir, cli.ExitOK, ""},
+		{"group delete other", cli.ExitOK, ""},
+		{"group reset billing --to end", cli.ExitOK, ""},
+		{restore, cli.ExitFailed, "has other offsets in topic orders"},
+		{"group delete billing", cli.ExitOK, ""},
+		{restore + " --group=", cli.ExitUsage, "--group is empty"},
+		{restore + " --all-access", cli.ExitUsage, "cannot be combined"},
+		{restore + "s", cli.ExitFailed, "has no offsets of"},
+		{restore + " --dry-run", cli.ExitOK, "would restore group billing"},
+		{"group describe billing", cli.ExitFailed, "UNKNOWN_GROUP"},
+		{restore, cli.ExitOK, "restored group billing"},
+		{restore, cli.ExitOK, "restored group billing"},
+		restored,
+		{"group describe other", cli.ExitFailed, "UNKNOWN_GROUP"},
+		{"topic delete refunds", cli.ExitOK, ""},
+		{"topic create refunds", cli.ExitOK, ""},
+		{"group delete billing", cli.ExitOK, ""},
+		{restore, cli.ExitFailed, "is not the one in backup 1"},
+		{restore + " --exclude-topic refunds", cli.ExitOK, ""},
+		billingIsAt("orders:0=2,1=0"),
+		{"topic delete refunds", cli.ExitOK, ""},
+		{"restore " + dir + " --topic refunds", cli.ExitOK, ""},
+		{"group delete billing", cli.ExitOK, ""},
+		{restore, cli.ExitOK, ""},
+		restored,
+	})
+}

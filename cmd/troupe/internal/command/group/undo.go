@@ -1,0 +1,143 @@
+package group
+
+import (
+	"context"
+	"fmt"
+	"maps"
+	"slices"
+	"strings"
+
+	"troupe/cmd/troupe/internal/cli"
+	"troupe/cmd/troupe/internal/cli/view"
+	"troupe/cmd/troupe/internal/position"
+	"troupe/cmd/troupe/terminal"
+	"troupe/gateway/client"
+	"troupe/gateway/protocol"
+	"troupe/partitions/id"
+)
+
+// resetToList runs group reset --offsets.
+func resetToList(ctx context.Context, s *cli.Session, group string, r groupResetFlags) error {
+	wanted, err := position.ParseOffsets(r.offsets)
+	if err != nil {
+		return terminal.Usagef("invalid value for --offsets: %v", err)
+	}
+	return s.WithClient(ctx, func(broker *client.Client) error {
+		if err := view.RejectQueue(ctx, broker, group, "reset"); err != nil {
+			return err
+		}
+		var rows []view.ResetRow
+		for _, topic := range slices.Sorted(maps.Keys(wanted)) {
+			planned, err := planTopic(ctx, s, broker, group, topic, wanted[topic])
+			if err != nil {
+				return err
+			}
+			rows = append(rows, planned...)
+		}
+		if !r.dryRun {
+			if err := applyRows(ctx, broker, group, rows); err != nil {
+				return err
+			}
+		}
+		return printReset(s, group, rows, r.dryRun)
+	})
+}
+
+// planTopic checks the offsets that --offsets lists for a topic, and returns their rows.
+func planTopic(ctx context.Context, s *cli.Session, broker *client.Client, group, topic string,
+	wanted map[int32]id.Offset) (rows []view.ResetRow, err error) {
+	numbers := slices.Sorted(maps.Keys(wanted))
+	found, err := broker.ListOffsets(ctx, topic, client.FromEnd(), numbers...)
+	if err != nil {
+		return nil, err
+	}
+	committed, err := broker.GroupOffsets(ctx, group, map[string][]int32{topic: numbers})
+	if err != nil {
+		return nil, err
+	}
+	was := map[int32]id.Offset{}
+	for _, o := range committed {
+		if o.Err != nil {
+			return nil, o.Err
+		}
+		was[o.Partition] = o.Offset
+	}
+	for _, p := range found {
+		to := wanted[p.Partition]
+		switch {
+		case to > p.HighWatermark:
+			return nil, fmt.Errorf("nothing was reset: %s/%d ends at offset %d, before %d; if the topic was created "+
+				"again, remove it from --offsets", topic, p.Partition, p.HighWatermark, to)
+		case to != cli.NoOffset && to < p.LogStart:
+			fmt.Fprintf(s.Problems, "%s/%d no longer has offset %d; using its start, %d\n", topic, p.Partition, to, p.LogStart)
+			to = p.LogStart
+		}
+		rows = append(rows, view.ResetRow{Topic: topic, Partition: p.Partition, Was: was[p.Partition], Is: to})
+	}
+	return rows, nil
+}
+
+// applyRows commits the rows' new offsets, and deletes those of the rows that have none.
+func applyRows(ctx context.Context, broker *client.Client, group string, rows []view.ResetRow) error {
+	set, unset := map[string]map[int32]id.Offset{}, map[string][]int32{}
+	for _, r := range rows {
+		switch {
+		case r.Is != cli.NoOffset:
+			if set[r.Topic] == nil {
+				set[r.Topic] = map[int32]id.Offset{}
+			}
+			set[r.Topic][r.Partition] = r.Is
+		case r.Was != cli.NoOffset:
+			unset[r.Topic] = append(unset[r.Topic], r.Partition)
+		}
+	}
+	if len(set) > 0 {
+		if err := setOffsets(ctx, broker, group, set); err != nil {
+			return err
+		}
+	}
+	if len(unset) == 0 {
+		return nil
+	}
+	results, err := broker.DeleteGroupOffsets(ctx, group, unset)
+	for _, r := range results {
+		if err == nil && r.Err != nil {
+			err = r.Err
+		}
+	}
+	if err != nil {
+		return explainGroupInUse(fmt.Errorf("cannot delete the offsets listed as none (any others were set): %w", err))
+	}
+	return nil
+}
+
+// commitsOf returns the commits that would store offsets again.
+func commitsOf(offsets []protocol.GroupOffset) (all []protocol.OffsetCommit) {
+	for _, o := range offsets {
+		all = append(all, protocol.OffsetCommit{Topic: o.Topic, Partition: o.Partition, Offset: o.Offset})
+	}
+	return all
+}
+
+// printUndo shows how to bring back a group's old offsets. It writes to stderr, because scripts parse
+// the results on stdout.
+func printUndo(s *cli.Session, group string, old []protocol.OffsetCommit) {
+	if len(old) == 0 || s.Output == "json" {
+		return
+	}
+	flags := ""
+	if s.Named != nil && s.Named() {
+		flags = " --broker " + shellWord(s.Broker)
+	}
+	commands := position.UndoCommands(shellWord(group), flags, old)
+	fmt.Fprintf(s.Problems, "\nTo undo this, run:\n  %s\n", strings.Join(commands, "\n  "))
+}
+
+// shellWord quotes printable text for pasting into a shell.
+func shellWord(word string) string {
+	const plain = "abcdefghijklmnopqrstuvwxyzABCDEFGHIJKLMNOPQRSTUVWXYZ0123456789._-:,"
+	if strings.Trim(word, plain) == "" {
+		return word
+	}
+	return "'" + strings.ReplaceAll(word, "'", `'\''`) + "'"
+}
