@@ -84,6 +84,7 @@ func TestEveryChangeIsAudited(t *testing.T) {
 	a.changeQueues()
 	a.changeTopics()
 	a.changeCluster(b.Inside().Cluster().Self)
+	a.changeDeletedTopics()
 	a.changeAccess()
 
 	for name := range strings.FieldsSeq(strings.ToLower(readOnlyAPIs + " " + trafficAPIs)) {
@@ -199,6 +200,16 @@ func (a *auditTrial) changeCluster(self id.Node) {
 	a.kafka("replica assignment changed", kmsg.AlterPartitionAssignments,
 		fmt.Sprintf(`"Topics":[{"Topic":"table","Partitions":[{"Replicas":[%d]}]}]`, number))
 	a.checked["kafkaalterpartitionreassignments"] = true // kmsg has another name for it
+}
+
+func (a *auditTrial) changeDeletedTopics() {
+	keep := map[string]string{"deleted.topic.retention.ms": "86400000"}
+	a.native("settings changed", &protocol.ClusterSettingsRequest{Settings: keep})
+	a.native("topic deleted", &protocol.DeleteTopicRequest{Topic: "orders"})
+	a.native("topic undeleted", &protocol.UndeleteTopicRequest{Topic: "orders"})
+	a.native("topic deleted", &protocol.DeleteTopicRequest{Topic: "orders"})
+	a.native("topic purged", &protocol.PurgeDeletedTopicRequest{Topic: "orders"})
+	a.native(`"purge":true`, &protocol.DeleteTopicRequest{Topic: "table", Purge: true})
 }
 
 func (a *auditTrial) changeAccess() {
