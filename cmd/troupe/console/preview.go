@@ -46,13 +46,14 @@ type resetTarget struct {
 	before    id.Offset
 	log       position.Range
 	to        *id.Offset // the new offset, in the caller's row
+	activity  int64      // changes when records are consumed, even if that leads back to before
 }
 
 // resetPreview returns the preview of a reset.
 func resetPreview(form resetForm, targets []resetTarget) *preview {
 	basis, offsets := fmt.Appendf(nil, "%q", form), make([]string, len(targets))
 	for i, t := range targets {
-		basis = fmt.Appendf(basis, " %d/%d@%d", t.topic, t.partition, t.before)
+		basis = fmt.Appendf(basis, " %d/%d@%d,%d", t.topic, t.partition, t.before, t.activity)
 		offsets[i] = strconv.FormatInt(int64(*t.to), 10)
 	}
 	return &preview{Basis: fingerprint(basis), Plan: strings.Join(offsets, " ")}

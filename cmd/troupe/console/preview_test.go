@@ -69,6 +69,11 @@ func TestResetDoesWhatItsPreviewShowed(t *testing.T) {
 			shown = previewOf("to=start")
 			trim(t, c, "jobs", 2)
 			expectPost(t, reset, "to=start"+shown, nil, 400, staleText, moves(10, 2))
+
+			if kind == "group" { // a reload, after the group has returned to the offsets of the preview
+				expectPost(t, reset, "to=5"+previewOf("to=5"), nil, 200)
+				expectPost(t, reset, "to=end"+end, nil, 400, staleText)
+			}
 		})
 	}
 }

@@ -78,7 +78,7 @@ func (v *visit) planQueueReset(queue string, form resetForm) (*queueReset, error
 		p := &reset.Partitions[i]
 		state := states[key{p.Topic, p.Partition}]
 		log := position.Range{LogStart: state.LogStart, HighWatermark: state.HighWatermark}
-		reset.targets = append(reset.targets, resetTarget{state.TopicID, p.Partition, p.Before, log, &p.Offset})
+		reset.targets = append(reset.targets, resetTarget{state.TopicID, p.Partition, p.Before, log, &p.Offset, state.Delivered})
 		reset.locked += state.Locked
 	}
 	return reset, nil

@@ -38,7 +38,7 @@ func (v *visit) resetGroup() error {
 	targets := make([]resetTarget, len(rows))
 	for i, r := range rows {
 		log := position.Range{LogStart: r.LogStart, HighWatermark: r.HighWatermark}
-		targets[i] = resetTarget{v.topicID(r.Topic), r.Partition, r.Committed, log, &r.To}
+		targets[i] = resetTarget{v.topicID(r.Topic), r.Partition, r.Committed, log, &r.To, int64(r.When)}
 	}
 	switch {
 	case !v.typed(name):
