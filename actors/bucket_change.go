@@ -187,13 +187,13 @@ func (b *bucketChange) check(p id.Partition, heard time.Duration) {
 		}
 		switch {
 		case b.now()-heard >= b.c.limits.ForwardWait:
-			b.end(fmt.Errorf("cannot check whether %s has the records of %s: %v", b.url, b.c.title(p), a.Err))
+			b.end(fmt.Errorf("cannot check whether %s has the records of %s: %v", b.url, b.title(p), a.Err))
 		case b.c.state.Ownership.Frozen != b.frozen:
 			b.end(errChangeOvertaken)
 		case !a.Done:
 			b.after(bucketCheckPoll, func() { b.check(p, heard) })
 		case a.Problem != "":
-			b.end(fmt.Errorf("%s cannot use %s: %s", b.c.title(p), b.url, a.Problem))
+			b.end(fmt.Errorf("%s cannot use %s: %s", b.title(p), b.url, a.Problem))
 		default:
 			b.checking--
 			b.checkMore()
@@ -207,6 +207,14 @@ func (b *bucketChange) check(p id.Partition, heard time.Duration) {
 		a = resp
 		next(nil)
 	})
+}
+
+// title names a partition that prevents the change.
+func (b *bucketChange) title(p id.Partition) string {
+	if b.c.state.Deleted.At(p.Topic) != nil {
+		return b.c.title(p) + " (of a deleted topic, which `troupe topic purge` erases)"
+	}
+	return b.c.title(p)
 }
 
 var errChangeOvertaken = errors.New("another change of the bucket came first, or this one took too long; try again")
