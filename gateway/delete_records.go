@@ -38,7 +38,7 @@ func (s *Session) deleteRecords(c call, r *protocol.DeleteRecordsRequest, seen e
 			topic, err = seen.ResolveWritable(req.Topic, req.TopicID)
 		}
 		if err == nil {
-			err = seen.Doubt
+			err = seen.ProtectionDoubt()
 		}
 		if err == nil && topic.Restore.Phase != catalog.RestoreLoading { // a copy follows its source's log start
 			err = topic.CheckUnprotected()
