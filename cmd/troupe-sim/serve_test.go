@@ -14,14 +14,14 @@ func TestServeRejectsInvalidCommandLines(t *testing.T) {
 		t.Fatal(err)
 	}
 	for want, arguments := range map[string][]string{
-		"missing command":              {"--"},
-		"not found in $PATH":           {"--", "no-such-program"},
-		"must be NAME=SCRIPT":          {"--job", "python3 shop.py --rate=5"},
-		"must be NAME or NAME:PART":    {"--topic", "orders:many"},
-		`--topic: topic "a" already`:   {"--topic", "a", "--topic", "a:2"},
-		"cannot be used with":          {"--topic", "orders", "--scenario", scenario},
-		"processes are: app-1, app-2":  {"--scenario", scenario, "--instances", "2", "true"},
-		"other than the scenario":      {"--scenario", scenario, "--html", scenario},
+		"missing command":             {"--"},
+		"not found in $PATH":          {"--", "no-such-program"},
+		"must be NAME=SCRIPT":         {"--job", "python3 shop.py --rate=5"},
+		"must be NAME or NAME:PART":   {"--topic", "orders:many"},
+		`--topic: topic "a" already`:  {"--topic", "a", "--topic", "a:2"},
+		"cannot be used with":         {"--topic", "orders", "--scenario", scenario},
+		"processes are: app-1, app-2": {"--scenario", scenario, "--instances", "2", "true"},
+		"other than the scenario":     {"--scenario", scenario, "--html", scenario},
 		"must be one of unsupported-": {"--forbid", "duplicates"},
 	} {
 		var out bytes.Buffer
