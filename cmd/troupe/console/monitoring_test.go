@@ -61,7 +61,7 @@ func TestLagAndCharts(t *testing.T) {
 	addUser(t, b, "ann", "read topic:pets group:vets group:payroll", "describe cluster")
 	expectPage(t, s+"/", as("ann"), 200, "between 0 and 4 records/s", "between 0 and 40 records\"", "!salaries")
 	expectPage(t, s+"/topics/pets", as("ann"), 200, ">vets</a>", "!spies", "between 0 and 40 records\"")
-	expectPage(t, s+"/group?name=payroll", as("ann"), 200, "omits 1 topic", "!salaries", "!500")
+	expectPage(t, s+"/group?name=payroll", as("ann"), 200, "omits 1 topic", "!salaries", "!>500", "! 500")
 }
 
 func TestResetPartitions(t *testing.T) {
