@@ -24,6 +24,7 @@ type applied struct {
 	logStart      id.Offset
 	clock         id.Timestamp
 	redating      Redating
+	renamed       id.Timestamp // a copy of Settings.Renamed; it affects only trackedProducer.usedAt
 	configuration Configuration
 	nodes         []Placed  // the nodes of the members of configuration, ordered by replica
 	assignment    id.Offset // the newest Assignment.Version that a change of the configuration followed
@@ -116,7 +117,10 @@ func (a *applied) stepBatch(e Entry) (err error) {
 		if !h.Control() {
 			a.producers.apply(h, e.Index)
 		}
-		a.producers.stamp(a.clock)
+		// The end of a transaction from before a rename must not make its sequences look current.
+		if !h.Control() || !a.producers.predates(&h, a.renamed) {
+			a.producers.stamp(a.clock)
+		}
 		a.producers.evict(&a.transactions)
 	}
 	return err
@@ -137,6 +141,7 @@ func (a *applied) moveStart(e Entry) error {
 func (r *Replica) apply(entries []*pb.Entry) {
 	next, stable := r.applied.next, r.applied.stable()
 	r.summarizer.findEnd(r.applied.index)
+	r.applied.renamed = r.options.Settings.Renamed
 	for _, raw := range entries {
 		e := fromRaft(raw)
 		if e.Index != r.applied.index+1 {
