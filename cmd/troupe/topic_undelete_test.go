@@ -60,6 +60,12 @@ func TestCopiesKeepThePeriodOfDeletedTopics(t *testing.T) {
 	temporary.run("", "backup "+off, cli.ExitOK)
 	lasting.run("", "backup "+on, cli.ExitOK)
 
+	lasting.run("", "topic create newer", cli.ExitOK)
+	lasting.run("record\n", "produce newer", cli.ExitOK)
+	lasting.run("", "topic delete newer", cli.ExitOK)
+	lasting.run("", "restore "+off, cli.ExitOK, "is not restored")
+	lasting.run("", "topic purge newer", cli.ExitOK)
+
 	lasting.run("", "restore "+off, cli.ExitOK)
 	lasting.run("", "topic list --deleted", cli.ExitOK, erases)
 	temporary.run("", "restore "+on, cli.ExitOK)

@@ -107,6 +107,9 @@ func (d *Directory) restore(ctx context.Context, c *client.Client, m *Manifest, 
 		return nil, err
 	}
 	r.revoked, r.settings, r.quotas = r.revocations(), r.clusterSettings(), r.missingQuotas()
+	if err := r.spareDeletedTopics(ctx); err != nil {
+		return nil, fmt.Errorf("nothing was restored: %w", err)
+	}
 	if len(users) > 0 && len(r.target.Users) == 0 && !o.Authenticated {
 		return nil, errors.New("--secret-file is required, because restoring the backup's users turns on " +
 			"authentication (if the broker generated its own secret, the file is DATA_DIR/secret)")
@@ -211,6 +214,20 @@ func (r *restoration) clusterSettings() map[string]string {
 	r.filterOIDC(settings)
 	r.filterBucket(settings)
 	return settings
+}
+
+// spareDeletedTopics keeps the period of a cluster that has deleted topics. The backup's could erase
+// them, and they may be newer than the backup.
+func (r *restoration) spareDeletedTopics(ctx context.Context) error {
+	if r.settings[catalog.DeletedTopicRetention] == "" || r.target.DefaultSettings == nil {
+		return nil
+	}
+	deleted, err := r.client.ListDeletedTopics(ctx, "")
+	if err == nil && len(deleted.Topics) > 0 {
+		delete(r.settings, catalog.DeletedTopicRetention)
+		r.Observer.Warn(catalog.DeletedTopicRetention + " is not restored, because the cluster has deleted topics")
+	}
+	return err
 }
 
 func (r *restoration) restoreSettings(ctx context.Context) error {
