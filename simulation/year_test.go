@@ -202,6 +202,8 @@ var dailyAllowance = map[gauge]int{
 	{memoryBytes, "partitions.peers.nonMembers"}: 40 * 16 / 30,
 	// A partition's last 16 terms. Those that rarely change their leader add about two a day in all.
 	{memoryBytes, "partitions.History.Terms"}: 2 * 16,
+	// A replica's last 8 results of point reads. Elections add about one in two days in all.
+	{memoryBytes, "partitions.pointReads.known"}: 24 / 2,
 }
 
 // growth describes the gauges that have not leveled off. The first quarter of the samples is for

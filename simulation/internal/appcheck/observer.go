@@ -173,12 +173,14 @@ func (o guardedObserver) TransactGuarded(q transactions.Request, g exchange.Guar
 // unobserved has the other optional interfaces of a production router. The checker needs none of their calls.
 type unobserved interface {
 	exchange.BrokerLister
+	exchange.ClientReporter
 	exchange.Demoter
 	exchange.FollowerRouter
 	exchange.Placer
 	exchange.RecoveryPlanner
 	exchange.SchemaStore
 	exchange.TierAdmin
+	exchange.Undeleter
 }
 
 // RouterObserver is the observer of a production router. It hides none of its optional interfaces.
