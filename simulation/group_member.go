@@ -53,9 +53,12 @@ type share struct {
 	committed id.Offset
 }
 
-// firstMember is the client number of the first member's reader. It follows those of the plain
-// consumers, which share the history.
-const firstMember = 12
+const (
+	// firstMember names the first member's reader, and so selects its random stream.
+	firstMember = 12
+	// firstMemberInHistory is its client number. The checkers require that no other client has it.
+	firstMemberInHistory = 1000
+)
 
 const (
 	// memberTimeout is the timeout of a request that the broker does not hold.
@@ -86,6 +89,7 @@ func newMember(w *World, number int) *Member {
 		world: w, client: w.newClient(name), reader: newConsumer(w, firstMember+number), random: w.streams.Named(name),
 		group: "group-" + strconv.Itoa(number%w.options.Groups),
 	}
+	m.reader.number = firstMemberInHistory + number
 	m.session = time.Duration(between(m.random, 6000, 9000)) * time.Millisecond
 	m.kafka, m.static = w.newKafkaClient(name), chance(m.random, 30)
 	m.kafka.instance = m.client.instance
