@@ -52,6 +52,7 @@ type retaining struct {
 	surveying bool         // a Survey is running
 	due       id.Timestamp // when the first record expires; 0 if unknown
 	dueAt     id.Offset    // the log start for which due was found
+	dueTier   id.Offset    // and the tier end
 	size      int64        // the log's size when a Survey last found nothing to delete by size
 	appended  appendMarks
 }
@@ -66,8 +67,9 @@ type Survey struct {
 	byAge       bool         // records may have expired: search for the first one at or after cutoff
 	cutoff      id.Timestamp // older records may be deleted
 	from, until id.Offset    // the log start and the stable offset
-	graced      id.Offset    // the records from here on are within their grace period
-	size        int64        // the log's size if it is to be searched by size, otherwise 0
+	tierEnd     id.Offset
+	graced      id.Offset // the records from here on are within their grace period
+	size        int64     // the log's size if it is to be searched by size, otherwise 0
 	term        id.Term
 
 	keep id.Offset    // result: records below it may be deleted
@@ -99,8 +101,10 @@ func (r *Replica) Retain(now Moment, agreed bool) {
 	if r.retaining.surveying || len(r.starts) > 0 || s.from == s.until {
 		return
 	}
-	if r.retaining.dueAt != s.from {
-		r.retaining.due = 0 // the deleted records may have expired later than those that follow
+	// Deleted records may have expired later than those that follow, and an upload limits timestamps
+	// that are in the future.
+	if s.tierEnd = r.applied.tier.End; r.retaining.dueAt != s.from || r.retaining.dueTier != s.tierEnd {
+		r.retaining.due = 0
 	}
 	clock := r.Believe(now).Time
 	s.byAge, s.cutoff = agreed && s.graced > s.from && clock >= r.retaining.due, clock-id.Timestamp(retention.Millis)
@@ -169,7 +173,7 @@ func (r *Replica) Surveyed(s *Survey, now Moment) {
 		r.DeleteRecords(DeleteRecords{Before: s.keep}, now)
 	case s.Miss == nil:
 		if s.byAge {
-			r.retaining.due, r.retaining.dueAt = s.due, s.from
+			r.retaining.due, r.retaining.dueAt, r.retaining.dueTier = s.due, s.from, s.tierEnd
 		}
 		if s.size > 0 {
 			r.retaining.size = s.size

@@ -95,6 +95,31 @@ func TestOnlyOldRecordsAreUploaded(t *testing.T) {
 	}
 }
 
+// An upload limits timestamps that are in the future, so its records may expire sooner than they did locally.
+func TestRetentionSearchesAgainAfterAnUpload(t *testing.T) {
+	g := newTieredGroup(t)
+	leader := g.write(5)
+	g.tick(1100 / partitions.TickMillis)
+	m, upload := g.members[leader], g.pack(leader)
+	m.replica.Configure(partitions.Settings{Retention: partitions.Retention{ByAge: true, Millis: 1e9}})
+	survey := func() *partitions.Survey {
+		g.tick(int(partitions.RetentionGrace.Milliseconds() / partitions.TickMillis))
+		m.replica.Retain(moment(g.now), true)
+		return m.replica.Outbox().Survey
+	}
+	survey() // starts the grace period
+	s := survey()
+	if s == nil || s.Run(m.log) != nil {
+		t.Fatal("the first search has failed")
+	}
+	if m.replica.Surveyed(s, moment(g.now)); survey() != nil {
+		t.Fatal("the search is repeated although nothing has changed")
+	}
+	if g.propose(leader, upload); survey() == nil {
+		t.Error("the search is not repeated after the upload")
+	}
+}
+
 func TestUncommittedUploadTrimsNothing(t *testing.T) {
 	g := newTieredGroup(t)
 	leader := g.write(5)
