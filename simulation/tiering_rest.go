@@ -136,7 +136,10 @@ func (c *tieringChecker) unfinishedPartition(h *keyedHistory, t *catalog.Topic) 
 		return n, err == nil && n >= 0 && uploads(t)
 	}
 	segment := int64(w.options.SegmentBytes) + maxAppendBytes
-	_, byAge := limit(localMillis)
+	maxAge, byAge := limit(localMillis)
+	if kept, _ := w.retentionOf(h.partition); kept.byAge() && maxAge >= kept.millis {
+		byAge = false // the records are deleted instead, which beyondRetention checks
+	}
 	maxBytes, bySize := limit(localBytes)
 	switch {
 	case state.HasExpired(h.start):
