@@ -160,7 +160,7 @@ func TestCompactionCanBeForced(t *testing.T) {
 func TestChoiceIsPartOfTheRun(t *testing.T) {
 	testenv.Long(t)
 	out := execute(t, "--seed", "3", "--length", "1s", "--faults", "crash,pause", "--check-determinism", "-v")
-	if !strings.Contains(out, "Faults:crash,pause}") {
+	if !strings.Contains(out, "Faults:crash,pause ") {
 		t.Errorf("the options do not say which faults may happen:\n%s", out)
 	}
 }

@@ -106,12 +106,13 @@ func TestWithoutScript(t *testing.T) {
 	write(t, b, "numbers", 3000, 1000)
 	s := serveConsole(t, b)
 	p := own.Open(t)
-	for _, page := range []string{"/", "/moves", "/topics", "/topics/numbers", "/topics/numbers/records", "/topics/numbers/records/0-0", "/groups", "/users", "/quotas", "/login"} {
+	for _, page := range []string{"/", "/moves", "/topics", "/topics/numbers", "/topics/numbers/records", "/topics/numbers/records/0-0", "/groups", "/users", "/quotas", "/deleted-topics", "/login"} {
 		const text = `[...document.querySelectorAll(".copy")].forEach(e => e.remove()), document.body.innerText.replace(/\s+/g, " ")`
 		load := func(scripts bool) string {
 			p.Scripts(scripts)
 			p.Visit(s.URL + page)
-			return p.Eval(text)
+			// A client's rates decay all the time, so no two loads have the same figures.
+			return p.Eval(text + `.replace(/\d[\d., ]* rec\/s, [\d.]+ \w+\/s/g, "RATES")`)
 		}
 		// A page can change between two loads, as it shows times. A difference due to scripts persists.
 		with, without := load(true), load(false)
