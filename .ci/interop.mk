@@ -51,7 +51,7 @@ serve-example: build ## lint the Python example, and check that troupe-sim serve
 	'$(PYTHON_BIN)/mypy' --strict --cache-dir bin/interop/python/mypy-cache simulation/examples/python
 	simulation/examples/python/check.sh '$(CURDIR)/bin/troupe-sim' '$(PYTHON_BIN)/python'
 
-first-programs: ## run the programs and tests of docs/CLIENTS.md as printed; needs the default ports of troupe dev
+first-programs: ## run the programs and tests of docs/guides/CLIENTS.md as printed; needs the default ports of troupe dev
 	@$(MAKE) --no-print-directory -C cmd/interop ../../bin/interop/python/installed
 	rm -rf bin/first-programs
 	go test -count=1 -vet=off -v ./cmd/troupe -run '^TestFirstPrograms$$' -args -first-programs '$(CURDIR)/bin/first-programs'

@@ -296,7 +296,7 @@ func needed(n access.Needs) string {
 
 // The table of permissions in PROTOCOL.md must match the rows.
 func TestPageTellsRights(t *testing.T) {
-	page, err := os.ReadFile("../docs/PROTOCOL.md")
+	page, err := os.ReadFile("../docs/reference/PROTOCOL.md")
 	if err != nil {
 		t.Fatal(err)
 	}

@@ -59,7 +59,7 @@ var confined = []struct {
 
 func TestConfinedTechniques(t *testing.T) {
 	checkAll(t, unconfined)
-	page, err := os.ReadFile(filepath.Join(root, "docs/ARCHITECTURE.md"))
+	page, err := os.ReadFile(filepath.Join(root, "docs/internals/ARCHITECTURE.md"))
 	if err != nil {
 		t.Fatal(err)
 	}

@@ -105,7 +105,7 @@ const (
 	tableEnd   = "<!-- End of generated table. -->\n"
 )
 
-func manualFile(dirs directories) string { return filepath.Join(dirs.root, "docs/KAFKA.md") }
+func manualFile(dirs directories) string { return filepath.Join(dirs.root, "docs/guides/KAFKA.md") }
 
 // renderManual returns the manual with the table of the recorded results.
 func renderManual(dirs directories) (string, error) {

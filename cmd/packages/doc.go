@@ -1,6 +1,6 @@
 // Command packages builds Troupe's release packages: a tarball, a deb, an rpm and an OCI image for
 // each architecture, the Helm chart, and SHA256SUMS. It needs Go, make and git, but not root, Helm
-// or a container daemon. docs/INSTALL.md explains how to use the packages.
+// or a container daemon. docs/operations/INSTALL.md explains how to use the packages.
 //
 // contents.go lists their files: what `make install` installs, the systemd unit and configuration
 // from the system folder, the manual, and the licences of all linked code.

@@ -88,7 +88,7 @@ func lastRelease(t *testing.T) string {
 // upgradeScript returns what INSTALL.md says to run on each machine after the package is installed.
 func upgradeScript(t *testing.T) string {
 	t.Helper()
-	text, err := os.ReadFile("../../docs/INSTALL.md")
+	text, err := os.ReadFile("../../docs/operations/INSTALL.md")
 	if err != nil {
 		t.Fatal(err)
 	}

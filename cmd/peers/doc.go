@@ -23,7 +23,7 @@
 // Each benchmark is a package under internal, listed in main.go. They share internal/rig, and do not
 // import each other. Package suite documents `peers kafka`, `peers report` and `peers queues`.
 //
-// docs/BENCHMARKS.md describes -tls and `peers volume`.
+// docs/internals/BENCHMARKS.md describes -tls and `peers volume`.
 //
 // Brokers inherit the environment, so GOMEMLIMIT and TROUPE_ variables apply to them. CPU time and
 // memory are read from /proc, so they are reported only on Linux.

@@ -1,5 +1,5 @@
 // Command troupe-sim injects faults into a simulated cluster and checks its invariants. The same
-// seed gives exactly the same run on any machine; see package simulation and docs/SIMULATOR.md.
+// seed gives exactly the same run on any machine; see package simulation and docs/internals/SIMULATOR.md.
 //
 //	troupe-sim --seed 7 --html run.html  one run and its timeline
 //	troupe-sim --seeds 500               seeds 0 to 499, in one process per core

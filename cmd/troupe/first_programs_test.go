@@ -19,7 +19,7 @@ import (
 
 var firstPrograms = flag.String("first-programs", "", "a new directory in which to run the programs of CLIENTS.md")
 
-const clientsPage = "../../docs/CLIENTS.md"
+const clientsPage = "../../docs/guides/CLIENTS.md"
 
 // TestFirstPrograms runs each language's files and commands as printed. All use one group, so each
 // reads its own record only if the one before has committed.

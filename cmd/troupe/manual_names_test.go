@@ -52,7 +52,7 @@ func readManualNames(t *testing.T) *manualNames {
 	add("", `#.*|(\S+)`, foreignNames)
 	add("--", `\.\w+\(\s*(?:&[\w.]+, )?"([a-z-]+)",`, "../troupe-sim/*.go")
 	add("--", `name: "(\w+)", subject:`, "../../simulation/*.go")
-	add("", "(?m)^\\| `(troupe_\\w+)` \\| (?:counter|gauge|histogram)", "../../docs/METRICS.md") // generated from a broker's
+	add("", "(?m)^\\| `(troupe_\\w+)` \\| (?:counter|gauge|histogram)", "../../docs/reference/METRICS.md") // generated from a broker's
 	add("", `"(troupe_\w+)"`, "internal/command/backup/metrics.go")
 	add("troupe_backup_", `"([a-z_]+)",`, "internal/schedule/metrics.go")
 	add("troupe_migrate_", `"([a-z_]+)",`, "internal/migrate/metrics.go")

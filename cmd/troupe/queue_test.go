@@ -25,7 +25,7 @@ import (
 // TestQueuePage runs the commands of QUEUES.md, as TestReadme does for the README.
 func TestQueuePage(t *testing.T) {
 	t.Parallel()
-	runPage(t, "../../docs/QUEUES.md")
+	runPage(t, "../../docs/guides/QUEUES.md")
 }
 
 func TestQueueCommands(t *testing.T) {

@@ -36,13 +36,13 @@ func TestSettingsPage(t *testing.T) {
 		}))
 	table("\n## Group settings\n", catalog.ScopeGroup.Settings())
 
-	page, err := os.ReadFile("../../docs/SETTINGS.md")
+	page, err := os.ReadFile("../../docs/reference/SETTINGS.md")
 	if err != nil {
 		t.Fatal(err)
 	}
 	text, _, _ := strings.Cut(string(page), heading)
 	if *update {
-		if err := os.WriteFile("../../docs/SETTINGS.md", []byte(text+want.String()), 0o644); err != nil {
+		if err := os.WriteFile("../../docs/reference/SETTINGS.md", []byte(text+want.String()), 0o644); err != nil {
 			t.Fatal(err)
 		}
 	} else if string(page) != text+want.String() {

@@ -11,7 +11,7 @@ import (
 // TestTutorialPage runs the tutorial's commands, except those that start and kill brokers.
 func TestTutorialPage(t *testing.T) {
 	t.Parallel()
-	runPage(t, "../../docs/TUTORIAL.md")
+	runPage(t, "../../docs/guides/TUTORIAL.md")
 }
 
 // runPage runs a page's console blocks against one broker, and checks the output that they show.

@@ -110,7 +110,7 @@ func ParseCodec(name string) (Codec, error) { return batch.ParseCodec(name) }
 // number of partitions, which must be positive. The result matches Kafka's default partitioner.
 func PartitionOf(key []byte, partitions int32) int32 { return batch.PartitionFor(key, partitions) }
 
-// Error codes. They are documented in docs/PROTOCOL.md, and Code.Kind returns a code's
+// Error codes. They are documented in docs/reference/PROTOCOL.md, and Code.Kind returns a code's
 // properties.
 const (
 	CodeMalformed          = protocol.CodeMalformed

@@ -12,7 +12,7 @@ import (
 )
 
 // Limits bound what clients can make the gateway hold or wait for. A zero field takes its default.
-// The Hello response reports all of them, and docs/PROTOCOL.md describes what happens at each.
+// The Hello response reports all of them, and docs/reference/PROTOCOL.md describes what happens at each.
 //
 // BatchBytes defaults to the largest batch that the configured limits allow, and the defaults of
 // FrameBytes, DecompressedBytes and BatchRecords follow from BatchBytes.

@@ -9,7 +9,7 @@ import (
 
 // The table of APIs in KAFKA.md must match apis.
 func TestPage(t *testing.T) {
-	page, err := os.ReadFile("../../docs/KAFKA.md")
+	page, err := os.ReadFile("../../docs/guides/KAFKA.md")
 	if err != nil {
 		t.Fatal(err)
 	}

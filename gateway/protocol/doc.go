@@ -2,7 +2,7 @@
 // frames over TCP, and has one request and one response message per API and one table of error
 // codes. Both gateway and gateway/client use this package.
 //
-// It uses no socket, clock or broker, and never decodes without a schema. docs/PROTOCOL.md is the
+// It uses no socket, clock or broker, and never decodes without a schema. docs/reference/PROTOCOL.md is the
 // reference for clients in other languages; a test checks it against the codec.
 //
 // Invariants:

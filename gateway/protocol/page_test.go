@@ -20,7 +20,7 @@ import (
 
 // These tests check PROTOCOL.md against the codec.
 
-const pageFile = "../../docs/PROTOCOL.md"
+const pageFile = "../../docs/reference/PROTOCOL.md"
 
 // row is one key of a message on the page.
 type row struct{ key, kind, def string }

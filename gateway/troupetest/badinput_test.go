@@ -106,7 +106,7 @@ func TestFramesThatMayNotBe(t *testing.T) {
 // requestKeys reads each request's keys from the protocol reference, such as "partitions[].batch"
 // for "Produce".
 func requestKeys(t *testing.T) map[string][]string {
-	page, err := os.ReadFile("../../docs/PROTOCOL.md")
+	page, err := os.ReadFile("../../docs/reference/PROTOCOL.md")
 	if err != nil {
 		t.Fatal(err)
 	}

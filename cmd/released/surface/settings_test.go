@@ -25,7 +25,7 @@ func TestSettingsSurface(t *testing.T) {
 // TestMetricsSurface lists the metrics with their types and labels. It reads the page that package
 // metrics checks against its registry.
 func TestMetricsSurface(t *testing.T) {
-	page, err := os.ReadFile("../../../docs/METRICS.md")
+	page, err := os.ReadFile("../../../docs/reference/METRICS.md")
 	if err != nil {
 		t.Fatal(err)
 	}

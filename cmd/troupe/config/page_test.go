@@ -11,9 +11,9 @@ import (
 
 var update = flag.Bool("update", false, "rewrite the reference in CONFIGURATION.md")
 
-const pagePath = "../../../docs/CONFIGURATION.md"
+const pagePath = "../../../docs/reference/CONFIGURATION.md"
 
-// TestConfigurationPage checks the reference in docs/CONFIGURATION.md against the table of settings.
+// TestConfigurationPage checks the reference in docs/reference/CONFIGURATION.md against the table of settings.
 // -update rewrites it.
 func TestConfigurationPage(t *testing.T) {
 	const heading = "## Broker settings\n"
@@ -50,7 +50,7 @@ func TestConfigurationPage(t *testing.T) {
 	}
 }
 
-// TestConfigurationPageExample loads the example file in docs/CONFIGURATION.md.
+// TestConfigurationPageExample loads the example file in docs/reference/CONFIGURATION.md.
 func TestConfigurationPageExample(t *testing.T) {
 	page, err := os.ReadFile(pagePath)
 	if err != nil {

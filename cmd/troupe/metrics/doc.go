@@ -4,7 +4,7 @@
 // gateway.Meter), and are queried for their state during a scrape. This package only observes.
 //
 // Invariants:
-//   - Names are troupe_<package>_<thing>_<unit>, in seconds and bytes. docs/METRICS.md lists them
+//   - Names are troupe_<package>_<thing>_<unit>, in seconds and bytes. docs/reference/METRICS.md lists them
 //     all, and a test compares that page with the registry.
 //   - A hot path costs a few atomic additions per batch, request or fsync, and nothing per record.
 //     Values that require visiting every partition are computed during a scrape.

@@ -29,7 +29,7 @@ import (
 var update = flag.Bool("update", false, "rewrite METRICS.md's table")
 
 // page is the page that lists every metric.
-const page = "../../../docs/METRICS.md"
+const page = "../../../docs/reference/METRICS.md"
 
 // scrape returns every sample by its name and labels, and every family's comment lines.
 func scrape(t *testing.T, m *Metrics) (samples map[string]string, comments []string) {

@@ -22,7 +22,7 @@ type row struct {
 }
 
 func readDifferences(t *testing.T) *page {
-	text, err := os.ReadFile("../../../docs/DIFFERENCES.md")
+	text, err := os.ReadFile("../../../docs/reference/DIFFERENCES.md")
 	if err != nil {
 		t.Fatal(err)
 	}

@@ -16,7 +16,7 @@ var codeBlock = regexp.MustCompile("(?ms)^```(go|diff|console)\n(.*?)^```$")
 // line. A diff changes the file that it fits. A console block has commands and lines of their output.
 func TestTutorial(t *testing.T) {
 	m := emptyModule(t)
-	const page = "../../../docs/TESTING.md"
+	const page = "../../../docs/guides/TESTING.md"
 	if _, err := os.Stat(page); err != nil {
 		t.Skip("the tutorial is only in a checkout")
 	}

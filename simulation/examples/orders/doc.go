@@ -1,2 +1,2 @@
-// Package orders is the order service of the tutorial in docs/TESTING.md, after its bug was fixed.
+// Package orders is the order service of the tutorial in docs/guides/TESTING.md, after its bug was fixed.
 package orders

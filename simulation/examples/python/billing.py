@@ -1,7 +1,7 @@
 """Bills each order in the topic "orders" at least once.
 
 With --commit-first it has a common bug: it commits a batch before it has done the work, so a crash
-loses the rest of the batch. `troupe-sim serve` finds that; see docs/CHECKS.md.
+loses the rest of the batch. `troupe-sim serve` finds that; see docs/reference/CHECKS.md.
 """
 
 import argparse

@@ -1,6 +1,6 @@
 // Package appcheck checks how an application uses a simulated cluster. It finds records that were
 // lost, skipped, reordered, processed twice or committed too early, transactions that never end, and
-// producers and consumers that stop working. docs/CHECKS.md describes each check.
+// producers and consumers that stop working. docs/reference/CHECKS.md describes each check.
 //
 // A Checker has three sources:
 //   - The calls that the application's sessions make to their brokers (observer.go). Both protocols

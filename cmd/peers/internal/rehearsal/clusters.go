@@ -24,7 +24,7 @@ import (
 
 // The users of a rehearsal. Only Kafka is given their ACLs.
 const (
-	migrator    = "migrator" // has the permissions that docs/MIGRATING.md lists
+	migrator    = "migrator" // has the permissions that docs/operations/MIGRATING.md lists
 	application = "app"
 )
 

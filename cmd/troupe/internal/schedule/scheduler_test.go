@@ -113,7 +113,7 @@ func TestMetrics(t *testing.T) {
 }
 
 func TestMetricsAreDocumented(t *testing.T) {
-	page, err := os.ReadFile("../../../../docs/METRICS.md")
+	page, err := os.ReadFile("../../../../docs/reference/METRICS.md")
 	if err != nil {
 		t.Fatal(err)
 	}
