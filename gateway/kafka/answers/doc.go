@@ -11,8 +11,8 @@
 // outage_test.go compares three brokers of each kind, of which one is down. java_test.go calls every
 // method of the Java clients, on Troupe and on a running Kafka: `make verify-java`.
 //
-// DIFFERENCES.md explains every difference that remains. A difference without a row fails the test,
-// and so does a row without a difference. `go test -v` logs the differences that each row covers.
+// testdata/differences.md explains every difference that remains. A difference without a row fails
+// the test, and so does a row without a difference. `go test -v` logs what each row covers.
 //
 // After adding a request or changing a generator, run `make kafka-answers` to record again.
 //

@@ -8,7 +8,7 @@ import (
 	"testing"
 )
 
-// page is DIFFERENCES.md. It is safe for concurrent use.
+// page is testdata/differences.md. It is safe for concurrent use.
 type page struct {
 	mu   sync.Mutex
 	rows []*row
@@ -22,7 +22,7 @@ type row struct {
 }
 
 func readDifferences(t *testing.T) *page {
-	text, err := os.ReadFile("../../../docs/reference/DIFFERENCES.md")
+	text, err := os.ReadFile("testdata/differences.md")
 	if err != nil {
 		t.Fatal(err)
 	}
@@ -86,7 +86,7 @@ var testPrefix = regexp.MustCompile("^(" + outagePrefix + "|" + javaPrefix + ")"
 func (p *page) checkAllUsed(t *testing.T, prefix string) {
 	for _, r := range p.rows {
 		if !r.used && testPrefix.FindString(r.text) == prefix {
-			t.Errorf("DIFFERENCES.md lists a difference that does not occur: %s", r.text)
+			t.Errorf("testdata/differences.md lists a difference that does not occur: %s", r.text)
 		}
 	}
 }
