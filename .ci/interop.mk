@@ -3,7 +3,7 @@
 INTEROP = bin/interop/interop -scenarios '$(SCENARIOS)' -clients '$(CLIENTS)'
 RECORD ?= -record
 
-interop: build ## test real Kafka clients through kills, restarts, overload, topic changes, compaction, transactions and queues, and update KAFKA.md; select with SCENARIOS=a,b and CLIENTS=a,b
+interop: build ## test real Kafka clients through kills, restarts, overload, topic changes, compaction, transactions and queues, and update COMPATIBILITY.md; select with SCENARIOS=a,b and CLIENTS=a,b
 	@$(MAKE) --no-print-directory -C cmd/interop clients applications
 	$(INTEROP) $(RECORD)
 

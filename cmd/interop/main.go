@@ -59,8 +59,8 @@ func parseFlags(args []string) (options, error) {
 	flags.StringVar(&o.binary, "troupe", "bin/troupe", "the Troupe binary")
 	scenarioNames := flags.String("scenarios", "", "comma-separated scenarios (default all; with -clients, those in the table)")
 	clientNames := flags.String("clients", "", "comma-separated clients (default all)")
-	flags.BoolVar(&o.record, "record", false, "store the verdicts in cmd/interop/results and update the table in KAFKA.md")
-	flags.BoolVar(&o.table, "table", false, "run nothing; rewrite the table in KAFKA.md from the stored verdicts")
+	flags.BoolVar(&o.record, "record", false, "store the verdicts in cmd/interop/results and update COMPATIBILITY.md")
+	flags.BoolVar(&o.table, "table", false, "run nothing; rewrite the table in COMPATIBILITY.md from the stored verdicts")
 	flags.DurationVar(&o.timeout, "timeout", 2*time.Minute,
 		"how long a client may take for one step before it counts as stalled")
 	flags.DurationVar(&o.metadataAge, "metadata-age", 5*time.Second,

@@ -57,20 +57,20 @@ func isRegression(troupe, kafka verdict) bool {
 	return troupe != pass && troupe != kafka
 }
 
-// renderTable returns the Markdown table. A cell shows Kafka's verdict unless both systems pass.
+// renderTable returns the list of clients and a Markdown table with one row for each scenario. A row
+// names a client unless it passes on both systems.
 func renderTable(troupe, kafka results) string {
 	var b strings.Builder
-	b.WriteString("| client |")
+	for _, c := range clients {
+		fmt.Fprintf(&b, "- %s\n", c.title())
+	}
+	b.WriteString("\n| Scenario | Results |\n|---|---|\n")
 	for _, sc := range scenarios {
 		if sc.troupeOnly {
 			sc.title += " (Troupe only)"
 		}
-		fmt.Fprintf(&b, " %s |", sc.title)
-	}
-	b.WriteString("\n|" + strings.Repeat("---|", 1+len(scenarios)) + "\n")
-	for _, c := range clients {
-		fmt.Fprintf(&b, "| %s |", c.title())
-		for _, sc := range scenarios {
+		var cells []string
+		for _, c := range clients {
 			got := troupe[c.title()][sc.name]
 			cell := renderCell(got, kafka[c.title()][sc.name])
 			switch {
@@ -79,9 +79,16 @@ func renderTable(troupe, kafka results) string {
 			case !sc.applies("kafka", c) && got != "":
 				cell = string(got)
 			}
-			fmt.Fprintf(&b, " %s |", cell)
+			if cell != string(pass) {
+				cells = append(cells, c.title()+": "+cell)
+			}
 		}
-		b.WriteString("\n")
+		if len(cells) == 0 {
+			cells = append(cells, "all pass")
+		} else if len(cells) < len(clients) {
+			cells = append(cells, "the rest pass")
+		}
+		fmt.Fprintf(&b, "| %s | %s |\n", sc.title, strings.Join(cells, "; "))
 	}
 	return b.String()
 }
@@ -105,7 +112,9 @@ const (
 	tableEnd   = "<!-- End of generated table. -->\n"
 )
 
-func manualFile(dirs directories) string { return filepath.Join(dirs.root, "docs/guides/KAFKA.md") }
+func manualFile(dirs directories) string {
+	return filepath.Join(dirs.root, "docs/reference/COMPATIBILITY.md")
+}
 
 // renderManual returns the manual with the table of the recorded results.
 func renderManual(dirs directories) (string, error) {

@@ -16,7 +16,7 @@ func TestManualShowsRecordedResults(t *testing.T) {
 		t.Fatal(err)
 	}
 	if got, err := os.ReadFile(manualFile(repository)); err != nil || string(got) != want {
-		t.Errorf("the table in KAFKA.md differs from the recorded results (%v); run bin/interop/interop -table", err)
+		t.Errorf("the table in COMPATIBILITY.md differs from the recorded results (%v); run bin/interop/interop -table", err)
 	}
 }
 

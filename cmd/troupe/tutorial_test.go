@@ -14,6 +14,12 @@ func TestTutorialPage(t *testing.T) {
 	runPage(t, "../../docs/guides/TUTORIAL.md")
 }
 
+// TestSchemasPage runs the commands of the schema registry's guide.
+func TestSchemasPage(t *testing.T) {
+	t.Parallel()
+	runPage(t, "../../docs/guides/SCHEMAS.md")
+}
+
 // runPage runs a page's console blocks against one broker, and checks the output that they show.
 func runPage(t *testing.T, path string) {
 	steps := pageSteps(t, path, func(string) bool { return true })

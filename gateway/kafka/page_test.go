@@ -7,9 +7,9 @@ import (
 	"testing"
 )
 
-// The table of APIs in KAFKA.md must match apis.
+// The table of APIs in COMPATIBILITY.md must match apis.
 func TestPage(t *testing.T) {
-	page, err := os.ReadFile("../../docs/guides/KAFKA.md")
+	page, err := os.ReadFile("../../docs/reference/COMPATIBILITY.md")
 	if err != nil {
 		t.Fatal(err)
 	}
@@ -18,6 +18,6 @@ func TestPage(t *testing.T) {
 		fmt.Fprintf(&want, "| %s | %d | %d to %d |\n", a.name, a.key, a.minVersion, a.maxVersion)
 	}
 	if !strings.Contains(string(page), "|---|---|---|\n"+want.String()+"\n") {
-		t.Errorf("the table of KAFKA.md should be\n%s", want.String())
+		t.Errorf("the table of COMPATIBILITY.md should be\n%s", want.String())
 	}
 }
