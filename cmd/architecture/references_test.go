@@ -62,7 +62,7 @@ func TestReferences(t *testing.T) {
 	}
 }
 
-// deadReferences returns the files that a Go file's comments name and that do not exist relative to its folder, the root or docs.
+// deadReferences returns the files that a Go file's comments name and that do not exist.
 func deadReferences(f *file) []string {
 	var problems []string
 	for _, group := range f.tree.Comments {
@@ -83,7 +83,9 @@ func deadLinks(name, text string) []string {
 	for number, line := range strings.Split(text, "\n") {
 		targets := fileName.FindAllString(link.ReplaceAllString(address.ReplaceAllString(line, ""), ""), -1)
 		for _, match := range link.FindAllStringSubmatch(line, -1) {
-			targets = append(targets, match[1])
+			if !exists(path.Join(path.Dir(name), match[1])) {
+				problems = append(problems, fmt.Sprintf("%s:%d: the link to %s is broken", name, number+1, match[1]))
+			}
 		}
 		for _, match := range sourcePath.FindAllStringSubmatch(line, -1) {
 			if !slices.Contains(targets, match[1]) {
@@ -100,11 +102,20 @@ func deadLinks(name, text string) []string {
 }
 
 func found(folder, name string) bool {
-	if slices.Contains(anyFile, name) || slices.Contains(usersFiles, name) {
-		return true
+	return slices.Contains(anyFile, name) || slices.Contains(usersFiles, name) || locate(folder, name) != ""
+}
+
+// locate looks for a file in a folder, the root and the manual. It returns its path, or "".
+func locate(folder, name string) string {
+	for _, base := range append([]string{folder, ".", "docs"}, manualFolders...) {
+		if at := path.Join(base, name); exists(at) {
+			return at
+		}
 	}
-	return slices.ContainsFunc([]string{path.Join(folder, name), name, path.Join("docs", name)}, func(at string) bool {
-		_, err := os.Stat(filepath.Join(root, filepath.FromSlash(at)))
-		return err == nil
-	})
+	return ""
+}
+
+func exists(name string) bool {
+	_, err := os.Stat(filepath.Join(root, filepath.FromSlash(name)))
+	return err == nil
 }

@@ -88,27 +88,6 @@ func contents(source string, programs map[string]string, installed string, licen
 	return files, err
 }
 
-// manual returns the pages and images in the checkout's docs folder.
-func manual(source string) ([]file, error) {
-	tree := os.DirFS(filepath.Join(source, "docs"))
-	entries, err := fs.ReadDir(tree, ".")
-	if err != nil {
-		return nil, err
-	}
-	var files []file
-	for _, entry := range entries {
-		if !slices.Contains([]string{".md", ".png", ".svg"}, filepath.Ext(entry.Name())) {
-			continue
-		}
-		body, err := fs.ReadFile(tree, entry.Name())
-		if err != nil {
-			return nil, err
-		}
-		files = append(files, file{path: documentation + entry.Name(), mode: 0o644, body: body})
-	}
-	return files, nil
-}
-
 // compressed returns text in gzip format, without a name or time.
 func compressed(text []byte) []byte {
 	var out bytes.Buffer

@@ -1,6 +1,8 @@
 package main
 
 import (
+	"io/fs"
+	"os"
 	"path"
 	"path/filepath"
 	"regexp"
@@ -15,10 +17,12 @@ var (
 	codeBlock    = regexp.MustCompile("(?ms)^```.*?^```")
 	heading      = regexp.MustCompile(`(?m)^#+ +(.*)`)
 	notInAnchor  = regexp.MustCompile(`[^\p{L}\p{N} _-]`)
+	// installedPage matches the full path of a page, and captures its path in the manual.
+	installedPage = regexp.MustCompile(documentation + `(\S+\.md)`)
 )
 
-// TestManualLinks checks that packages hold every page of the manual, and that every link and
-// anchor in those pages resolves among the installed files.
+// TestManualLinks checks that packages hold every page of the manual and every page that their
+// files name, and that every link and anchor in those pages resolves among the installed files.
 func TestManualLinks(t *testing.T) {
 	files, err := contents(checkout, nil, t.TempDir(), nil)
 	if err != nil {
@@ -28,19 +32,29 @@ func TestManualLinks(t *testing.T) {
 	for _, f := range files {
 		installed[f.path] = codeBlock.ReplaceAllString(string(f.body), "")
 	}
-	pages, err := filepath.Glob(filepath.Join(checkout, "docs", "*.md"))
+	pages, err := fs.Glob(os.DirFS(filepath.Join(checkout, "docs")), "*/*.md")
 	if err != nil || len(pages) == 0 {
 		t.Fatalf("found no pages: %v", err)
 	}
+	// The configuration file of early releases names OPERATING.md.
+	pages = append(pages, "README.md", "OPERATING.md")
+	for _, f := range files {
+		for _, match := range installedPage.FindAllSubmatch(f.body, -1) {
+			pages = append(pages, string(match[1]))
+		}
+	}
 	for _, page := range pages {
-		name := documentation + filepath.Base(page)
+		name := documentation + page
 		if installed[name] == "" {
 			t.Errorf("%s is not installed", name)
+		}
+		if !slices.Contains(ownDirectories(files), path.Dir(name)) {
+			t.Errorf("removing the rpm leaves the directory of %s", name)
 		}
 		for _, match := range relativeLink.FindAllStringSubmatch(installed[name], -1) {
 			target, anchor := name, match[2]
 			if match[1] != "" {
-				target = path.Join(documentation, match[1])
+				target = path.Join(path.Dir(name), match[1])
 			}
 			if text, ok := installed[target]; !ok {
 				t.Errorf("%s links to %s, which is not installed", name, match[1])

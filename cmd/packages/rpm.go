@@ -66,8 +66,10 @@ func writeRPM(r release, files []file) ([]byte, error) {
 func ownDirectories(files []file) []string {
 	all := []string{"etc/troupe", path.Clean(shared), path.Clean(documentation)}
 	for _, f := range files {
-		for directory := path.Dir(f.path); strings.HasPrefix(directory, shared); directory = path.Dir(directory) {
-			all = append(all, directory)
+		for _, top := range []string{shared, documentation} {
+			for directory := path.Dir(f.path); strings.HasPrefix(directory, top); directory = path.Dir(directory) {
+				all = append(all, directory)
+			}
 		}
 	}
 	slices.Sort(all)

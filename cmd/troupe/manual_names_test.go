@@ -22,7 +22,7 @@ const foreignNames = "testdata/foreign_names.txt"
 // TestManualNamesExist checks every metric, flag, command and setting that a page names.
 func TestManualNamesExist(t *testing.T) {
 	m := readManualNames(t)
-	for _, page := range append(glob(t, "../../docs/*.md"), "../../README.md") {
+	for _, page := range append(glob(t, "../../docs/*/*.md"), "../../docs/README.md", "../../README.md") {
 		for _, name := range m.unknownIn(readFiles(t, page)) {
 			t.Errorf("%s: %s does not exist; if it is not Troupe's, add it to %s", filepath.Base(page), name, foreignNames)
 		}

@@ -8,10 +8,10 @@ import (
 	"testing"
 )
 
-// fromManual returns the first group of each match of a pattern in a page of the manual.
+// fromManual returns the first group of each match of a pattern in an operations page.
 func fromManual(t *testing.T, page, pattern string) (found []string) {
 	t.Helper()
-	text, err := os.ReadFile("../../../docs/" + page)
+	text, err := os.ReadFile("../../../docs/operations/" + page)
 	check(t, err)
 	for _, match := range regexp.MustCompile(pattern).FindAllStringSubmatch(string(text), -1) {
 		found = append(found, match[1])
