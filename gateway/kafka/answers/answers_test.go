@@ -106,7 +106,7 @@ func (b *broker) play(s scene) (all []requestLog) {
 var record = flag.String("record", "", "record the answers of the Kafka at this `address`")
 
 // TestAnswers sends every scene and every sequence to Troupe and compares the responses with those
-// recorded from Kafka. Each difference needs a row in differences.md, and each row a difference.
+// recorded from Kafka. The differences must be exactly those in testdata/differences.md.
 func TestAnswers(t *testing.T) {
 	page, ran := readDifferences(t), 0
 	t.Run("scenes", func(t *testing.T) {

@@ -14,7 +14,7 @@ import (
 	"troupe/simulation/testenv"
 )
 
-// javaPrefix begins the names of TestJavaClients' cases in differences.md.
+// javaPrefix begins the names of TestJavaClients' cases in testdata/differences.md.
 const javaPrefix = "Java "
 
 var (

@@ -17,7 +17,7 @@ import (
 	"troupe/simulation/testenv"
 )
 
-// outagePrefix begins the names of TestOutage's cases, in the recording and in differences.md.
+// outagePrefix begins the names of TestOutage's cases, in the recording and in the differences.
 const outagePrefix = "Outage "
 
 var kill = flag.Int("kill", 0, "with -record, the process `id` of broker 2 of three, which TestOutage kills")

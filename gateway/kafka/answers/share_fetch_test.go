@@ -42,7 +42,7 @@ func shareFetchSuite() suite {
 	return suite{name: "share-fetch", setUp: (*broker).coordinateShares, concurrent: true, sequences: all}
 }
 
-// noting extends the name of a step, so that a row of differences.md can match that step alone.
+// noting extends the name of a step, so that a row of testdata/differences.md can match it alone.
 func noting(suffix string, s step) step { return step{s.name + suffix, s.run} }
 
 // coordinateShares waits until Kafka has created and loaded its topic of share group state.
