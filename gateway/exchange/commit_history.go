@@ -12,6 +12,8 @@ const (
 	// commitSeriesGap is how long after its last commit a client is assumed to be the only one that
 	// commits to a partition. Until then, its next commit needs no read.
 	commitSeriesGap = time.Minute
+	// loggedCommits is how many commits of a series count as resets, because a tool may send several.
+	loggedCommits = 10
 	// maxCommitHistory is the number of offsets above which a commitHistory starts over.
 	maxCommitHistory = 10_000
 )
@@ -28,27 +30,29 @@ type commitHistory struct {
 type ownCommit struct {
 	offset id.Offset
 	at     time.Duration // as Moment.Elapsed
+	series int           // the commits in a row that have not lowered the offset, up to loggedCommits
 }
 
-// advance reports whether a request only advances recent commits, and records it if so.
+// advance reports whether a request only advances a consumer's recent commits, and records it if so.
 func (h *commitHistory) advance(q *groups.CommitOffsets, now time.Duration) bool {
 	own := h.groups[q.Group]
 	for _, o := range q.Offsets {
-		if last, ok := own[o.Partition]; !ok || o.Offset < last.offset || now-last.at > commitSeriesGap {
+		last := own[o.Partition]
+		if last.series < loggedCommits || o.Offset < last.offset || now-last.at > commitSeriesGap {
 			return false
 		}
 	}
 	for _, o := range q.Offsets {
-		own[o.Partition] = ownCommit{o.Offset, now}
+		own[o.Partition] = ownCommit{o.Offset, now, loggedCommits}
 	}
 	return true
 }
 
-// continues reports whether each move either changes nothing or advances the connection's own commit.
+// continues reports whether each move either changes nothing or advances a consumer's own commit.
 func (h *commitHistory) continues(group string, moves []offsetMove) bool {
 	return !slices.ContainsFunc(moves, func(m offsetMove) bool {
-		last, ok := h.groups[group][m.partition]
-		return m.to < m.from || m.to > m.from && (!ok || last.offset != m.from)
+		last := h.groups[group][m.partition]
+		return m.to < m.from || m.to > m.from && (last.series < loggedCommits || last.offset != m.from)
 	})
 }
 
@@ -65,7 +69,11 @@ func (h *commitHistory) add(group string, moves []offsetMove, now time.Duration)
 	own := h.groups[group]
 	h.size -= len(own)
 	for _, m := range moves {
-		own[m.partition] = ownCommit{m.to, now}
+		last := own[m.partition]
+		if m.to < last.offset || m.from != last.offset && now-last.at > commitSeriesGap {
+			last.series = 0
+		}
+		own[m.partition] = ownCommit{m.to, now, min(last.series+1, loggedCommits)}
 	}
 	h.size += len(own)
 }

@@ -21,6 +21,7 @@ type offsetBroker struct {
 	state              catalog.State
 	now                time.Duration
 	commits            []id.Offset
+	others             []groups.Commit // also returned by reads
 	reads              int
 	readErr, commitErr error
 	responses          []func()
@@ -49,7 +50,7 @@ func (b *offsetBroker) Coordinate(q groups.Request, done func(groups.Answer)) fu
 	case *groups.FetchOffsets:
 		b.reads++
 		resp = &groups.Fetched{Outcome: groups.Outcome{Err: b.readErr},
-			Offsets: commitAt(0, b.commits[len(b.commits)-1]).Offsets}
+			Offsets: append(commitAt(0, b.commits[len(b.commits)-1]).Offsets, b.others...)}
 	case *groups.CommitOffsets:
 		b.commits = append(b.commits, q.Offsets[0].Offset)
 	}
@@ -68,9 +69,57 @@ func commitAt(epoch int32, offset id.Offset) *groups.CommitOffsets {
 		Offsets: []groups.Commit{{Partition: auditedPartition, Offset: offset}}}
 }
 
+// commitSeries sends twenty commits that are step apart, and returns how many were logged.
+func (b *offsetBroker) commitSeries(conn Broker, first, step id.Offset) int {
+	b.log.Reset()
+	for i := range id.Offset(20) {
+		conn.Coordinate(commitAt(-1, first+i*step), func(groups.Answer) {})
+		b.flush()
+	}
+	return strings.Count(b.log.String(), "group offsets set")
+}
+
+func TestRepeatedForwardResetsAreAudited(t *testing.T) {
+	b, conn := newOffsetBroker("t")
+	for i, step := range []struct {
+		before groups.Request
+		after  time.Duration
+		want   int
+	}{
+		{commitAt(1, 6), 0, 10},
+		{&groups.FetchOffsets{Group: "g"}, time.Hour, 0},
+		{&groups.Describe{Group: "g"}, 0, 10},
+		{&groups.FetchOffsets{Group: "g", All: true}, 0, 10},
+		{commitAt(1, 450), time.Hour, 10},
+		{commitAt(-1, 0), 0, 9},
+	} {
+		conn.Coordinate(step.before, func(groups.Answer) {})
+		b.flush()
+		b.now += step.after
+		if got := b.commitSeries(conn, id.Offset(100*(i+1)), 1); got != step.want {
+			t.Errorf("series %d: %d events, want %d", i, got, step.want)
+		}
+	}
+}
+
+func TestOffsetsInDeletedTopicsAreAudited(t *testing.T) {
+	b, conn := newOffsetBroker("t")
+	b.state.Deleted = b.state.Deleted.With(16, &catalog.DeletedTopic{Topic: b.state.Topics.At(16)})
+	b.state.Topics = b.state.Topics.Without(16).With(17, &catalog.Topic{ID: 17, Name: "t"})
+	b.others = []groups.Commit{{Partition: id.Partition{Topic: 17}, Offset: 2}}
+	conn.Coordinate(&groups.Delete{Group: "g"}, func(groups.Answer) {})
+	b.flush()
+	for _, want := range []string{`"group":"g","before":"t:0=2"`, `"deleted_topic_id":"t16","before":"t:0=5"`} {
+		if !strings.Contains(b.log.String(), want) {
+			t.Errorf("no event has %s:\n%s", want, &b.log)
+		}
+	}
+}
+
 func TestResetsAreAuditedButProgressIsNot(t *testing.T) {
 	b, conn := newOffsetBroker("t")
 	leave := &groups.Leave{Group: "g", Members: []groups.Leaving{{Member: "m"}}}
+	b.commitSeries(conn, 5, 0)
 	for _, step := range []struct {
 		name   string
 		after  time.Duration
@@ -81,7 +130,6 @@ func TestResetsAreAuditedButProgressIsNot(t *testing.T) {
 	}{
 		{"a member commits", 0, commitAt(1, 6), nil, 0, ""},
 		{"a member leaves", 0, leave, nil, 0, ""},
-		{"a first commit", 0, commitAt(-1, 7), nil, 1, `"before":"t:0=6","after":"t:0=7"`},
 		{"progress", time.Minute, commitAt(-1, 8), nil, 0, ""},
 		{"more progress", time.Minute, commitAt(-1, 9), nil, 0, ""},
 		{"slow progress", time.Hour, commitAt(-1, 10), nil, 1, ""},

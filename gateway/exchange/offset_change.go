@@ -98,7 +98,7 @@ func (c *offsetChange) log(by *access.Identity, state *catalog.State, moves []of
 	} else if err != nil {
 		return
 	}
-	moves = slices.DeleteFunc(moves, func(m offsetMove) bool { return state.Topics.At(m.partition.Topic) == nil })
+	moves = slices.DeleteFunc(moves, func(m offsetMove) bool { return state.StoredTopic(m.partition.Topic) == nil })
 	what := "group offsets set"
 	switch c.request.(type) {
 	case *groups.DeleteOffsets:
@@ -109,10 +109,28 @@ func (c *offsetChange) log(by *access.Identity, state *catalog.State, moves []of
 			by.TellChange(what, about...)
 		}
 	}
+	// Each deleted topic has its own events, because another topic may have its name.
+	var live []offsetMove
+	deleted := map[id.TopicID][]offsetMove{}
+	for _, m := range moves {
+		if topic := m.partition.Topic; state.Deleted.At(topic) != nil {
+			deleted[topic] = append(deleted[topic], m)
+		} else {
+			live = append(live, m)
+		}
+	}
+	logMoves(by, state, what, about, live)
+	for _, topic := range slices.Sorted(maps.Keys(deleted)) {
+		logMoves(by, state, what, append(about, "deleted_topic_id", topic.String()), deleted[topic])
+	}
+}
+
+// logMoves writes as many events as the offsets need.
+func logMoves(by *access.Identity, state *catalog.State, what string, about []any, moves []offsetMove) {
 	for some := range slices.Chunk(moves, protocol.OffsetsPerList) {
 		var before, after []protocol.OffsetCommit
 		for _, m := range some {
-			topic := string(state.Topics.At(m.partition.Topic).Name)
+			topic := string(state.StoredTopic(m.partition.Topic).Name)
 			before = append(before, protocol.OffsetCommit{Topic: topic, Partition: m.partition.Number, Offset: m.from})
 			after = append(after, protocol.OffsetCommit{Topic: topic, Partition: m.partition.Number, Offset: m.to})
 		}

@@ -1,6 +1,9 @@
 package exchange
 
 import (
+	"errors"
+
+	"troupe/partitions"
 	"troupe/partitions/catalog"
 	"troupe/partitions/id"
 	"troupe/partitions/queues"
@@ -17,24 +20,46 @@ func (a *audited) ChangeQueues(c catalog.QueueCommand, done func(error)) {
 }
 
 func (a *audited) Queue(p id.Partition, r queues.Request, done func(queues.Answer)) (giveUp func()) {
-	if r.Op != queues.OpReset && r.Op != queues.OpRedrive {
+	if r.Op != queues.OpReset && r.Op != queues.OpRedrive || !a.by.Audited() {
 		return a.FullBroker.Queue(p, r, done)
 	}
 	state := a.Catalog()
 	config, _ := state.QueueConfig(r.Queue)
-	if config == nil || state.Queue(config.Name).Internal() {
+	topic := state.Topics.At(p.Topic)
+	if config == nil || topic == nil || state.Queue(config.Name).Internal() {
 		return a.FullBroker.Queue(p, r, done)
 	}
+	about := []any{"queue", config.Name, "topic", string(topic.Name), "partition", p.Number}
+	if r.Op == queues.OpReset {
+		a.resetQueue(p, r, about, done)
+		return func() {} // a reset does not wait for other clients
+	}
 	return a.FullBroker.Queue(p, r, func(resp queues.Answer) {
-		about := []any{"queue", config.Name, "topic", string(state.Topics.At(p.Topic).Name), "partition", p.Number}
-		switch {
-		case resp.Err != nil:
-		case r.Op == queues.OpReset:
-			a.by.TellChange("queue reset", append(about, "offset", int64(resp.Status.Next))...)
-		case len(resp.Redriven) > 0:
+		if resp.Err == nil && len(resp.Redriven) > 0 {
 			a.by.TellChange("dead letters redriven", append(about, "records", countOffsets(resp.Redriven))...)
 		}
 		done(resp)
+	})
+}
+
+// resetQueue reads the lowest unfinished offset, sends a reset, and logs both positions.
+func (a *audited) resetQueue(p id.Partition, r queues.Request, about []any, done func(queues.Answer)) {
+	a.FullBroker.Queue(p, queues.Request{Op: queues.OpDescribe, Queue: r.Queue}, func(old queues.Answer) {
+		if old.Err != nil {
+			done(queues.Answer{Err: nothingDone(old.Err)})
+			return
+		}
+		if old.Status.Started {
+			about = append(about, "previous_offset", int64(old.Status.Start))
+		}
+		a.FullBroker.Queue(p, r, func(resp queues.Answer) {
+			if resp.Err == nil {
+				a.by.TellChange("queue reset", append(about, "offset", int64(resp.Status.Next))...)
+			} else if errors.Is(resp.Err, partitions.ErrOutcomeUnknown) { // a retry might find the old position gone
+				a.by.TellChange("queue reset", append(about, "outcome", "unknown")...)
+			}
+			done(resp)
+		})
 	})
 }
 

@@ -141,7 +141,8 @@ func (a *auditTrial) changeQueues() {
 	a.native("dead letters redriven", &protocol.RedriveQueueRequest{Queue: "q"})
 	a.native("settings changed",
 		&protocol.AlterQueueRequest{Queue: "q", Settings: map[string]string{"share.delivery.count.limit": "4"}})
-	a.native("queue reset", &protocol.ResetQueueRequest{Queue: "q"})
+	a.native("queue reset", &protocol.ResetQueueRequest{Queue: "q", To: protocol.ResetOffset, Offset: 2})
+	a.native(`"previous_offset":2,"offset":0`, &protocol.ResetQueueRequest{Queue: "q"})
 	a.native("queue deleted", &protocol.DeleteQueueRequest{Queue: "q"})
 	a.kafka("queue reset", kmsg.AlterShareGroupOffsets, `"GroupID":"s","Topics":[{"Topic":"orders","Partitions":[{}]}]`)
 	a.kafka("queue deleted", kmsg.DeleteShareGroupOffsets, `"GroupID":"s","Topics":[{"Topic":"orders"}]`)
