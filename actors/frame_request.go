@@ -109,7 +109,11 @@ func newProduceKind(number byte, level id.Level) requestKind {
 }
 
 func decodeProduceRequest(in inbound, r frameReader) (forwarded, error) {
-	req, err := r.produce(in.kindNumber)
+	return decodeProduceBody(in, r, in.kindNumber)
+}
+
+func decodeProduceBody(in inbound, r frameReader, kindNumber byte) (forwarded, error) {
+	req, err := r.produce(kindNumber)
 	req.Link.Stream.Node, req.Link.Stream.Incarnation = in.sender, in.incarnation
 	done := func(resp partitions.ProduceAnswer) { in.respond(in.produced(resp)) }
 	return &produceRequest{Produce: req, done: done}, err

@@ -48,8 +48,12 @@ func decodeTransactionalProduce(in inbound, r frameReader) (forwarded, error) {
 
 // forPeer returns the form in which a request is sent to another broker.
 func forPeer(q forwarded) forwarded {
-	if produce, ok := q.(*produceRequest); ok && produce.Transaction.ID != "" {
-		return transactionalProduce{produce}
+	produce, ok := q.(*produceRequest)
+	if ok && produce.Transaction.ID != "" {
+		q = transactionalProduce{produce}
+	}
+	if ok && produce.Renamed != 0 {
+		q = renamedProduce{q, produce.Renamed}
 	}
 	return q
 }

@@ -34,6 +34,7 @@ type letterWriter struct {
 	// producer has written sequence records to target. It is 0 until the writer has an ID.
 	producer id.Producer
 	target   id.Partition
+	renamed  id.Timestamp // of the topic of target
 	sequence int32
 	// unconfirmed is the batch that target may have appended at sequence, or nil. No other batch may
 	// use that sequence, because it could be dropped as a duplicate.
@@ -82,9 +83,10 @@ func (j letterJob) start() {
 		return
 	}
 	target := id.Partition{Topic: topic.ID, Number: queues.LetterPartition(r.partition.Number, len(topic.Partitions))}
-	if b := w.unconfirmed; target != w.target || b != nil && !slices.Equal(b.records, j.Below(b.through)) {
+	b, renamed := w.unconfirmed, state.Renamed(topic)
+	if target != w.target || renamed != w.renamed || b != nil && !slices.Equal(b.records, j.Below(b.through)) {
 		w.restart()
-		w.target = target
+		w.target, w.renamed = target, renamed
 	}
 	switch source := state.Topics.At(r.partition.Topic); {
 	case source == nil:
@@ -185,7 +187,7 @@ func (j letterJob) produce(b *letterBatch) {
 	j.r.letters.producing++
 	resume := j.r.host.resumer()
 	j.r.router.Produce(j.w.target, partitions.Produce{
-		Batch: b.bytes, Acks: partitions.AcksQuorum, ExpectEnd: partitions.NoExpectation,
+		Batch: b.bytes, Acks: partitions.AcksQuorum, ExpectEnd: partitions.NoExpectation, Renamed: j.w.renamed,
 	}, func(a partitions.ProduceAnswer) { resume(func() { j.produced(b, a.Err) }) })
 }
 

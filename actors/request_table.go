@@ -27,6 +27,7 @@ func init() {
 		&transferKind,
 		&producersKind,
 		&transactionalProduceKind,
+		&renamedProduceKind,
 		&openProducersKind,
 		&compactKind,
 		&manifestKind,

@@ -91,6 +91,7 @@ func (s *Session) produce(c call, r *protocol.ProduceRequest, seen exchange.Cata
 			Partition: id.Partition{Topic: topic.ID, Number: req.Partition}, Deadline: deadline, Done: done,
 			Produce: partitions.Produce{
 				Batch: checked, Acks: partitions.Acks(r.Acks), ExpectEnd: req.ExpectEnd, Transaction: transaction,
+				Renamed: seen.Renamed(topic),
 			},
 		}
 		if err = admission.Recompress(&next, c.hold, s.run); err == nil {

@@ -29,6 +29,7 @@ type leading struct {
 	lastQueued id.Index // of the newest EntryQueue that was proposed
 	lastExpiry id.Index // of the newest EntryExpiry that was proposed
 	redater    redater
+	renamed    id.Timestamp // of the newest EntryRename that was proposed
 
 	commits    commitHistory
 	transferAt id.Index // the last entry when a transfer to the preferred leader began
@@ -77,6 +78,9 @@ func (r *Replica) Produce(p Produce, now Moment) {
 	h, err := r.admit(p)
 	if err == nil && r.options.AfterTermSkip != nil {
 		err = r.announceTermSkip(now)
+	}
+	if err == nil && h.Idempotent() {
+		err = r.checkRenamed(p.Renamed, now)
 	}
 	if err == nil {
 		err = r.propose(p, h, now)
@@ -159,9 +163,6 @@ func (r *Replica) propose(p Produce, h batch.Header, now Moment) (err error) {
 			return err
 		}
 	default:
-		if err := r.checkRenamed(&h); err != nil {
-			return err
-		}
 		v, err := r.producer(h.Producer).checkSequence(h)
 		if err != nil {
 			return err

@@ -24,7 +24,7 @@ type applied struct {
 	logStart      id.Offset
 	clock         id.Timestamp
 	redating      Redating
-	renamed       id.Timestamp // a copy of Settings.Renamed; it affects only trackedProducer.usedAt
+	renamed       id.Timestamp // of the last EntryRename
 	configuration Configuration
 	nodes         []Placed  // the nodes of the members of configuration, ordered by replica
 	assignment    id.Offset // the newest Assignment.Version that a change of the configuration followed
@@ -49,7 +49,7 @@ func (a *applied) restore(c *Checkpoint) {
 	a.configuration, a.nodes, a.assignment = c.Configuration, c.Nodes, c.Assignment
 	a.producers.restore(c.Producers)
 	a.producers.restoreTimes(c)
-	a.compaction, a.redating = c.Compaction, c.Redating
+	a.compaction, a.redating, a.renamed = c.Compaction, c.Redating, c.Renamed
 	a.transactions.restore(c)
 	a.queues = restoreQueues(c)
 	a.gaps, a.extended = c.Gaps, c.TracksGaps
@@ -63,7 +63,7 @@ func (a *applied) checkpoint() *Checkpoint {
 		Index: a.index, Term: a.term, Configuration: a.configuration, Nodes: a.nodes, Assignment: a.assignment,
 		NextOffset: a.next, LogStart: a.logStart, Clock: a.clock, Producers: a.producers.snapshot(), Compaction: a.compaction,
 		Transactions: a.transactions.snapshot(), Queues: a.queues.Encode(), Tier: a.tier, Redating: a.redating,
-		History: a.history,
+		History: a.history, Renamed: a.renamed,
 	}
 }
 
@@ -99,6 +99,8 @@ func (a *applied) step(e Entry) (err error) {
 		return a.stepTier(e)
 	case EntryRedate:
 		return a.stepRedate(e)
+	case EntryRename:
+		return a.stepRename(e)
 	}
 	return nil
 }
@@ -117,10 +119,7 @@ func (a *applied) stepBatch(e Entry) (err error) {
 		if !h.Control() {
 			a.producers.apply(h, e.Index)
 		}
-		// The end of a transaction from before a rename must not make its sequences look current.
-		if !h.Control() || !a.producers.predates(&h, a.renamed) {
-			a.producers.stamp(a.clock)
-		}
+		a.producers.stamp(a.clock)
 		a.producers.evict(&a.transactions)
 	}
 	return err
@@ -141,7 +140,6 @@ func (a *applied) moveStart(e Entry) error {
 func (r *Replica) apply(entries []*pb.Entry) {
 	next, stable := r.applied.next, r.applied.stable()
 	r.summarizer.findEnd(r.applied.index)
-	r.applied.renamed = r.options.Settings.Renamed
 	for _, raw := range entries {
 		e := fromRaft(raw)
 		if e.Index != r.applied.index+1 {
@@ -196,6 +194,8 @@ func (r *Replica) applyEntry(e Entry) {
 		r.checkpoint.wanted = true // as for EntryCompaction
 	case EntryRedate:
 		r.applyRedate(&e)
+	case EntryRename:
+		r.leading.renameApplied()
 	}
 }
 

@@ -53,6 +53,8 @@ type Checkpoint struct {
 
 	// Redating is zero below feature level 20.
 	Redating Redating
+	// Renamed is the payload of the last EntryRename, or 0.
+	Renamed id.Timestamp
 }
 
 // Configuration is Raft's ConfState: the voters and learners. Every list is sorted.
@@ -85,7 +87,7 @@ type ProducerState struct {
 	Producer id.Producer
 	Epoch    int16
 	// Last holds the newest batches, oldest first, at most 5 (Kafka's bound of batches in flight). It is empty
-	// if the epoch comes from a marker and has no batch yet.
+	// if there was no batch since a marker raised the epoch, or since an EntryRename.
 	Last []Appended
 	// Touched is the index of the entry that last changed this state. The least recently touched
 	// producer is evicted first.

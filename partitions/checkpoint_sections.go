@@ -24,6 +24,7 @@ import (
 //	8 tiered storage see tier.State
 //	9 redating       see redate.go
 //	10 history       see History
+//	11 renamed       see producer_rename.go
 type section struct {
 	// encode appends the body, or nothing if the checkpoint has no such section.
 	encode func(c *Checkpoint, dst []byte) []byte
@@ -42,6 +43,7 @@ var sections = [...]section{
 	8:  {encodeTier, decodeTier},
 	9:  {encodeRedating, decodeRedating},
 	10: {encodeHistory, decodeHistory},
+	11: {encodeRenamed, decodeRenamed},
 }
 
 // encodeSections returns the checkpoint's sections, or nil if it has none.

@@ -31,7 +31,7 @@ func (r *Replica) Check() {
 	}
 	holds(sequence == r.writes.submitted, "every write must be durable or pending", sequence, r.writes.submitted)
 	r.log.tail.check()
-	a.producers.check(&a.transactions)
+	a.producers.check(&a.transactions, a.renamed != 0)
 	a.transactions.check(a.next)
 	err := a.queues.Check()
 	holds(err == nil, "the state of queues must be consistent", err, nil)

@@ -36,6 +36,9 @@ const (
 	// EntryRedate sets the entry time, even to an earlier one: see redate.go. It uses no offset, and
 	// needs feature level 20.
 	EntryRedate EntryType = 11
+	// EntryRename makes all producers start at sequence 0: see producer_rename.go. It uses no offset,
+	// and needs feature level 25.
+	EntryRename EntryType = 12
 )
 
 // Entry is one entry of the log. It is immutable once it is proposed or read, because its Payload

@@ -1,27 +1,71 @@
 package partitions
 
 import (
+	"encoding/binary"
 	"fmt"
 
-	"troupe/partitions/batch"
 	"troupe/partitions/id"
 )
 
-// checkRenamed rejects a producer epoch that last wrote under an earlier name of the topic. Clients count
-// sequences by name, so its new batches would be acknowledged as duplicates, and lost.
-func (r *Replica) checkRenamed(h *batch.Header) error {
-	if !r.applied.producers.predates(h, r.options.Settings.Renamed) {
+// Clients count sequences by topic name, so they start at 0 again if a topic is undeleted under another
+// name. Their batches would then be acknowledged as duplicates of those for the former name, and lost.
+//
+// So each batch says for which name it was sent (Produce.Renamed). The first one for a newer name makes the
+// leader propose an EntryRename, which empties every producer's window. Epochs and transactions stay.
+//
+// The entry's payload and the checkpoint section are the same, little endian:
+//
+//	+-------------+
+//	| renamed i64 |
+//	+-------------+
+
+// checkRenamed returns ErrNotReady unless the producers' windows belong to the name that a batch was sent for.
+func (r *Replica) checkRenamed(renamed id.Timestamp, now Moment) error {
+	switch newest := max(r.applied.renamed, r.leading.renamed); {
+	case renamed < newest:
+		return fmt.Errorf("the batch was sent to a former name of the topic: %w", ErrNotReady)
+	case renamed > newest:
+		payload := binary.LittleEndian.AppendUint64(nil, uint64(renamed))
+		if _, err := r.proposeEntry(EntryRename, r.entryTime(now), payload); err != nil {
+			return err
+		}
+		r.leading.renamed = renamed
+		r.drain()
+	case renamed == r.applied.renamed:
 		return nil
 	}
-	return fmt.Errorf("producer %d wrote to this topic under its former name, and needs a new epoch or ID: %w",
-		h.Producer, ErrOutOfOrderSequence)
+	return fmt.Errorf("the partition is recording the topic's new name: %w", ErrNotReady)
 }
 
-// predates reports whether the sequences of a batch's epoch are from before a rename, which is 0 if there was none.
-func (p *producers) predates(h *batch.Header, renamed id.Timestamp) bool {
-	if renamed == 0 || p.byID[h.Producer] == nil {
-		return false
+// stepRename applies an EntryRename.
+func (a *applied) stepRename(e Entry) error {
+	if len(e.Payload) != 8 {
+		return fmt.Errorf("entry %d renames the topic, but has an invalid size (%d bytes): %w",
+			e.Index, len(e.Payload), ErrDamaged)
 	}
-	s := p.byID[h.Producer].Value.(*trackedProducer)
-	return s.Epoch == h.Epoch && len(s.Last) > 0 && s.usedAt <= renamed
+	a.renamed = id.Timestamp(binary.LittleEndian.Uint64(e.Payload))
+	for p := a.producers.order.Front(); p != nil; p = p.Next() {
+		p.Value.(*trackedProducer).Last = nil
+	}
+	return nil
+}
+
+// renameApplied empties the windows that pending markers have copied. No idempotent batch is pending,
+// because checkRenamed has rejected them since the entry was proposed.
+func (l *leading) renameApplied() {
+	for _, f := range l.producers { // any order: each is changed alone
+		f.state.Last = nil
+	}
+}
+
+func encodeRenamed(c *Checkpoint, dst []byte) []byte {
+	if c.Renamed == 0 {
+		return dst
+	}
+	return binary.LittleEndian.AppendUint64(dst, uint64(c.Renamed))
+}
+
+func decodeRenamed(c *Checkpoint, d *decoder) {
+	c.Renamed = id.Timestamp(d.u64())
+	d.short = d.short || c.Renamed == 0
 }

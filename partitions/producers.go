@@ -23,7 +23,7 @@ const WindowBatches = 5
 // it; a late EnlistAnswer is checked against enlistment.ended; a repeated marker ends nothing.
 //
 // Invariants: len(byID) = order.Len(); order is by Touched, oldest first; each Last holds up to
-// WindowBatches batches with consecutive sequences, and is empty only after a marker.
+// WindowBatches batches with consecutive sequences, and is empty only after a marker or a rename.
 type producers struct {
 	byID  map[id.Producer]*list.Element // of *trackedProducer
 	order *list.List
@@ -179,7 +179,7 @@ func before(a, b int32) bool {
 	return distance != 0 && distance < 1<<30
 }
 
-func (p *producers) check(transactions *transactionTable) {
+func (p *producers) check(transactions *transactionTable, renamed bool) {
 	if len(p.byID) != p.order.Len() || p.order.Len() > p.limit && !transactions.used {
 		panic(&InvariantError{"the producer table must be consistent and within its limit", len(p.byID), p.order.Len()})
 	}
@@ -190,7 +190,7 @@ func (p *producers) check(transactions *transactionTable) {
 			panic(&InvariantError{"producers must be ordered by last use", s.Touched, touched})
 		}
 		touched = s.Touched
-		if len(s.Last) == 0 && s.Ended == 0 || len(s.Last) > WindowBatches {
+		if len(s.Last) == 0 && s.Ended == 0 && !renamed || len(s.Last) > WindowBatches {
 			panic(&InvariantError{"the number of recent batches stored for a producer must be within the limit",
 				len(s.Last), WindowBatches})
 		}

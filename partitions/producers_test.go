@@ -38,7 +38,7 @@ func TestSequencesWrap(t *testing.T) {
 		}
 	}
 	p.apply(header(1, 0, 0, 3, 102), 3)
-	p.check(new(transactionTable))
+	p.check(new(transactionTable), false)
 }
 
 func TestProducersForgetTheLeastRecentlyTouched(t *testing.T) {
@@ -48,7 +48,7 @@ func TestProducersForgetTheLeastRecentlyTouched(t *testing.T) {
 	p.apply(header(9, 0, 1, 1, 2), 4)
 	p.apply(header(5, 0, 0, 1, 3), 5)
 	p.evict(new(transactionTable))
-	p.check(new(transactionTable))
+	p.check(new(transactionTable), false)
 	want := []ProducerState{
 		{Producer: 5, Last: []Appended{{0, 0, 3}}, Touched: 5},
 		{Producer: 9, Last: []Appended{{0, 0, 0}, {1, 1, 2}}, Touched: 4},
@@ -63,7 +63,7 @@ func TestProducersForgetTheLeastRecentlyTouched(t *testing.T) {
 	if restored.find(9) != nil || restored.find(5) == nil {
 		t.Fatal("a restored table forgets in the same order")
 	}
-	restored.check(new(transactionTable))
+	restored.check(new(transactionTable), false)
 }
 
 func TestSnapshotsAreCopies(t *testing.T) {

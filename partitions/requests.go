@@ -47,6 +47,9 @@ type Produce struct {
 	Transaction Transactional
 	// Reserve lets a coordinator's decision use the disk's reserve. It is never sent between brokers.
 	Reserve bool
+	// Renamed identifies the topic's name in the catalog that resolved it. It is 0 for the first name, and
+	// rises with each rename. It is never compared with a clock, and needs feature level 25.
+	Renamed id.Timestamp
 }
 
 // ProduceAnswer is the outcome of a Produce.
@@ -291,9 +294,6 @@ type Settings struct {
 	// RequireKey rejects new records without a key. It is set for compacted topics, even while a
 	// restore suspends their compaction.
 	RequireKey bool
-
-	// Renamed is when the topic last got another name, or 0. The replica applies it: see checkRenamed.
-	Renamed id.Timestamp
 }
 
 // StateMachine is the state machine of an internal partition: a pure function of the partition's records.

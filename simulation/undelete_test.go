@@ -10,7 +10,6 @@ import (
 	"troupe/actors"
 	"troupe/gateway/protocol"
 	"troupe/partitions"
-	"troupe/partitions/batch"
 	"troupe/partitions/catalog"
 	"troupe/partitions/id"
 	"troupe/simulation/testenv"
@@ -209,23 +208,15 @@ func deletedTopicIsNotReported(c *calendar) {
 func renameRestartsSequences(c *calendar) {
 	p := c.call(&protocol.InitProducerRequest{}).(*protocol.InitProducerResponse)
 	c.write("plain", "", p.Producer, p.Epoch)
-	c.undelete(c.hide("plain"), "back")
-	c.run(time.Second)
-	builder := batch.NewBuilder(batch.None)
-	for range 2 {
-		builder.Append(c.world.scheduler.rightNow(), nil, []byte("new"), nil)
-	}
-	b, err := builder.Build(p.Producer, p.Epoch, 0)
-	must(c.T, err)
-	if c.call(&protocol.ProduceRequest{
-		Topic: "back", Acks: protocol.AcksQuorum,
-		Partitions: []protocol.ProducePartition{{Batch: b, ExpectEnd: protocol.NoOffset}},
-	}, protocol.CodeOutOfOrderSequence) != nil {
-		c.Error("a new batch was acknowledged as a duplicate")
-	}
-	for range 2 { // the second is a retry
-		if got := c.write("back", "", p.Producer, p.Epoch+1); got != 2 {
-			c.Errorf("the next epoch's batch has offset %d, want 2", got)
+	name := "plain"
+	for i, next := range []string{"back", "again"} {
+		c.undelete(c.hide(name), next)
+		c.run(time.Second)
+		for range 2 { // the second is a retry
+			if got, want := c.write(next, "", p.Producer, p.Epoch), id.Offset(2*i+2); got != want {
+				c.Errorf("the first batch for %q has offset %d, want %d", next, got, want)
+			}
 		}
+		name = next
 	}
 }

@@ -139,3 +139,36 @@ func TestListOfDeletedTopicsHeedsACLs(t *testing.T) {
 		t.Errorf("got %+v (%v), want only orders", listed, err)
 	}
 }
+
+// Kafka producers and dead letters both use sequences.
+func TestWritersFollowARename(t *testing.T) {
+	testenv.Long(t)
+	t.Parallel()
+	b := troupetest.Start(t, troupetest.WithTopic("jobs", 1))
+	ctx, cancel := context.WithTimeout(t.Context(), time.Minute)
+	defer cancel()
+	c, admin := b.Client(t), &outage{T: t}
+	admin.ok(c.ClusterSettings(ctx, keepForADay, nil))
+	admin.ok(c.CreateTopic(ctx, "first", 1, map[string]string{catalog.DeadLettersEnable: "true"}))
+	producer := franz(t, []string{b.KafkaAddr()}, append(quickRetries(), kgo.StopProducerOnDataLossDetected())...)
+	admin.ok(producer.ProduceSync(ctx, &kgo.Record{Topic: "first"}).FirstErr())
+	admin.ok(c.DeleteTopic(ctx, "first"))
+	admin.ok(c.UndeleteTopic(ctx, client.UndeleteTopicRequest{Topic: "first", NewName: "second"}))
+	if r, err := producer.ProduceSync(ctx, &kgo.Record{Topic: "second"}).First(); err != nil || r.Offset != 1 {
+		t.Fatalf("got offset %d (%v), want 1", r.Offset, err)
+	}
+
+	admin.ok(c.ProduceSync(ctx, &client.Record{Topic: "jobs"}))
+	admin.ok(c.CreateQueue(ctx, "q", []string{"jobs"},
+		map[string]string{"share.auto.offset.reset": "earliest", "errors.deadletterqueue.topic.name": "second"}))
+	queue, err := c.Queue(ctx, "q", []string{"jobs"})
+	admin.ok(err)
+	for rejected := false; !rejected; {
+		deliveries, err := queue.Acquire(ctx, 1, time.Second)
+		admin.ok(err)
+		if rejected = len(deliveries) > 0; rejected {
+			admin.ok(queue.Acknowledge(ctx, client.Ack{Delivery: deliveries[0], Type: client.AckReject})[0])
+		}
+	}
+	franzReads(t, franz(t, []string{b.KafkaAddr()}, kgo.ConsumeTopics("second")), 3)
+}

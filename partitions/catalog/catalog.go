@@ -129,7 +129,8 @@ type Topic struct {
 	// Tiered is set once RemoteStorageEnable has been true, and is never cleared: from then on the
 	// bucket may hold objects of the topic.
 	Tiered bool
-	// Renamed is when the topic was last undeleted under another name, or 0.
+	// Renamed is when the topic was last undeleted under another name, or 0. From level Renames on, it
+	// rises with each rename, whatever the clocks do.
 	Renamed id.Timestamp
 }
 

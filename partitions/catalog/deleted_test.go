@@ -87,7 +87,6 @@ func TestUndeletedTopicHasItsSettingsAndQueues(t *testing.T) {
 	s.want(UndeleteTopic{Topic: was.ID}, ErrTopicExists)
 	s.want(UndeleteTopic{Topic: was.ID, Name: "__groups"}, ErrInvalidName)
 	want := was.Effective()
-	want.Renamed = first.At
 	if back := s.want(UndeleteTopic{Topic: was.ID, Name: "d"}, nil).Topic; back.Effective() != want {
 		t.Errorf("settings %+v, want %+v", back.Effective(), want)
 	}
@@ -159,6 +158,7 @@ func TestUndeleteStopsForNewReaders(t *testing.T) {
 	} {
 		t.Run(rules, func(t *testing.T) {
 			s := keeping(t)
+			s.want(Raise{Level: Renames}, nil)
 			for text := range strings.SplitSeq(rules, ",") {
 				f := strings.Fields(text)
 				put := allowRead("", strings.TrimSuffix(f[2], "-"))
@@ -191,4 +191,23 @@ func TestDeadLettersDoNotLeakAnUndeletedTopic(t *testing.T) {
 	s.want(UndeleteTopic{Topic: 16}, ErrNewReaders)
 	s.want(allowRead("eve", "a"), nil)
 	s.want(UndeleteTopic{Topic: 16}, nil)
+}
+
+func TestRenamesRiseWhateverTheClockSays(t *testing.T) {
+	s := keeping(t)
+	s.hide(16)
+	if err := (UndeleteTopic{Topic: 16, Name: "c"}).Check(s.machine.State()); !errors.Is(err, ErrLevel) {
+		t.Errorf("below the level: %v", err)
+	}
+	s.want(Raise{Level: Renames}, nil)
+	for _, step := range []struct {
+		name     id.Topic
+		at, want id.Timestamp
+	}{{"a", 9, 0}, {"c", 100, 100}, {"d", 7, 101}, {"d", 200, 101}} {
+		back := s.want(UndeleteTopic{Topic: 16, Name: step.name, At: step.at}, nil).Topic
+		if got := s.machine.State().Renamed(back); got != step.want {
+			t.Errorf("%+v: got %d", step, got)
+		}
+		s.hide(16)
+	}
 }

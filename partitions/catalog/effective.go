@@ -45,7 +45,6 @@ func (t *Topic) Effective() partitions.Settings {
 			e.Retention.BySize, e.Retention.Bytes = true, n
 		}
 	}
-	e.Renamed = t.Renamed
 	if t.Tiered {
 		e.Tiering = t.tiering()
 	}

@@ -94,6 +94,8 @@ const (
 	MemberRacks id.Level = 23
 	// Undo adds deleted topics that can be undeleted, and protected topics.
 	Undo id.Level = 24
+	// Renames restarts producers' sequences when a topic is undeleted under another name.
+	Renames id.Level = 25
 )
 
 // levels summarizes the features of each level.
@@ -125,6 +127,7 @@ var levels = [...]string{
 
 	CoordinatorSettings: "cluster-wide defaults for groups, longer transaction timeouts, and ACLs for subnets",
 	Undo:                "undeleting and protecting topics",
+	Renames:             "undeleting topics under another name",
 }
 
 // NewestLevel is the highest feature level that this release supports.

@@ -25,6 +25,9 @@ type UndeleteTopic struct {
 // partitions.ErrUnknownTopic, ErrInvalidName, ErrTopicExists, ErrNewReaders, ErrTooMany or ErrInvalidSetting.
 func (c UndeleteTopic) Check(s *State) error {
 	_, err := s.Try(c)
+	if d := s.Deleted.At(c.Topic); err == nil && c.Name != "" && c.Name != d.Topic.Name {
+		err = s.requireLevel(Renames, "undeleting a topic under another name")
+	}
 	return cmp.Or(s.requireLevel(Undo, "undeleting a topic"), err)
 }
 
@@ -47,6 +50,9 @@ func (c UndeleteTopic) apply(next *State) (Result, error) {
 	}
 	if t.Name != d.Topic.Name {
 		t.Renamed = max(c.At, d.At)
+		if next.Level >= Renames {
+			t.Renamed = max(t.Renamed, d.Topic.Renamed+1)
+		}
 	}
 	next.Deleted = next.Deleted.Without(t.ID)
 	next.Undeletions++
@@ -55,6 +61,14 @@ func (c UndeleteTopic) apply(next *State) (Result, error) {
 		return Result{}, err
 	}
 	return Result{Topic: &t}, nil
+}
+
+// Renamed returns the partitions.Produce.Renamed for a batch that a client has sent to one of the state's topics.
+func (s *State) Renamed(t *Topic) id.Timestamp {
+	if s.Level < Renames {
+		return 0
+	}
+	return t.Renamed
 }
 
 // ruleSubject is the clients that an ACL applies to.

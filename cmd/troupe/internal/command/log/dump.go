@@ -165,6 +165,8 @@ func describeFrame(f wal.Stretch) dumpedFrame {
 		d.Type = "producer expiry"
 	case partitions.EntryRedate:
 		d.Type = "redate"
+	case partitions.EntryRename:
+		d.Type = "rename"
 	case partitions.EntryLogStart:
 		d.Type = "log start"
 		if len(e.Payload) == 8 {
