@@ -35,7 +35,7 @@ const (
 	busyCores = 0.9
 )
 
-// TestCapacity measures growth and rebuilds on slow volumes. docs/reference/FIGURES.md describes its rows.
+// TestCapacity measures growth and rebuilds on slow volumes. MEASUREMENTS.md describes its rows.
 func TestCapacity(t *testing.T) {
 	if *capacityBinary == "" {
 		testenv.Elsewhere(t, "bench-capacity")

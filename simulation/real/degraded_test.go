@@ -30,7 +30,7 @@ const (
 
 func currentBinary() string { return filepath.Join(*benchBinaries, "troupe") }
 
-// TestDegraded measures clusters with slow brokers. docs/reference/FIGURES.md describes its rows.
+// TestDegraded measures clusters with slow brokers. MEASUREMENTS.md describes its rows.
 func TestDegraded(t *testing.T) {
 	if *benchBinaries == "" {
 		testenv.Elsewhere(t, "bench-degraded")

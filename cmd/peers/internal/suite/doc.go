@@ -5,7 +5,7 @@
 //
 // Package workload generates the load, package ceiling shows each client's own limit, and package
 // results turns measurements into the table and the chart. suite.go holds the method, which
-// docs/reference/FIGURES.md describes. For each cluster size it starts all systems. For each workload it then
+// BENCHMARKS.md describes. For each cluster size it starts all systems. For each workload it then
 // creates topics, warms up, runs the rounds, verifies the topics and deletes them.
 //
 // The results file kafka.json is saved after every workload. `peers report` merges several of them,
