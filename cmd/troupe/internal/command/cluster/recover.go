@@ -43,8 +43,9 @@ covers are lost, and its original files are saved in DIR/aside.
      in a new catalog epoch. The catalog regains its other replicas automatically.
   4. On every other survivor, run ` + "`troupe cluster adopt`" + `. These brokers keep their partitions.
      Brokers with an empty data directory join as usual.
-  5. Start the brokers. Remove the lost brokers with ` + "`troupe cluster decommission`" + `.
+  5. Start the brokers, and replacements for the lost ones.
   6. Run ` + "`troupe partition recover`" + ` for each partition that has also lost its quorum.
+  7. Remove the lost brokers with ` + "`troupe cluster decommission`" + `.
 
 Brokers with different catalog epochs reject each other, and those with the older epoch shut down.
 If the command is interrupted, run it again. No broker can start on DIR until the recovery is
