@@ -33,10 +33,10 @@ run: build ## run the demo and keep its brokers running until Ctrl-C
 demo: build ## produce and consume an access log on three brokers while one is killed; fails on loss or duplicates
 	@bin/troupe demo
 
-test: ## run every package's short tests: units, in-process clusters, the README's commands and five seeds
+test: ## run every package's short tests: units, in-process clusters, the tutorial's commands and five seeds
 	@$(MAKE) --no-print-directory --keep-going --jobs 2 test-packages test-simulation TEST_LONG=
 
-test-long: ## run every test at full size, with real processes, a browser, planted bugs and earlier releases
+test-long: ## run the root module's tests at full size, with real processes, a browser, planted bugs and earlier releases
 	@$(MAKE) --no-print-directory --keep-going --jobs 2 test-packages test-simulation
 
 check: test rest check-packages fuzz-briefly ## run both test tiers, linters, race detector, fuzzing, 100 seeds, compatibility, torture, upgrade and packages

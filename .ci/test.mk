@@ -46,7 +46,7 @@ check-code:
 CONCURRENT := actors/remote membership cmd/internal/task $(addprefix cmd/troupe/,backup bench/... broker certificates console health local terminal)
 RACE_FILES  = $$(grep -lE 'go func|\.Go\(|"sync|NewPool|RealClock|\.Commit\(' actors/*_test.go wal/*_test.go)
 RACE_TESTS := KillsUnderLoad Crashes NodeOperations Monitoring SecretRotates CertificatesAreReplacedUnderLoad \
-  BackupAndRestoreWithUsers ServeDrains SpansReachTheCollector ReadmeCluster ProduceConsume ProduceInterrupted \
+  BackupAndRestoreWithUsers ServeDrains SpansReachTheCollector InstallCluster ProduceConsume ProduceInterrupted \
   GroupLife Transactions QueueCommands QueueWorkSignals
 GO_RACE := $(GO_TEST) -race -p 1
 

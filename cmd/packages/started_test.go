@@ -16,7 +16,7 @@ import (
 	"troupe/simulation/testenv"
 )
 
-// TestStarted unpacks each package into an empty root, starts the broker there as the package would, and follows the README's quick start.
+// TestStarted unpacks each package into an empty root, starts the broker there as the package would, and follows the manual's quick start.
 func TestStarted(t *testing.T) {
 	t.Run("deb", func(t *testing.T) {
 		root := t.TempDir()
@@ -132,7 +132,7 @@ func enclosedWith(t *testing.T, root, data string, command []string, variables .
 	return broker
 }
 
-// quickStart starts a broker, runs the README's first commands against it with the binary in
+// quickStart starts a broker, runs the manual's first commands against it with the binary in
 // directory, and stops it gracefully.
 func quickStart(t *testing.T, directory string, broker *exec.Cmd) {
 	t.Helper()
@@ -140,7 +140,7 @@ func quickStart(t *testing.T, directory string, broker *exec.Cmd) {
 		broker.Env = append(broker.Env, "TROUPE_"+port+"_ADDRESS=127.0.0.1:0")
 	}
 	ready := begin(t, broker)
-	for _, step := range readme(t) {
+	for _, step := range quickStartSteps(t) {
 		own := exec.CommandContext(t.Context(), "sh", "-c", step.command)
 		own.Env = environment("PATH="+directory+":"+os.Getenv("PATH"), "TROUPE_BROKER="+ready.Gateway)
 		output, err := own.CombinedOutput()
@@ -190,17 +190,17 @@ func end(t *testing.T, broker *exec.Cmd) {
 	}
 }
 
-// step is a command of the README, and a line that it prints on any machine.
+// step is a command of the manual, and a line that it prints on any machine.
 type step struct{ command, output string }
 
-// quickStartTitle is the heading of the README's commands for one local broker. Later commands name
+// quickStartTitle is the heading of the manual's commands for one local broker. Later commands name
 // other machines.
-const quickStartTitle = "\n## Quick start\n"
+const quickStartTitle = "\n## Try one broker\n"
 
-// readme returns the commands of the README's quick start, except the one that starts a broker.
-func readme(t *testing.T) (steps []step) {
+// quickStartSteps returns the commands under quickStartTitle, except the one that starts a broker.
+func quickStartSteps(t *testing.T) (steps []step) {
 	t.Helper()
-	text, err := os.ReadFile(filepath.Join(checkout, "README.md"))
+	text, err := os.ReadFile(filepath.Join(checkout, "docs/operations/INSTALL.md"))
 	if err != nil {
 		t.Fatal(err)
 	}
@@ -219,7 +219,7 @@ func readme(t *testing.T) (steps []step) {
 		}
 	}
 	if len(steps) < 3 {
-		t.Fatalf("the README has %d commands", len(steps))
+		t.Fatalf("INSTALL.md has %d commands", len(steps))
 	}
 	return steps
 }

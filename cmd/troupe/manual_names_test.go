@@ -30,6 +30,7 @@ func TestManualNamesExist(t *testing.T) {
 	for _, wrong := range []string{
 		"`troupe_oidc_keys`", "`--no-such`", "`retention.millis=1`", "`gateway.no_such`", "`troupe topic list --until end`",
 		"`troupe topic remove`", "```sh\ntroupe serve \\\n --set no.such=1\n```", "`troupe-sim --seedz 3`",
+		"1. Run:\n\n   ```sh\n   troupe topic remove\n   ```",
 	} {
 		if len(m.unknownIn(wrong)) != 1 {
 			t.Errorf("in %s, it finds %q", wrong, m.unknownIn(wrong))
@@ -88,7 +89,7 @@ func (m *manualNames) unknownIn(page string) (unknown []string) {
 		}
 	}
 	for _, line := range lines {
-		for _, command := range submatches(`(?:^|[$|;&(] ?|bin/|sudo )(troupe(?:-sim)? [^|;&#)]*)`, line) {
+		for _, command := range submatches(`(?:^ *|[$|;&(] ?|bin/|sudo )(troupe(?:-sim)? [^|;&#)]*)`, line) {
 			command, _, _ = strings.Cut(command, " -- ")
 			names = append(names, submatches(`--set ([a-z][\w.]+)=`, command)...)
 			if strings.HasPrefix(command, "troupe-sim") {

@@ -22,7 +22,7 @@ import (
 	"troupe/simulation/testenv"
 )
 
-// TestQueuePage runs the commands of QUEUES.md, as TestReadme does for the README.
+// TestQueuePage runs the commands of QUEUES.md.
 func TestQueuePage(t *testing.T) {
 	t.Parallel()
 	runPage(t, "../../docs/guides/QUEUES.md")

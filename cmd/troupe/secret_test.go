@@ -29,14 +29,14 @@ func TestSecretNew(t *testing.T) {
 	}
 }
 
-// TestSecretIsKeptFromOthers runs the README's command that creates a cluster secret, and checks
+// TestSecretIsKeptFromOthers runs the manual's command that creates a cluster secret, and checks
 // that only the owner can read the file.
 func TestSecretIsKeptFromOthers(t *testing.T) {
-	text, err := os.ReadFile("../../README.md")
+	text, err := os.ReadFile(installPage)
 	if err != nil {
 		t.Fatal(err)
 	}
-	line := strings.TrimPrefix(regexp.MustCompile(`(?m)^.*troupe secret new.*$`).FindString(string(text)), "$ ")
+	line := strings.TrimPrefix(regexp.MustCompile(`(?m)^\$ .*troupe secret new.*$`).FindString(string(text)), "$ ")
 	self, err := os.Executable()
 	if err != nil {
 		t.Fatal(err)

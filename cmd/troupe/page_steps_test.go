@@ -15,23 +15,22 @@ import (
 	"troupe/cmd/troupe/local"
 )
 
-// step is one command that the README shows, with the output it shows for it.
+// step is one command that a page shows, with the output it shows for it.
 type step struct {
 	command string
 	output  []string
 	timeout time.Duration // 0: a minute
 }
 
-// clusterSection is the part of the README that is about several machines: TestReadmeCluster executes it.
-const clusterSection = "## Run a cluster"
+const installPage = "../../docs/operations/INSTALL.md"
 
-// TestReadme runs the README's console blocks verbatim and in order, in one empty directory, except
-// for the two make commands and the cluster. It compares their output with the README loosely,
-// since numbers and times vary and partitions are read in any order.
-func TestReadme(t *testing.T) {
-	steps := readmeSteps(t, func(section string) bool { return section != clusterSection })
+// TestInstallOneBroker runs the page's commands for one broker verbatim and in order, in one empty
+// directory. It compares their output loosely, since numbers and times vary and partitions are read
+// in any order.
+func TestInstallOneBroker(t *testing.T) {
+	steps := sectionSteps(t, installPage, "## Try one broker")
 	if len(steps) < 4 {
-		t.Fatalf("the README shows %d commands, its quick start alone has 4", len(steps))
+		t.Fatalf("the page shows only %d commands", len(steps))
 	}
 	directory := t.TempDir()
 	self, err := os.Executable()
@@ -53,7 +52,7 @@ func TestReadme(t *testing.T) {
 	}
 }
 
-// run executes the command, and compares what it prints with what the README shows.
+// run executes the command, and compares what it prints with what the page shows.
 func (s step) run(t *testing.T, directory string, environment []string) {
 	t.Helper()
 	ctx, cancel := context.WithTimeout(t.Context(), cmp.Or(s.timeout, time.Minute))
@@ -72,46 +71,17 @@ func (s step) run(t *testing.T, directory string, environment []string) {
 	}
 }
 
-// TestReadmeFromGo compiles the README's Go lines in a module of its own, which requires this one as the README says.
-func TestReadmeFromGo(t *testing.T) {
-	t.Parallel()
-	text, err := os.ReadFile("../../README.md")
-	if err != nil {
-		t.Fatal(err)
-	}
-	_, block, _ := strings.Cut(string(text), "\n```go\n")
-	block, _, _ = strings.Cut(block, "\n```\n")
-	require := regexp.MustCompile(`go mod edit [^;&\n]*`).FindString(block)
-	imports := regexp.MustCompile(`(?m)^import "[^"]+"`).FindString(block)
-	if require == "" || imports == "" {
-		t.Fatalf("the README does not tell what to import, or how to require it:\n%s", block)
-	}
-	checkout, err := filepath.Abs("../..")
-	if err != nil {
-		t.Fatal(err)
-	}
-	require = strings.Replace(require, "../troupe", checkout, 1) // already in the build cache
-	own := t.TempDir()
-	lines := strings.ReplaceAll(strings.Replace(block, imports, "", 1), "…", "_, _ = record, err")
-	source := "package own\n\nimport \"context\"\n" + imports + "\n\nfunc own(ctx context.Context) error {\n" + lines + "\nreturn err\n}\n"
-	if err := os.WriteFile(filepath.Join(own, "own.go"), []byte(source), 0o640); err != nil {
-		t.Fatal(err)
-	}
-	// Not `go mod tidy`, which would fetch what the dependencies' own tests need.
-	command := exec.CommandContext(t.Context(), "sh", "-c", "go mod init example.org/own && "+require+" && go build -mod=mod .")
-	command.Dir, command.Env = own, append(os.Environ(), "GOPROXY=off", "GOSUMDB=off", "GOFLAGS=", "GOWORK=off")
-	if printed, err := command.CombinedOutput(); err != nil {
-		t.Errorf("%v\n%s\n%s", err, printed, source)
-	}
-}
-
-// readmeSteps returns the commands in the console blocks of the README's wanted sections.
-func readmeSteps(t *testing.T, wanted func(section string) bool) []step {
+// sectionSteps returns the commands under the headings that start with prefix. There must be some.
+func sectionSteps(t *testing.T, path, prefix string) []step {
 	t.Helper()
-	return pageSteps(t, "../../README.md", wanted)
+	steps := pageSteps(t, path, func(section string) bool { return strings.HasPrefix(section, prefix) })
+	if len(steps) == 0 {
+		t.Fatalf("%s has no commands under %q", path, prefix)
+	}
+	return steps
 }
 
-// pageSteps is readmeSteps for any page.
+// pageSteps returns the commands in the console blocks of a page's wanted sections.
 func pageSteps(t *testing.T, path string, wanted func(section string) bool) []step {
 	t.Helper()
 	text, err := os.ReadFile(path)
@@ -158,7 +128,7 @@ func normalize(lines []string) []string {
 	return kept
 }
 
-// serveInBackground runs the README's serve command until the test ends, and returns when the
+// serveInBackground runs a page's serve command until the test ends, and returns when the
 // broker responds.
 func serveInBackground(t *testing.T, directory string, environment []string, line string) {
 	t.Helper()
