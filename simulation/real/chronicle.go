@@ -42,6 +42,13 @@ func newChronicle(violated func()) *chronicle {
 	return &chronicle{began: time.Now(), failovers: map[string][]time.Duration{}, violated: violated}
 }
 
+// forTopic returns a chronicle for another topic, which shares c's clock and reports violations to it.
+func (c *chronicle) forTopic(name string, topic id.TopicID) (other *chronicle) {
+	other = newChronicle(func() { c.violate(other.broken.Invariant, name+" topic: "+other.broken.Evidence) })
+	other.topic, other.began = topic, c.began
+	return other
+}
+
 // now returns the monotonic time since the history started.
 func (c *chronicle) now() time.Duration { return time.Since(c.began) }
 

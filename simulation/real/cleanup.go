@@ -14,6 +14,9 @@ func (r *run) clean() {
 		r.load.stop()
 		r.load.producing.Wait()
 		r.load.reading.Wait()
+		for _, t := range r.expiring {
+			t.load.finish()
+		}
 	}
 	if r.keyed != nil {
 		r.keyed.stop()
@@ -95,6 +98,12 @@ func (r *run) keep() error {
 	}
 	if r.queues != nil {
 		if err := r.queues.history.save(filepath.Join(r.directory, queueHistoryName)); err != nil {
+			return err
+		}
+	}
+	for _, t := range r.expiring {
+		path := filepath.Join(r.directory, t.load.topic+"-"+historyName)
+		if err := writeHistory(path, &t.load.chronicle.history); err != nil {
 			return err
 		}
 	}

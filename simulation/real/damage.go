@@ -64,6 +64,7 @@ func (r *run) wipe(ctx context.Context, b *broker) error {
 	}
 	r.tracef(b.name, "restarted as %v", b.node)
 	if err := r.replace(ctx); err != nil || r.config.Observe == nil {
+		r.wiped = append(r.wiped, was)
 		return err
 	}
 	return r.decommission(ctx, &broker{name: was.String(), node: was}) // otherwise it would be reported as down for ever

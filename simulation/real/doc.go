@@ -40,6 +40,9 @@
 // If SeaweedFS is installed, it also has a tiered topic, with the same kinds of client as the main one:
 // store.go runs the object store and injects its faults, and tiering.go has the final checks.
 //
+// If it lasts two minutes or more, it also has two topics with a short retention (retention.go), and
+// brokers join and leave during the faults (resize.go).
+//
 // Start reading at run.go (the phases of a run), then faults.go (the faults), growth.go (adding and
 // removing brokers), workload.go (the clients) and ending.go (the final checks).
 package real

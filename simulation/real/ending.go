@@ -40,6 +40,8 @@ func (r *run) end(ctx context.Context) {
 		{"checking the compacted topic", func() error { return r.checkCompacted(ctx) }},
 		{"checking the queues", func() error { return r.checkQueues(ctx) }},
 		{"checking the tiered topic", func() error { return r.checkTiered(ctx) }},
+		{"checking retention", func() error { return r.checkExpiring(ctx) }},
+		{"checking the resizes", r.report.Resizes.checkCoverage},
 		{"stopping", r.stopAll},
 		{"comparing the replicas", func() error { return r.compare(ends) }},
 		{"checking the logs for secrets", r.checkSecrets},
@@ -54,6 +56,9 @@ func (r *run) end(ctx context.Context) {
 	r.load.finish()
 	r.finishCompacted(ctx)
 	r.finishTiered()
+	for _, t := range r.expiring {
+		t.finish()
+	}
 	r.countTransactions()
 	r.countQueues()
 	r.countDevices()

@@ -88,10 +88,11 @@ const currentOnly = "readiness and identity checks"
 const minFaultGap, maxFaultGap = 500 * time.Millisecond, 2500 * time.Millisecond
 
 // injectFaults injects one fault at a time until the time is up: first each kind once in random
-// order, then random ones.
+// order, then random ones. A long run also resizes the cluster at intervals.
 func (r *run) injectFaults(ctx context.Context) {
 	enabled := r.available(faults)
 	order := r.random.Perm(len(enabled))
+	resizeAt := r.chronicle.now() + min(resizeGap, r.config.Length/4)
 	for n := 0; r.chronicle.now() < r.faultsEnd && ctx.Err() == nil; n++ {
 		f := enabled[r.random.IntN(len(enabled))]
 		if n < len(order) {
@@ -101,6 +102,13 @@ func (r *run) injectFaults(ctx context.Context) {
 			return
 		}
 		sleep(ctx, r.between(minFaultGap, maxFaultGap))
+		if r.shape.long && r.chronicle.now() >= resizeAt {
+			if err := r.resize(ctx); err != nil {
+				r.fail(ctx, "resizing the cluster", err)
+				return
+			}
+			resizeAt = r.chronicle.now() + resizeGap
+		}
 	}
 }
 
@@ -176,6 +184,8 @@ func (r *run) fail(ctx context.Context, what string, err error) {
 		invariant = "queue-unfinished"
 	case errors.Is(err, errNotTiered):
 		invariant = "not-tiered"
+	case errors.Is(err, errNotDeleted):
+		invariant = "not-deleted"
 	case errors.Is(err, errOrphans):
 		invariant = "orphan-object"
 	case errors.Is(err, errNotInjected):

@@ -92,20 +92,26 @@ func (r *run) add(ctx context.Context, added []*broker) error {
 	return concurrently(added, func(b *broker) error { return b.start(ctx, "--join", seeds) })
 }
 
-// shrink decommissions brokers as an operator would, and stops them once they are removed.
+// shrink returns the cluster to its initial size, and waits until it is balanced.
 func (r *run) shrink(ctx context.Context) error {
 	leaving, err := r.drawLeaving(ctx, grown-brokers)
 	if err != nil {
 		return err
 	}
-	if err := concurrently(leaving, func(b *broker) error { return r.decommission(ctx, b) }); err != nil {
-		return err
-	}
-	r.setMembers(slices.DeleteFunc(slices.Clone(r.brokers), func(b *broker) bool { return slices.Contains(leaving, b) }), leaving)
-	if err := concurrently(leaving, (*broker).stop); err != nil {
+	if err := r.remove(ctx, leaving); err != nil {
 		return err
 	}
 	return r.awaitEven(ctx)
+}
+
+// remove decommissions brokers as an operator would, and then stops them.
+func (r *run) remove(ctx context.Context, leaving []*broker) error {
+	if err := concurrently(leaving, func(b *broker) error { return r.decommission(ctx, b) }); err != nil {
+		return err
+	}
+	staying := slices.DeleteFunc(slices.Clone(r.brokers), func(b *broker) bool { return slices.Contains(leaving, b) })
+	r.setMembers(staying, leaving)
+	return concurrently(leaving, (*broker).stop)
 }
 
 // drawLeaving draws n brokers, including the catalog's leader.

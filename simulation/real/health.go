@@ -33,6 +33,9 @@ func (r *run) topics() []string {
 	if r.report.Tiering != nil {
 		topics = append(topics, tieredName)
 	}
+	for _, t := range r.expiring {
+		topics = append(topics, t.load.topic)
+	}
 	return topics
 }
 

@@ -43,6 +43,8 @@ type Report struct {
 	Violation    *oracle.Violation `json:",omitempty"`
 	Kept         string            `json:",omitempty"` // where the history and the brokers' logs are
 	Devices      *DeviceReport     `json:",omitempty"` // nil without emulated devices
+	Retention    []*Retention      `json:",omitempty"` // empty unless the run is long
+	Resizes      *Resizes          `json:",omitempty"` // nil unless the run is long
 }
 
 // sum copies the chronicle's totals to the report.
@@ -114,6 +116,12 @@ func (r *Report) Print(out io.Writer) {
 	}
 	if r.Tiering != nil {
 		r.Tiering.print(line)
+	}
+	for _, t := range r.Retention {
+		t.print(line)
+	}
+	if r.Resizes != nil {
+		r.Resizes.print(line)
 	}
 	if v := r.Verifiable; v != nil {
 		line("verifiable",

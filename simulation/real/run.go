@@ -16,7 +16,6 @@ import (
 	"time"
 
 	"troupe/gateway/client"
-	"troupe/partitions/catalog"
 	"troupe/partitions/id"
 	"troupe/simulation/oracle"
 	"troupe/simulation/timeline"
@@ -58,6 +57,10 @@ const (
 	// that the broker keeps free.
 	diskSize = "256m"
 	reserve  = "8MiB"
+	// longRun is the length from which Run has time for retention and for resizing the cluster.
+	longRun = 2 * time.Minute
+	// longDiskSize replaces diskSize in such a run, which may write all of maxRecords.
+	longDiskSize = "512m"
 	// settleTimeout limits every wait for the cluster to become healthy or to respond.
 	settleTimeout = time.Minute
 )
@@ -74,6 +77,7 @@ type shape struct {
 	transactional bool      // there are also transactional clients; needs kafka
 	queues        bool      // there are also queues with their workers; needs transactional
 	tiered        bool      // there is also a tiered topic with its own clients, and an object store
+	long          bool      // there are also topics with a short retention, and brokers join and leave
 	kafka         bool      // brokers serve Kafka's clients
 	hostDisk      bool      // brokers use the host's disk instead of a small tmpfs
 	gateways      []string  // of an existing cluster; empty if the run starts its own
@@ -101,11 +105,13 @@ type run struct {
 	mounted   []string
 	report    *Report
 	load      *workload
-	keyed     *keyedLoad    // nil without a compacted topic
-	txns      *txnLoad      // nil without transactional clients
-	queues    *queueLoad    // nil without queues
-	tiered    *tieredTopic  // nil without an object store
-	faultsEnd time.Duration // Config.Length after the start of the load
+	keyed     *keyedLoad        // nil without a compacted topic
+	txns      *txnLoad          // nil without transactional clients
+	queues    *queueLoad        // nil without queues
+	tiered    *tieredTopic      // nil without an object store
+	expiring  []*retentionTopic // empty unless the run is long
+	wiped     []id.Node         // former IDs of wiped brokers, until they are decommissioned
+	faultsEnd time.Duration     // Config.Length after the start of the load
 	// verifiable is nil unless VerifiableProducer also writes.
 	verifiable *verifiable
 	traceMu    sync.Mutex // guards the trace
@@ -126,6 +132,9 @@ func Run(ctx context.Context, c Config) (*Report, error) {
 	if s.compacted {
 		s = c.withKafkaClients(s)
 		s.tiered = true
+		if c.Length >= longRun {
+			s.long, s.places = true, grown
+		}
 	}
 	action := (*run).injectFaults
 	if c.Observe != nil {
@@ -141,43 +150,6 @@ func Run(ctx context.Context, c Config) (*Report, error) {
 func (c Config) withKafkaClients(s shape) shape {
 	s.transactional, s.queues, s.kafka, s.programs = true, true, true, []program{c.withKafka()}
 	return s
-}
-
-// withKafka returns the program under test, without a schema registry listener.
-func (c Config) withKafka() program {
-	return program{path: c.Binary, arguments: []string{"--registry", ""}}
-}
-
-// current returns the program under test, with additional arguments. Like the released one, it has
-// no Kafka listener.
-func (c Config) current(more ...string) program {
-	return program{path: c.Binary, arguments: append([]string{"--kafka", "", "--registry", ""}, more...)}
-}
-
-// released returns the released program, without a Kafka listener.
-func (c Config) released() program {
-	if c.FromLast && c.releasedLevel() >= catalog.Schemas {
-		return program{path: c.Released, arguments: c.current().arguments}
-	}
-	if c.FromLast {
-		return program{path: c.Released, arguments: []string{"--kafka", ""}}
-	}
-	return program{path: c.Released}
-}
-
-func (c Config) releasedLevel() id.Level { return max(c.ReleasedLevel, catalog.Access) }
-
-// fromFlag returns the flag that selects the same release.
-func (c Config) fromFlag() string {
-	if c.FromLast {
-		return fmt.Sprintf(" --from-level %d", c.releasedLevel())
-	}
-	return ""
-}
-
-// both returns the programs of a half-upgraded cluster.
-func (c Config) both() []program {
-	return []program{c.current(holdLevel...), c.released()}
 }
 
 // run starts brokers, runs action under load, and then heals the cluster, reads everything back and
@@ -321,7 +293,11 @@ func (r *run) broker(place int, name string) (*broker, error) {
 	if r.shape.hostDisk {
 		return b, nil
 	}
-	if err := mountMemory(b.directory, diskSize); err == nil {
+	size := diskSize
+	if r.shape.long {
+		size = longDiskSize
+	}
+	if err := mountMemory(b.directory, size); err == nil {
 		r.mounted = append(r.mounted, b.directory)
 	} else {
 		r.report.Skipped["full disk"] = "cannot mount a file system: " + err.Error()
@@ -399,6 +375,12 @@ func (r *run) create(ctx context.Context) error {
 			return err
 		}
 	}
+	if r.shape.long {
+		r.report.Resizes = new(Resizes)
+		if err := r.createExpiring(ctx, c); err != nil {
+			return err
+		}
+	}
 	if err := r.createTiered(ctx, c); err != nil {
 		return err
 	}
@@ -432,6 +414,9 @@ func (r *run) underLoad(ctx context.Context, action func(*run, context.Context))
 	}
 	if r.shape.queues {
 		r.queues = startQueueLoad(context.WithoutCancel(ctx), r.load, r.kafkaListeners(), r.config.Length)
+	}
+	for _, t := range r.expiring {
+		t.load.start(context.WithoutCancel(ctx))
 	}
 	watching, stop := context.WithCancel(ctx)
 	var watch sync.WaitGroup

@@ -92,11 +92,7 @@ func (r *run) createTiered(ctx context.Context, c *client.Client) error {
 	if err != nil {
 		return err
 	}
-	var history *chronicle
-	history = newChronicle(func() {
-		r.chronicle.violate(history.broken.Invariant, "tiered topic: "+history.broken.Evidence)
-	})
-	history.topic, history.began = made.TopicID, r.chronicle.began
+	history := r.chronicle.forTopic(tieredName, made.TopicID)
 	r.tiered.load = &workload{topic: tieredName, chronicle: history, gateways: r.gateways(), seed: r.config.Seed + 1,
 		shape: shape{partitions: tieredPartitions, rate: tieredShare * r.shape.rate, filling: tieredFilling}}
 	r.report.Tiering = new(Tiering)

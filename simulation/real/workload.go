@@ -35,6 +35,8 @@ type workload struct {
 	chronicle *chronicle
 	gateways  []string
 	seed      uint64
+	padding   int  // bytes in each value, in addition to the random ones of shape.filling
+	expiring  bool // retention deletes records, so readers may have to skip some
 
 	producing, reading sync.WaitGroup
 	stopProducing      context.CancelFunc // stops the producers
@@ -105,7 +107,8 @@ func (w *workload) produce(ctx, producing context.Context, n int) {
 			partition := random.Int32N(w.shape.partitions)
 			send := w.chronicle.send(n+1, partition, sequences[partition])
 			sequences[partition]++
-			record := &client.Record{Topic: w.topic, Value: send.Values[0].Encode(random.IntN(w.shape.filling))}
+			value := send.Values[0].Encode(w.padding + random.IntN(w.shape.filling))
+			record := &client.Record{Topic: w.topic, Value: value}
 			err := c.Produce(ctx, record.ToPartition(partition), func(r *client.Record, err error) {
 				w.chronicle.settle(send, r.Offset, err)
 				<-slots
@@ -143,12 +146,13 @@ type reader struct {
 	chronicle *chronicle
 	client    *client.Client
 	number    int
+	expiring  bool // as in workload
 	next      []id.Offset
 	lost      []bool // the partition must be resumed from next
 }
 
 func (w *workload) newReader(from *client.Client, number int) *reader {
-	r := &reader{topic: w.topic, chronicle: w.chronicle, client: from, number: number,
+	r := &reader{topic: w.topic, chronicle: w.chronicle, client: from, number: number, expiring: w.expiring,
 		next: make([]id.Offset, w.shape.partitions), lost: make([]bool, w.shape.partitions)}
 	for p := range r.lost {
 		r.lost[p] = true
@@ -163,13 +167,28 @@ func (r *reader) seek(ctx context.Context, number int32, to id.Offset) {
 	}
 }
 
+// resume continues a lost partition. It skips only records below a log start that is in the history.
+func (r *reader) resume(ctx context.Context, number int32) {
+	from := r.next[number]
+	if r.expiring {
+		invoked := r.chronicle.now()
+		listed, err := r.client.ListOffsets(ctx, r.topic, client.FromEnd(), number)
+		if err != nil || listed[0].Err != nil {
+			return
+		}
+		r.chronicle.list(r.number, invoked, &listed[0])
+		from = max(from, listed[0].LogStart)
+	}
+	r.seek(ctx, number, from)
+}
+
 // poll resumes lost partitions, and records the results of one poll.
 func (r *reader) poll(ctx context.Context) {
 	ctx, cancel := context.WithTimeout(ctx, pollTimeout)
 	defer cancel()
 	for p := range r.lost {
 		if r.lost[p] {
-			r.seek(ctx, int32(p), r.next[p])
+			r.resume(ctx, int32(p))
 		}
 	}
 	invoked := r.chronicle.now()
