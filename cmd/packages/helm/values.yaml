@@ -1,4 +1,4 @@
-# KUBERNETES.md in Troupe's manual explains these values.
+# KUBERNETES.md and CHART.md in Troupe's manual explain these values.
 
 image:
   # Required: the repository to which you pushed the image from `make packages`.
