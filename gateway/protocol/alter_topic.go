@@ -8,6 +8,9 @@ type AlterTopicRequest struct {
 	TopicID  id.TopicID        // expected topic id, or 0 for any
 	Settings map[string]string // values may have units, as in "max.message.bytes": "1MiB"
 	Unset    []string          // settings to reset to their defaults
+	// FromSource marks a change that a restore or a mirror copies from its source. If an administrator
+	// sends it, the protection of a topic in the phase RestoreLoading does not apply.
+	FromSource bool
 }
 
 // AlterTopicResponse is sent once the responding broker has applied the new settings.
@@ -31,6 +34,7 @@ func (m *AlterTopicRequest) layout() []field {
 		topicIDField(&m.TopicID),
 		settingsField("settings", &m.Settings),
 		textsField("unset", &m.Unset, MaxSettings),
+		boolField("from_source", &m.FromSource),
 	}
 }
 

@@ -4,6 +4,9 @@ package protocol
 type ClusterSettingsRequest struct {
 	Settings map[string]string // values may have units, as in "log.retention.ms": "3d"
 	Unset    []string          // names of settings that return to their defaults
+	// FromSource is as in AlterTopicRequest. With it, an administrator needs no other permission to set
+	// only deleted.topic.retention.ms.
+	FromSource bool
 }
 
 // ClusterSettingsResponse is sent once the responding broker has applied the new settings.
@@ -23,6 +26,7 @@ func (m *ClusterSettingsRequest) layout() []field {
 	return []field{
 		settingsField("settings", &m.Settings),
 		textsField("unset", &m.Unset, MaxSettings),
+		boolField("from_source", &m.FromSource),
 	}
 }
 

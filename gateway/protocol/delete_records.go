@@ -8,6 +8,7 @@ const EverythingSoFar id.Offset = -1
 // DeleteRecordsRequest advances the log start offset of partitions, deleting the records below it.
 type DeleteRecordsRequest struct {
 	Partitions []DeletePartition
+	FromSource bool // as in AlterTopicRequest
 }
 
 // DeletePartition is the part of a DeleteRecordsRequest for one partition.
@@ -42,7 +43,7 @@ func (*DeleteRecordsRequest) API() API { return APIDeleteRecords }
 func (*DeleteRecordsResponse) API() API { return APIDeleteRecords }
 
 func (m *DeleteRecordsRequest) layout() []field {
-	return []field{listField("partitions", &m.Partitions, MaxPartitions).required()}
+	return []field{listField("partitions", &m.Partitions, MaxPartitions).required(), boolField("from_source", &m.FromSource)}
 }
 
 func (m *DeleteRecordsRequest) encode(w *writer) { w.put(m.layout()) }

@@ -14,6 +14,21 @@ type PlanMovesResponse struct {
 	// SecondsLeft is how long Moving and Next take at the current rate of copying, or 0 if unknown.
 	SecondsLeft  int64
 	BalancingOff bool // the cluster setting auto.balance.enable is false
+	// Deleted has the draining brokers with replicas of deleted topics, which the lists above leave out.
+	Deleted []DeletedReplicas
+	// Copied is how many bytes the running moves that empty a broker or rebuild a replica have copied,
+	// including those of deleted topics.
+	Copied int64
+}
+
+// DeletedReplicas counts the replicas of deleted topics on a broker.
+type DeletedReplicas struct {
+	Node     id.Node
+	Replicas int64
+}
+
+func (m *DeletedReplicas) layout() []field {
+	return []field{nodeField("node", &m.Node), intField("replicas", &m.Replicas, 0)}
 }
 
 // PlannedMove is the reassignment of one partition. From and To list the preferred leader first.
@@ -45,6 +60,8 @@ func (m *PlanMovesResponse) layout() []field {
 		appendField("away", &m.Away, maxResponseItems, (*writer).hexNode, (*reader).node),
 		intField("seconds_left", &m.SecondsLeft, 0),
 		boolField("balancing_off", &m.BalancingOff),
+		listField("deleted", &m.Deleted, maxResponseItems),
+		intField("copied", &m.Copied, 0),
 	}
 }
 

@@ -99,6 +99,7 @@ func samples() []sample {
 				DiskFree: 700, DiskTotal: 1000, DiskReserve: 50, UnderReplicated: 1}}}},
 		{"PlanMovesRequest", &PlanMovesRequest{}},
 		{"PlanMovesResponse", &PlanMovesResponse{Away: []id.Node{other}, SecondsLeft: 90, BalancingOff: true,
+			Deleted: []DeletedReplicas{{Node: other, Replicas: 2}}, Copied: 4096,
 			Moving: []PlannedMove{{Topic: "orders", TopicID: 17, Partition: 1, Assigned: 30, From: []id.Node{node}, To: []id.Node{other}, Why: "moves", Bytes: 1}},
 			Next:   []PlannedMove{{Topic: "orders", TopicID: 17, Partition: 2, Assigned: 20, From: []id.Node{node}, To: []id.Node{other}, Why: "balance", Bytes: 2}},
 			Held:   []PlannedMove{{Topic: "orders", TopicID: 17, Partition: 3, Assigned: 20, From: []id.Node{other}, To: []id.Node{node}, Why: "balance", Bytes: 3}}}},
@@ -106,7 +107,8 @@ func samples() []sample {
 		{"AuthenticateResponse", &AuthenticateResponse{Data: []byte("v=signature"), Done: true, LifetimeMillis: 60000}},
 		{"CreateTopicRequest", &CreateTopicRequest{Topic: "orders", Partitions: 6, Settings: map[string]string{"retention.ms": "7d", "max.message.bytes": "2MiB"}}},
 		{"CreateTopicResponse", &CreateTopicResponse{Topic: "orders", TopicID: 17, Partitions: 6, Catalog: 12}},
-		{"ClusterSettingsRequest", &ClusterSettingsRequest{Settings: map[string]string{"num.partitions": "6"}, Unset: []string{"log.retention.ms"}}},
+		{"ClusterSettingsRequest", &ClusterSettingsRequest{FromSource: true,
+			Settings: map[string]string{"num.partitions": "6"}, Unset: []string{"log.retention.ms"}}},
 		{"ClusterSettingsResponse", &ClusterSettingsResponse{Settings: map[string]string{"num.partitions": "6"},
 			DefaultSettings: map[string]string{"deleted.topic.retention.ms": "0"}}},
 		{"DeleteTopicRequest", &DeleteTopicRequest{Topic: "orders", TopicID: 17, Purge: true}},
@@ -162,7 +164,8 @@ func samples() []sample {
 		{"ListOffsetsResponse", &ListOffsetsResponse{Partitions: []ListedOffset{
 			{Topic: "orders", TopicID: 17, Partition: 3, Offset: 60, Time: 1700000000001, LogStart: 1, HighWatermark: 75, StableOffset: 76, LogEnd: 80, Term: 2},
 			{Topic: "orders", Partition: 4, Err: NewError(CodeNotReady, "orders/4: opening"), Offset: NoOffset, Time: NoTimestamp, LogStart: NoOffset, HighWatermark: NoOffset}}}},
-		{"AlterTopicRequest", &AlterTopicRequest{Topic: "orders", TopicID: 17, Settings: map[string]string{"max.message.bytes": "2MiB"}, Unset: []string{"replicas"}}},
+		{"AlterTopicRequest", &AlterTopicRequest{FromSource: true,
+			Topic: "orders", TopicID: 17, Settings: map[string]string{"max.message.bytes": "2MiB"}, Unset: []string{"replicas"}}},
 		{"AlterTopicResponse", &AlterTopicResponse{TopicID: 17, SettingsHidden: true, Settings: map[string]string{"max.message.bytes": "2097152"}}},
 		{"AddPartitionsRequest", &AddPartitionsRequest{Topic: "orders", TopicID: 17, Partitions: 12}},
 		{"AddPartitionsResponse", &AddPartitionsResponse{TopicID: 17, Partitions: 12, Catalog: 40}},
@@ -293,7 +296,7 @@ func samples() []sample {
 		{"RevokeCertificatesResponse", &RevokeCertificatesResponse{Revocations: sampleRevocations()}},
 		{"UnrevokeCertificatesRequest", &UnrevokeCertificatesRequest{Revocations: sampleRevocations()}},
 		{"UnrevokeCertificatesResponse", &UnrevokeCertificatesResponse{}},
-		{"DeleteRecordsRequest", &DeleteRecordsRequest{Partitions: []DeletePartition{
+		{"DeleteRecordsRequest", &DeleteRecordsRequest{FromSource: true, Partitions: []DeletePartition{
 			{Topic: "orders", TopicID: 17, Partition: 3, Before: 60},
 			{Topic: "orders", Partition: 4, Before: EverythingSoFar}}}},
 		{"DeleteRecordsResponse", &DeleteRecordsResponse{Partitions: []DeletedRecords{
