@@ -8,6 +8,7 @@ import (
 	"troupe/gateway/protocol"
 	"troupe/partitions"
 	"troupe/partitions/catalog"
+	"troupe/partitions/id"
 )
 
 var planMovesAPI = api{
@@ -27,8 +28,27 @@ func (s *Session) planMoves(c call, _ *protocol.PlanMovesRequest, _ exchange.Cat
 		c.reply(&protocol.PlanMovesResponse{
 			Moving: plannedMoves(state, p.Moving), Next: plannedMoves(state, p.Next), Held: plannedMoves(state, p.Held), Away: p.Away,
 			SecondsLeft: p.SecondsLeft, BalancingOff: !state.Balances(),
+			Deleted: deletedReplicas(state), Copied: p.Copied,
 		})
 	})
+}
+
+// deletedReplicas counts the replicas of deleted topics on each draining broker.
+func deletedReplicas(state *catalog.State) (all []protocol.DeletedReplicas) {
+	counts := map[id.Node]int64{}
+	for d := range state.Deleted.Values() {
+		for _, a := range d.Topic.Partitions {
+			for _, p := range a.All() {
+				counts[p.Node]++
+			}
+		}
+	}
+	for _, n := range state.NodeIDs() {
+		if counts[n] > 0 && state.Nodes[n].State == catalog.Draining {
+			all = append(all, protocol.DeletedReplicas{Node: n, Replicas: counts[n]})
+		}
+	}
+	return all
 }
 
 // plannedMoves adds topic names to moves, and leaves out topics that have been deleted.
@@ -52,7 +72,7 @@ func planBytes(state *catalog.State) (bytes int) {
 	for t := range state.Topics.Values() {
 		bytes += len(t.Partitions) * (routeBytes + 2*protocol.MaxReplicas*replicaBytes + len(t.Name) + planWhyBytes)
 	}
-	return bytes
+	return bytes + len(state.Nodes)*routeBytes
 }
 
 // planWhyBytes bounds the reason and the size of a move.

@@ -45,6 +45,9 @@ type MovePlan struct {
 	// SecondsLeft is how long Moving and Next take at the current rate of copying. It is 0 if there is
 	// nothing to copy, or no progress to judge by.
 	SecondsLeft int64
+	// Copied is how many bytes the running moves that empty a broker or rebuild a replica have copied. Unlike
+	// the other fields, it includes deleted topics.
+	Copied int64
 }
 
 // Move is a partition's move from one list of brokers to another. The preferred leader is first.

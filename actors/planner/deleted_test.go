@@ -4,6 +4,7 @@ import (
 	"testing"
 
 	"troupe/partitions/catalog"
+	"troupe/partitions/id"
 )
 
 func TestDeletedTopicIsDrainedButNotBalanced(t *testing.T) {
@@ -45,4 +46,53 @@ func TestStuckMovesOfADeletedTopicDoNotBlockADrain(t *testing.T) {
 		}
 	}
 	w.must(catalog.Dismiss{Node: 2})
+}
+
+// withDeleted returns a cluster that keeps deleted topics.
+func withDeleted(t *testing.T, brokers ...id.Node) *modelCluster {
+	w := newModelCluster(t, brokers...)
+	w.settle()
+	w.apply(catalog.Raise{Level: catalog.Undo})
+	w.must(catalog.KeepDeletedTopics{})
+	return w
+}
+
+func TestDeletedTopicShrinksWithTheCluster(t *testing.T) {
+	w := withDeleted(t, 1, 2, 3)
+	w.create("orders", 4, map[string]string{"replicas": "3"})
+	w.must(catalog.HideTopic{Topic: catalog.FirstUserTopic})
+	w.must(catalog.Drain{Node: 2, On: true})
+	w.settle()
+	w.must(catalog.Dismiss{Node: 2})
+	w.must(catalog.UndeleteTopic{Topic: catalog.FirstUserTopic})
+}
+
+func TestLostDeletedTopicDoesNotHoldUpAnother(t *testing.T) {
+	const lost, kept = catalog.FirstUserTopic, catalog.FirstUserTopic + 1
+	w := withDeleted(t, 1, 2, 3, 4)
+	w.create("lost", 256, map[string]string{"replicas": "1"})
+	w.create("kept", 8, nil)
+	w.must(catalog.HideTopic{Topic: lost})
+	w.must(catalog.HideTopic{Topic: kept})
+	w.lose(2)
+	progress := false
+	for range 50 {
+		for _, step := range w.planner.Next(w.input()) {
+			w.must(step.Command)
+		}
+		for at, a := range w.input().assignments {
+			if in := w.input(); a.Moving() && at.Topic == kept {
+				in.Usage = &Usage{Copied: map[id.Replica]int64{a.Fresh: 7}}
+				progress = w.planner.Preview(in).Copied == 7
+			}
+			if a.Moving() && at.Topic != lost {
+				w.must(a.Moved(at))
+			}
+		}
+	}
+	w.must(catalog.Dismiss{Node: 2})
+	w.must(catalog.UndeleteTopic{Topic: kept})
+	if !progress {
+		t.Error("the plan does not show the progress of a deleted topic")
+	}
 }

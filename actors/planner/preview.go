@@ -11,9 +11,9 @@ import (
 
 // Preview returns the planner's whole plan, not only its next step. It leaves out deleted topics.
 func (p *Planner) Preview(in *Input) partitions.MovePlan {
+	all := partitions.MovePlan{Copied: in.copiedUrgently()}
 	in = new(*in)
 	in.liveOnly = true
-	var all partitions.MovePlan
 	for at, a := range in.assignments {
 		if !a.Moving() {
 			continue
@@ -48,6 +48,18 @@ func (p *Planner) Preview(in *Input) partitions.MovePlan {
 		}
 	}
 	return all
+}
+
+// copiedUrgently returns partitions.MovePlan.Copied.
+func (in *Input) copiedUrgently() (bytes int64) {
+	for _, a := range in.assignments {
+		if in.Usage != nil && a.Moving() && in.urgencyOfRunning(a) > routine {
+			for _, r := range incoming(a) {
+				bytes += in.Usage.Copied[r.Replica]
+			}
+		}
+	}
+	return bytes
 }
 
 func (in *Input) movesOf(steps ...[]Step) []partitions.Move {

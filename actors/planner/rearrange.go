@@ -122,6 +122,12 @@ func (p *Planner) current(in *Input, sites []membership.Site, dead []id.Node) []
 
 // wanted returns how many replicas a partition should have.
 func (p *Planner) wanted(in *Input, at id.Partition, a catalog.Assignment, brokers int) int {
+	if in.deleted(at.Topic) {
+		// Only live topics can forbid a drain, so a deleted one shrinks to fit the brokers that stay.
+		if stay := countNotDraining(in.sites(func(id.Node) bool { return true })); 0 < stay && stay < len(a.Replicas) {
+			return (stay - 1) | 1
+		}
+	}
 	if a.Pinned {
 		return max(len(a.Replicas), min(len(a.Replicas)|1, brokers)) // an even number grows when it can
 	}

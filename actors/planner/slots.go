@@ -125,12 +125,12 @@ func incoming(a catalog.Assignment) []partitions.Placed {
 }
 
 // deletedSlots returns how many more partitions of deleted topics may move. They have a limit of their own, so
-// that live ones never wait for a move that cannot finish.
+// that live ones never wait for a move that cannot finish. Such a move does not count here either.
 func (p *Planner) deletedSlots(in *Input) int {
 	free := p.Moves
 	for d := range in.State.Deleted.Values() {
 		for _, a := range d.Topic.Partitions {
-			if a.Moving() {
+			if a.Moving() && in.urgencyOfRunning(a) > routine {
 				free--
 			}
 		}

@@ -4,7 +4,6 @@ import (
 	"context"
 	"errors"
 	"fmt"
-	"slices"
 	"strings"
 	"time"
 
@@ -13,7 +12,6 @@ import (
 	"troupe/cmd/troupe/health"
 	"troupe/cmd/troupe/internal/cli"
 	"troupe/cmd/troupe/internal/cli/view"
-	"troupe/cmd/troupe/internal/loss"
 	"troupe/cmd/troupe/terminal"
 	"troupe/gateway/client"
 	"troupe/gateway/protocol"
@@ -51,6 +49,10 @@ The drain is rejected if too few brokers would remain for a topic's replication 
 				}
 				if err := awaitEmpty(c.Context(), s, broker, node); err != nil {
 					return err
+				}
+				if plan, err := broker.PlanMoves(c.Context()); err == nil && deletedOn(plan, node) > 0 {
+					fmt.Fprintln(s.Problems, "deleted topics have yet to move; to keep them, leave the broker running "+
+						"until `troupe cluster decommission` has finished")
 				}
 				return view.PrintNode(s, "broker %v is drained: it has no replicas", node)
 			})
@@ -153,13 +155,16 @@ func drainStallReason(cluster *protocol.DescribeClusterResponse, node id.Node) s
 }
 
 func clusterDecommissionCommand(s *cli.Session) *cobra.Command {
-	var wait, acceptLoss bool
+	var wait, acceptLoss, purgeDeleted bool
 	command := &cobra.Command{
 		Use:   "decommission BROKER",
 		Short: "Drain a broker and remove it permanently",
 		Long: `Drain a broker, wait until it has no replicas, and remove it from the cluster permanently. You can
 then stop its process and delete its data directory. To add the machine back, start a broker on it
 with an empty data directory.
+
+Deleted topics move last, and the command waits for them too. If nothing has moved for a minute, it
+purges those that are still on the broker, and names them.
 
 If the command is interrupted, run it again. As long as the broker has not been removed, you can
 cancel with
@@ -182,35 +187,26 @@ cancel with
 				if err := awaitEmpty(c.Context(), s, broker, node); err != nil {
 					return err
 				}
+				if !purgeDeleted {
+					if err := awaitDeleted(c.Context(), s.Problems, broker.PlanMoves, node); err != nil {
+						return err
+					}
+				}
 				cluster, err := broker.DescribeCluster(c.Context()) // while it still lists the broker
 				if err != nil {
 					return err
 				}
-				if err := dismiss(c.Context(), s, broker, node); err != nil {
-					return err
-				}
-				return view.PrintNode(s, "broker %v was decommissioned; "+afterDecommission(cluster, node), node)
+				return dismiss(c.Context(), s, broker, node, afterDecommission(cluster, node))
 			})
 		},
 	}
 	command.Flags().BoolVar(&wait, "wait", true,
 		"wait until the broker is drained, then remove it; --wait=false only starts the drain")
 	command.Flags().BoolVar(&acceptLoss, "accept-loss", false, "remove a broker that may hold the newest records")
+	command.Flags().BoolVar(&purgeDeleted, "purge-deleted", false,
+		"do not wait for deleted topics; purge those that have not moved")
 	s.YesFlag(command)
 	return command
-}
-
-// dismiss removes a drained broker. It first names the deleted topics that are still there, which that purges.
-func dismiss(ctx context.Context, s *cli.Session, broker *client.Client, node id.Node) error {
-	var preview view.Preview
-	if listed, err := broker.ListDeletedTopics(ctx, ""); err == nil { // they never block a decommission
-		for _, t := range listed.Topics {
-			if slices.Contains(t.Nodes, node) {
-				preview.Losses = append(preview.Losses, loss.OfDeleted(t))
-			}
-		}
-	}
-	return preview.Run(ctx, s, broker, func() error { return broker.DismissNode(ctx, node) })
 }
 
 // checkNotNewest returns an error if a broker stays away because the others run on older data.
