@@ -1,19 +1,23 @@
 package gateway
 
 import (
+	"cmp"
 	"maps"
 
 	"troupe/gateway/access"
 	"troupe/gateway/exchange"
 	"troupe/gateway/protocol"
 	"troupe/partitions/catalog"
+	"troupe/partitions/id"
 )
 
 var alterTopicAPI = api{
 	number: protocol.APIAlterTopic, ordering: changing,
 	needs: access.Needs{Topic: catalog.OperationAlterConfigs}, run: by((*Session).alterTopic),
 	knows: knowing(func(seen exchange.CatalogView, r *protocol.AlterTopicRequest) bool {
-		return seen.Knows(r.Topic, r.TopicID, 0)
+		// The protection of a copy is checked only here, so that needs the newest catalog.
+		t := seen.Topic(id.Topic(r.Topic))
+		return seen.Knows(r.Topic, r.TopicID, 0) && (t == nil || t.Restore.Phase != catalog.RestoreLoading)
 	}),
 }
 
@@ -29,6 +33,12 @@ func (s *Session) alterTopic(c call, r *protocol.AlterTopicRequest, seen exchang
 		return
 	}
 	command := catalog.AlterTopic{Topic: topic.ID, Set: r.Settings, Unset: r.Unset}
+	if topic.Restore.Phase == catalog.RestoreLoading && !s.actsForSource(r.FromSource, seen) {
+		if err := cmp.Or(seen.ProtectionDoubt(), command.CheckProtectedCopies(seen.State)); err != nil {
+			c.reject(s.clientError(subject(r.Topic), err))
+			return
+		}
+	}
 	s.broker.AlterTopic(command, func(t *catalog.Topic, err error) {
 		if err != nil {
 			c.reject(s.clientError(subject(r.Topic), err))

@@ -20,6 +20,8 @@ type api struct {
 	beforeLogin bool
 	// needs lists the ACLs that a request requires.
 	needs access.Needs
+	// restores, if set, reports whether a request is a step of a restore, and needs an administrator instead.
+	restores func(protocol.Message) bool
 	// run executes a request.
 	run func(*Session, call, protocol.Message, exchange.CatalogView)
 	// knows reports whether the catalog has everything that a request names, and allows the client
@@ -30,6 +32,14 @@ type api struct {
 	size func(*Session, protocol.Message, *catalog.State) int
 	// errors returns the error codes of a response's parts. It is nil if parts have no errors.
 	errors func(protocol.Message) []protocol.Code
+}
+
+// needsOf returns the ACLs that a request requires.
+func (a *api) needsOf(request protocol.Message) access.Needs {
+	if a.restores != nil && a.restores(request) {
+		return administrator
+	}
+	return a.needs
 }
 
 // apis holds the rows, indexed by API number. Handlers reach it through Session.apis, because

@@ -9,8 +9,15 @@ import (
 
 var clusterSettingsAPI = api{
 	number: protocol.APIClusterSettings, ordering: changing,
-	needs: access.Needs{Cluster: catalog.OperationDescribeConfigs},
-	run:   by((*Session).clusterSettings),
+	needs:    access.Needs{Cluster: catalog.OperationDescribeConfigs},
+	run:      by((*Session).clusterSettings),
+	restores: copiesPeriod,
+}
+
+// copiesPeriod reports whether a request only gives a copy its source's period of deleted topics.
+func copiesPeriod(request protocol.Message) bool {
+	r, ok := request.(*protocol.ClusterSettingsRequest)
+	return ok && r.FromSource && len(r.Unset) == 0 && isOnlyPeriod(r.Settings)
 }
 
 // clusterSettings changes the cluster-wide settings that the request names, and returns all of them.
@@ -28,7 +35,10 @@ func (s *Session) clusterSettings(c call, r *protocol.ClusterSettingsRequest, se
 		return
 	}
 	command := catalog.AlterSettings{Scope: catalog.ScopeCluster, Set: r.Settings, Unset: r.Unset}
-	err := s.identity.Check(seen.Security, access.Needs{Cluster: catalog.OperationAlterConfigs})
+	var err error
+	if !copiesPeriod(r) {
+		err = s.identity.Check(seen.Security, access.Needs{Cluster: catalog.OperationAlterConfigs})
+	}
 	if err == nil {
 		command, err = s.identity.AuthorizeSettings(command, seen.ClusterSettings)
 	}
@@ -38,6 +48,9 @@ func (s *Session) clusterSettings(c call, r *protocol.ClusterSettingsRequest, se
 	}
 	if err == nil {
 		err = command.Check(seen.State)
+	}
+	if err == nil && !s.actsForSource(r.FromSource, seen) {
+		err = command.CheckProtectedCopies(seen.State)
 	}
 	if err != nil {
 		done(err)

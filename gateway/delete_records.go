@@ -40,7 +40,7 @@ func (s *Session) deleteRecords(c call, r *protocol.DeleteRecordsRequest, seen e
 		if err == nil {
 			err = seen.ProtectionDoubt()
 		}
-		if err == nil && topic.Restore.Phase != catalog.RestoreLoading { // a copy follows its source's log start
+		if err == nil && (!topic.IsProtectedCopy() || !s.actsForSource(r.FromSource, seen)) {
 			err = topic.CheckUnprotected()
 		}
 		if err != nil {

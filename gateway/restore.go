@@ -194,3 +194,14 @@ func someNames(names []string) string {
 	}
 	return fmt.Sprintf("%s and %d more", strings.Join(names[:shown], ", "), len(names)-shown)
 }
+
+// actsForSource reports whether a request with this FromSource may override the protection of a copy.
+func (s *Session) actsForSource(fromSource bool, seen exchange.CatalogView) bool {
+	return fromSource && s.identity.MayCluster(seen.Security, administrator.Cluster)
+}
+
+// isOnlyPeriod reports whether cluster settings are just the period of deleted topics. A copy gets it even
+// from a source without settings, so it needs only the permission that every restore needs.
+func isOnlyPeriod(settings map[string]string) bool {
+	return len(settings) == 1 && settings[catalog.DeletedTopicRetention] != ""
+}

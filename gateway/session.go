@@ -248,7 +248,7 @@ func (s *Session) view(c call, state *catalog.State, staleErr error) exchange.Ca
 }
 
 func (s *Session) execute(c call, request protocol.Message, seen exchange.CatalogView) {
-	if err := s.identity.Check(seen.Security, c.row.needs); err != nil {
+	if err := s.identity.Check(seen.Security, c.row.needsOf(request)); err != nil {
 		c.reject(s.clientError(c.api.String(), err))
 		return
 	}

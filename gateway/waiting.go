@@ -45,5 +45,6 @@ func (s *Session) resume(c call, bytes int, request protocol.Message, seen excha
 // knows reports whether the catalog has everything that a request names, and the ACLs that it
 // requires.
 func (s *Session) knows(c call, request protocol.Message, seen exchange.CatalogView) bool {
-	return s.identity.Check(seen.Security, c.row.needs) == nil && (c.row.knows == nil || c.row.knows(seen, request))
+	return s.identity.Check(seen.Security, c.row.needsOf(request)) == nil &&
+		(c.row.knows == nil || c.row.knows(seen, request))
 }

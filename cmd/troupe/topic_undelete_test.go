@@ -43,6 +43,10 @@ func TestTopicUndelete(t *testing.T) {
 		{"topic delete old --purge", cli.ExitOK, "permanently deletes"},
 		{"bench produce --records 100 --warmup 1ms", cli.ExitOK, ""},
 		{"topic list --deleted", cli.ExitOK, "No deleted topics"},
+		{"cluster settings --set delete.topic.enable=false", cli.ExitOK, ""},
+		{"bench produce --records 100 --warmup 1ms --topic load", cli.ExitFailed, "add --keep"},
+		{"topic describe load", cli.ExitFailed, ""},
+		{"bench produce --records 100 --warmup 1ms --keep", cli.ExitOK, ""},
 	} {
 		c.run("", step.line, step.code, step.want)
 	}
@@ -79,4 +83,30 @@ func TestCopiesKeepThePeriodOfDeletedTopics(t *testing.T) {
 	temporary.run("", "cluster settings --set deleted.topic.retention.ms=2h", cli.ExitOK)
 	lasting.run("", "migrate run --until-caught-up --from "+source.Kafka, cli.ExitOK)
 	lasting.run("", "cluster settings", cli.ExitOK, "deleted.topic.retention.ms 7200000")
+}
+
+func TestDecommissionKeepsOrNamesDeletedTopics(t *testing.T) {
+	testenv.Long(t)
+	if !besideOthers(t) {
+		return
+	}
+	members := cluster(t, 5)
+	c := transactionTest{t, members[0].Gateway}
+	deleted := func(name, flags string) {
+		c.run("", "topic create "+name+" "+flags, cli.ExitOK)
+		c.run("record\n", "produce "+name, cli.ExitOK)
+		c.run("", "topic delete "+name, cli.ExitOK)
+	}
+	deleted("kept", "--partitions 60 --replicas 3")
+	members[4].Kill()
+	c.run("", "cluster decommission "+members[4].Node, cli.ExitOK)
+	c.run("", "topic undelete kept", cli.ExitOK)
+	c.prints("consume kept --until end", "record\n")
+	c.run("", "topic delete kept --purge", cli.ExitOK)
+
+	deleted("lost", "--partitions 8 --replicas 1")
+	members[3].Kill()
+	c.run("", "cluster drain --wait "+members[3].Node, cli.ExitOK, "deleted topics have yet to move")
+	c.run("", "cluster decommission --purge-deleted --output json "+members[3].Node, cli.ExitOK,
+		`"purged_topics": [ { "topic": "lost"`, "purged deleted topic lost")
 }

@@ -24,6 +24,11 @@ const EverythingSoFar = protocol.EverythingSoFar
 // Error codes: OFFSET_OUT_OF_RANGE for an offset above the high watermark, and INVALID_TOPIC_NAME
 // for an internal topic.
 func (c *Client) DeleteRecords(ctx context.Context, topic string, before map[int32]id.Offset) ([]protocol.DeletedRecords, error) {
+	return c.deleteRecords(ctx, topic, before, false)
+}
+
+func (c *Client) deleteRecords(ctx context.Context, topic string, before map[int32]id.Offset,
+	fromSource bool) ([]protocol.DeletedRecords, error) {
 	t, err := c.topics.learn(ctx, topic)
 	if err != nil {
 		return nil, err
@@ -38,7 +43,7 @@ func (c *Client) DeleteRecords(ctx context.Context, topic string, before map[int
 	deadline := time.Now().Add(c.settings.requestTimeout)
 	for attempt := 0; len(missing) > 0; attempt++ {
 		indexes := missing[:min(len(missing), protocol.MaxPartitions)]
-		results, err := c.deleteOnce(ctx, action, t, before, numbers, indexes)
+		results, err := c.deleteOnce(ctx, action, t, before, numbers, indexes, fromSource)
 		if err != nil {
 			return nil, err
 		}
@@ -70,8 +75,9 @@ func (c *Client) DeleteRecords(ctx context.Context, topic string, before map[int
 }
 
 // deleteOnce sends one request for the partitions at the given indexes of numbers.
-func (c *Client) deleteOnce(ctx context.Context, action string, t *topic, before map[int32]id.Offset, numbers []int32, indexes []int) ([]protocol.DeletedRecords, error) {
-	request, resp := new(protocol.DeleteRecordsRequest), new(protocol.DeleteRecordsResponse)
+func (c *Client) deleteOnce(ctx context.Context, action string, t *topic, before map[int32]id.Offset, numbers []int32,
+	indexes []int, fromSource bool) ([]protocol.DeletedRecords, error) {
+	request, resp := &protocol.DeleteRecordsRequest{FromSource: fromSource}, new(protocol.DeleteRecordsResponse)
 	for _, i := range indexes {
 		request.Partitions = append(request.Partitions, protocol.DeletePartition{
 			Topic: t.name, TopicID: t.id, Partition: numbers[i], Before: before[numbers[i]],

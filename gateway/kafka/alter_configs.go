@@ -131,7 +131,7 @@ func (a alteration) topicCommand(t *catalog.Topic, state *catalog.State) (comman
 		}
 	}
 	if len(command.Set)+len(command.Unset) > 0 {
-		err = command.Check(state)
+		err = cmp.Or(command.Check(state), command.CheckProtectedCopies(state))
 	}
 	return command, err
 }
@@ -164,7 +164,8 @@ func (a alteration) scopedCommand(seen exchange.CatalogView) (command catalog.Al
 	}
 	attributeDeadLetterTopic(seen, &command)
 	if len(command.Set)+len(command.Unset) > 0 {
-		err = cmp.Or(checkDeadLetterTopic(seen, command), command.Check(seen.State))
+		err = cmp.Or(checkDeadLetterTopic(seen, command), command.Check(seen.State),
+			command.CheckProtectedCopies(seen.State))
 	}
 	if a.of == kmsg.ConfigResourceTypeBroker && errors.Is(err, catalog.ErrInvalidSetting) {
 		err = fmt.Errorf("%w: %w", err, errInvalidRequest) // Kafka's code for an invalid broker setting

@@ -121,7 +121,8 @@ func (c AlterSettings) result(s *State) (map[string]string, error) {
 	case err != nil:
 	case c.Scope == ScopeCluster:
 		err = cmp.Or(checkClusterSettings(settings), checkSessionBounds(settings), checkOIDCSettings(settings),
-			s.checkTieredTopics(settings), s.checkGroupDefaults(settings), s.checkProtectedTopics(settings))
+			s.checkTieredTopics(settings), s.checkGroupDefaults(settings),
+			s.checkProtectedTopics(settings, (*Topic).CheckProtection))
 	case stored == nil && settings != nil && s.configured(c.Scope).Len() >= MaxConfigured:
 		err = fmt.Errorf("at most %d brokers or groups can have individual settings; remove the settings "+
 			"of another broker or group first: %w",

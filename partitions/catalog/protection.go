@@ -82,11 +82,46 @@ func (t *Topic) errProtected(consequence string) error {
 }
 
 // CheckProtection returns ErrProtected if the topic's protection forbids a change of its own or its
-// inherited settings. A copy that is still loading follows its source, which has made this check.
+// inherited settings. A copy that is still loading follows its source, which has made this check;
+// gateways stop other clients with CheckProtectedCopies.
 func (t *Topic) CheckProtection(after *Topic) error {
 	if !t.Protected() || t.Restore.Phase == RestoreLoading {
 		return nil
 	}
+	return t.checkChange(after)
+}
+
+// IsProtectedCopy reports whether the topic is protected, and still loading from a backup or a cluster.
+func (t *Topic) IsProtectedCopy() bool { return t.Restore.Phase == RestoreLoading && t.Protected() }
+
+// CheckProtectedCopies returns ErrProtected if only the source of a protected copy may make this change.
+// s must contain the topic.
+func (c AlterTopic) CheckProtectedCopies(s *State) error {
+	t := s.Topics.At(c.Topic)
+	if !t.IsProtectedCopy() {
+		return nil
+	}
+	after, err := t.altered(c.Set, c.Unset, s.Level)
+	if err != nil {
+		return err
+	}
+	return t.checkChange(after)
+}
+
+// CheckProtectedCopies is like AlterTopic.CheckProtectedCopies, for the defaults that copies inherit.
+func (c AlterSettings) CheckProtectedCopies(s *State) error {
+	if c.Scope != ScopeCluster || s.Level < Undo {
+		return nil
+	}
+	settings, err := clusterTable.altered(s.ClusterSettings, c.Set, c.Unset, s.Level)
+	if err != nil {
+		return err
+	}
+	return s.checkProtectedTopics(settings, (*Topic).checkChange)
+}
+
+// checkChange returns ErrProtected for a change that protection forbids.
+func (t *Topic) checkChange(after *Topic) error {
 	switch d := t.Tightening(after); {
 	case d.Retention.ByAge:
 		return t.errProtected("it cannot keep records for less time")
@@ -107,7 +142,7 @@ func (t *Topic) CheckProtection(after *Topic) error {
 }
 
 // checkProtectedTopics rejects cluster settings that would make a protected topic delete more.
-func (s *State) checkProtectedTopics(settings map[string]string) error {
+func (s *State) checkProtectedTopics(settings map[string]string, check func(t, after *Topic) error) error {
 	in := inheritedFrom(settings)
 	for t := range s.Topics.Values() {
 		if !t.Protected() {
@@ -115,7 +150,7 @@ func (s *State) checkProtectedTopics(settings map[string]string) error {
 		}
 		changed := *t
 		changed.Inherited = in.of(t)
-		if err := t.CheckProtection(&changed); err != nil {
+		if err := check(t, &changed); err != nil {
 			return fmt.Errorf("a topic without a value of its own inherits this default: %w", err)
 		}
 	}

@@ -234,7 +234,7 @@ func (r *restoration) restoreSettings(ctx context.Context) error {
 	if len(r.settings) == 0 {
 		return nil
 	}
-	_, err := r.client.ClusterSettings(ctx, r.settings, nil)
+	err := r.client.RestoreClusterSettings(ctx, r.settings)
 	if err != nil && r.settings[bucketSetting] != "" {
 		return fmt.Errorf("%w; if the backup's bucket for tiered storage is lost, set %s to another one first, or "+
 			"add --no-tiering", err, bucketSetting)

@@ -44,8 +44,7 @@ func (r *restoration) loadRecords(ctx context.Context) error {
 		if len(starts) == 0 {
 			return nil
 		}
-		_, err := r.client.DeleteRecords(ctx, t.Name, starts)
-		return err
+		return r.client.RestoreLogStarts(ctx, t.Name, starts)
 	})
 }
 

@@ -34,3 +34,25 @@ func TestBackupOfAnUndeletedTopic(t *testing.T) {
 		t.Errorf("restored (-want +got):\n%s", diff)
 	}
 }
+
+func TestPeriodAndProtectionNeedNoFurtherPermission(t *testing.T) {
+	ctx := t.Context()
+	from, dir := source(t, 1)
+	must(from.DeleteRecords(ctx, "t", map[int32]client.Offset{0: 1}))
+	must(from.AlterTopic(ctx, "t", settings{catalog.DeletionProtection: "true"}, nil))
+	m, _ := create(t, from, dir)
+	m.DefaultSettings = settings{catalog.DeletedTopicRetention: "5000"}
+	const password = "a long test password"
+	to := troupetest.Start(t, troupetest.WithUser("ann", password, "alter cluster", "delete topic:t"))
+	ann := to.Client(t, client.WithLogin("ann", password))
+
+	m.Settings = settings{"num.partitions": "2"}
+	rejects(t, ann, dir, m, RestoreOptions{}, "NOT_AUTHORIZED")
+	wantError(t, ann.RestoreClusterSettings(ctx, settings{"num.partitions": "2", catalog.DeletedTopicRetention: "1"}),
+		"NOT_AUTHORIZED")
+	m.Settings = nil
+	must(must(Open(dir)).Restore(ctx, ann, m, RestoreOptions{}))
+	if got := must(ann.ListDeletedTopics(ctx, "")).UndeleteMillis; got != 5000 {
+		t.Errorf("the period is %d ms", got)
+	}
+}

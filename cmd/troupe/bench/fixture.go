@@ -8,6 +8,7 @@ import (
 
 	"troupe/gateway/client"
 	"troupe/gateway/protocol"
+	"troupe/partitions/catalog"
 )
 
 // fixture holds the topic and the clients of one measurement.
@@ -48,6 +49,13 @@ func setUp(ctx context.Context, l *Load) (_ *fixture, err error) {
 	} else {
 		s.topic = fmt.Sprintf("bench-%d", time.Now().UnixNano())
 	}
+	if !l.Keep {
+		settings, _ := s.clients[0].ClusterSettings(ctx, nil, nil) // the user may lack the permission
+		if settings[catalog.DeleteTopicEnable] == "false" {
+			return nil, fmt.Errorf("the benchmark could not delete its topic afterwards, because %s is false; add --keep "+
+				"to leave the topic, or name an existing one with --topic", catalog.DeleteTopicEnable)
+		}
+	}
 	_, err = s.clients[0].CreateTopic(ctx, s.topic, l.Partitions, nil)
 	s.created = err == nil || errors.Is(err, client.ErrOutcomeUnknown) // an interrupt leaves the outcome unknown
 	return s, err
@@ -75,7 +83,9 @@ func (s *fixture) tearDown(ctx context.Context) error {
 	var err error
 	if s.created && !s.load.Keep {
 		ctx, cancel := context.WithTimeout(context.WithoutCancel(ctx), cleanupTimeout)
-		err = s.clients[0].PurgeTopic(ctx, s.topic)
+		if err = s.clients[0].PurgeTopic(ctx, s.topic); err != nil {
+			err = fmt.Errorf("%w; remove the benchmark's topic with `troupe topic delete %s --purge`", err, s.topic)
+		}
 		cancel()
 	}
 	for _, c := range s.clients {

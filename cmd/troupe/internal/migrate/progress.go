@@ -124,7 +124,7 @@ func (r *runner) followLogStarts(ctx context.Context, topics []*mirrorTopic, off
 			target.Phase != protocol.RestoreLoading {
 			return nil
 		}
-		if _, err := r.Target.DeleteRecords(ctx, source.Name, starts[source.Name]); err != nil {
+		if err := r.Target.RestoreLogStarts(ctx, source.Name, starts[source.Name]); err != nil {
 			return err
 		}
 		r.mu.Lock()

@@ -166,6 +166,5 @@ func (m *Migration) syncSettings(ctx context.Context, want topicExport, have cli
 	if len(changed) == 0 {
 		return want.Err
 	}
-	_, err := m.Target.AlterTopic(ctx, have.Topic, changed, nil)
-	return err
+	return m.Target.RestoreTopicSettings(ctx, have.Topic, changed)
 }

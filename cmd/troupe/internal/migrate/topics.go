@@ -317,10 +317,38 @@ func (m *Migration) deleteMirrors(ctx context.Context, cluster *Cluster, names [
 				"--topic %[1]s` first", name)
 		}
 	}
+	if err := m.checkDeletable(ctx, names); err != nil {
+		return err
+	}
 	for _, name := range names {
 		if err := m.Target.DeleteTopic(ctx, name); err != nil && !errors.Is(err, protocol.CodeUnknownTopic) {
 			return err
 		}
 	}
 	return nil
+}
+
+// checkDeletable fails if the target would refuse to delete one of the mirrors, and lists what to change.
+func (m *Migration) checkDeletable(ctx context.Context, names []string) error {
+	target, err := m.Target.ExportMetadata(ctx, false)
+	if err != nil {
+		return err
+	}
+	mirrors := slices.DeleteFunc(target.Topics, func(t client.ExportedTopic) bool {
+		return !slices.Contains(names, t.Topic)
+	})
+	var steps []string
+	for _, t := range mirrors {
+		if t.Settings[catalog.DeletionProtection] == "true" {
+			steps = append(steps, fmt.Sprintf("`troupe topic alter %s --set %s=false`", t.Topic, catalog.DeletionProtection))
+		}
+	}
+	if len(mirrors) > 0 && target.Settings[catalog.DeleteTopicEnable] == "false" {
+		steps = append(steps, "`troupe cluster settings --set "+catalog.DeleteTopicEnable+"=true` (set it back afterwards)")
+	}
+	if len(steps) == 0 {
+		return nil
+	}
+	return fmt.Errorf("nothing was changed, because --recopy must delete mirrors that the target protects; stop any "+
+		"other `migrate run`, run %s against the target, and repeat this command", strings.Join(steps, " and "))
 }

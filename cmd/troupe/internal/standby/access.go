@@ -133,7 +133,11 @@ func (p *Pass) CopySettings(ctx context.Context, source, target *client.ExportMe
 		return nil
 	}
 	return p.apply(func() error {
-		_, err := p.Target.ClusterSettings(ctx, missing, nil)
+		err := p.Target.RestoreClusterSettings(ctx, missing)
+		if period := missing[catalog.DeletedTopicRetention]; err != nil && period != "" && len(missing) > 1 {
+			// The period alone needs fewer permissions. If this fails too, the next pass repeats it.
+			_ = p.Target.RestoreClusterSettings(ctx, map[string]string{catalog.DeletedTopicRetention: period})
+		}
 		return err
 	}, "the cluster's %s", strings.Join(slices.Sorted(maps.Keys(missing)), ", "))
 }

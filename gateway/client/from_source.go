@@ -1,0 +1,28 @@
+package client
+
+import (
+	"context"
+
+	"troupe/gateway/protocol"
+	"troupe/partitions/id"
+)
+
+// RestoreLogStarts is [Client.DeleteRecords] for a restore or a mirror that follows its source. If the
+// user is an administrator, a topic that is still loading accepts it even if it is protected.
+func (c *Client) RestoreLogStarts(ctx context.Context, topic string, starts map[int32]id.Offset) error {
+	_, err := c.deleteRecords(ctx, topic, starts, true)
+	return err
+}
+
+// RestoreTopicSettings is [Client.AlterTopic] with the exemption of [Client.RestoreLogStarts].
+func (c *Client) RestoreTopicSettings(ctx context.Context, topic string, set map[string]string) error {
+	req := &protocol.AlterTopicRequest{Topic: topic, Settings: set, FromSource: true}
+	return c.cluster.callWithRetry(ctx, "alter topic "+topic, req, new(protocol.AlterTopicResponse), retryIdempotent)
+}
+
+// RestoreClusterSettings is [Client.ClusterSettings] with the exemption of [Client.RestoreLogStarts]. To set
+// only deleted.topic.retention.ms, an administrator needs no other permission.
+func (c *Client) RestoreClusterSettings(ctx context.Context, set map[string]string) error {
+	req := &protocol.ClusterSettingsRequest{Settings: set, FromSource: true}
+	return c.cluster.callWithRetry(ctx, "cluster settings", req, new(protocol.ClusterSettingsResponse), retryIdempotent)
+}
