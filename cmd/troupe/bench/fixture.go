@@ -8,7 +8,6 @@ import (
 
 	"troupe/gateway/client"
 	"troupe/gateway/protocol"
-	"troupe/partitions/catalog"
 )
 
 // fixture holds the topic and the clients of one measurement.
@@ -50,10 +49,11 @@ func setUp(ctx context.Context, l *Load) (_ *fixture, err error) {
 		s.topic = fmt.Sprintf("bench-%d", time.Now().UnixNano())
 	}
 	if !l.Keep {
+		const setting = "delete.topic.enable"
 		settings, _ := s.clients[0].ClusterSettings(ctx, nil, nil) // the user may lack the permission
-		if settings[catalog.DeleteTopicEnable] == "false" {
+		if settings[setting] == "false" {
 			return nil, fmt.Errorf("the benchmark could not delete its topic afterwards, because %s is false; add --keep "+
-				"to leave the topic, or name an existing one with --topic", catalog.DeleteTopicEnable)
+				"to leave the topic, or name an existing one with --topic", setting)
 		}
 	}
 	_, err = s.clients[0].CreateTopic(ctx, s.topic, l.Partitions, nil)
