@@ -4,6 +4,7 @@ import (
 	"testing"
 
 	"troupe/cmd/troupe/internal/cli"
+	"troupe/gateway/client"
 	"troupe/simulation/testenv"
 )
 
@@ -90,19 +91,28 @@ func TestDecommissionKeepsOrNamesDeletedTopics(t *testing.T) {
 	if !besideOthers(t) {
 		return
 	}
-	members := cluster(t, 5)
+	members := cluster(t, 6)
 	c := transactionTest{t, members[0].Gateway}
 	deleted := func(name, flags string) {
+		await(t, c.broker, "the catalog's moves", func(broker *client.Client) (bool, error) {
+			plan, err := broker.PlanMoves(t.Context())
+			return err == nil && len(plan.Moving)+len(plan.Next) == 0, err
+		})
 		c.run("", "topic create "+name+" "+flags, cli.ExitOK)
 		c.run("record\n", "produce "+name, cli.ExitOK)
 		c.run("", "topic delete "+name, cli.ExitOK)
 	}
 	deleted("kept", "--partitions 60 --replicas 3")
-	members[4].Kill()
-	c.run("", "cluster decommission "+members[4].Node, cli.ExitOK)
+	members[5].Kill()
+	c.run("", "cluster decommission "+members[5].Node, cli.ExitOK)
 	c.run("", "topic undelete kept", cli.ExitOK)
 	c.prints("consume kept --until end", "record\n")
 	c.run("", "topic delete kept --purge", cli.ExitOK)
+
+	deleted("previewed", "--partitions 10 --replicas 1")
+	members[4].Kill()
+	c.run("", "cluster decommission --purge-deleted "+members[4].Node, cli.ExitOK, "this permanently deletes",
+		"in deleted topic previewed, and an unknown number in", "purged deleted topic previewed")
 
 	deleted("lost", "--partitions 8 --replicas 1")
 	members[3].Kill()
