@@ -38,8 +38,9 @@ sim-examples-lint: staticcheck
 years: ## check that memory, files, checkpoints and objects level off in five simulated years, from SEED=1
 	TROUPE_YEARS=5 TROUPE_SEED=$(or $(SEED),1) go test -count=1 -timeout 45m -run '^TestStateLevelsOffWithinAYear$$' -v ./simulation
 
+large-clusters: SEEDS = 10
 large-clusters: ## simulate SEEDS=10 clusters of 30 brokers in three racks that grow, lose a rack and shrink, from SEED=1
-	TROUPE_CLUSTERS=$(or $(SEEDS),10) TROUPE_SEED=$(or $(SEED),1) go test -count=1 -timeout 45m -run '^TestLargeClusters$$' -v ./simulation
+	TROUPE_CLUSTERS=$(SEEDS) TROUPE_SEED=$(or $(SEED),1) go test -count=1 -timeout 45m -run '^TestLargeClusters$$' -v ./simulation
 
 planted: ## check that the simulator finds each planted bug through the expected invariant
 	TROUPE_PLANTED=all go test -count=1 -timeout 45m -run '^TestPlantedBugsAreFound$$' -v ./simulation
