@@ -43,7 +43,9 @@ func awaitDeleted(ctx context.Context, out io.Writer,
 		if left > 0 && left != deletedOn(last, node) {
 			fmt.Fprintf(out, "%s of deleted topics left on broker %v\n", terminal.Plural(left, "replica"), node)
 		}
-		if plan.Copied != last.Copied || !slices.Equal(plan.Deleted, last.Deleted) {
+		// A small move can finish before any of its bytes are reported.
+		finished := len(plan.Moving)+len(plan.Next) < len(last.Moving)+len(last.Next)
+		if finished || plan.Copied != last.Copied || !slices.Equal(plan.Deleted, last.Deleted) {
 			last, since = plan, time.Now()
 		}
 		return left == 0 || time.Since(since) >= deletedStallTime, nil

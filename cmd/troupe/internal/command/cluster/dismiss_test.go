@@ -34,3 +34,18 @@ func TestDecommissionWaitsForDeletedTopicsWhileTheyMove(t *testing.T) {
 		})
 	}
 }
+
+func TestDecommissionWaitsBehindSmallMoves(t *testing.T) {
+	synctest.Test(t, func(t *testing.T) {
+		start := time.Now()
+		err := awaitDeleted(t.Context(), io.Discard, func(context.Context) (*protocol.PlanMovesResponse, error) {
+			return &protocol.PlanMovesResponse{
+				Deleted: []protocol.DeletedReplicas{{Node: 1, Replicas: 7}},
+				Next:    make([]protocol.PlannedMove, max(0, 120-time.Since(start)/time.Second)),
+			}, nil
+		}, 1)
+		if got := time.Since(start).Round(5 * time.Second); err != nil || got != 3*time.Minute {
+			t.Errorf("waited %v, want 3m; error %v", got, err)
+		}
+	})
+}
