@@ -16,7 +16,8 @@ var plantedInMirrors = []bug{
 			{"partitions/restore.go", "case r.options.Settings.Writers == ClientsOnly:", "case false:"},
 			{"gateway/mirror.go", "case !t.Restore.Mirroring():", "case false:"},
 		},
-		found: []string{"mirror-overwritten"}, workloads: "mirrors", nodes: "3", seed: 80,
+		found: []string{"mirror-overwritten"}, workloads: "mirrors", nodes: "3", length: "10s",
+		faults: "lost-frame,slow-frame,clog", seed: 30,
 	},
 	{
 		name:    "a copied batch is appended although its predecessor is missing",
