@@ -52,14 +52,25 @@ func (c *testCluster) createPinned(name id.Topic, n int32, on ...*testBroker) (t
 		Name: name, Partitions: n, Placements: catalog.PlaceOn(n, nodes...), Pinned: true,
 		Settings: map[string]string{"replicas": fmt.Sprint(len(on))},
 	}
-	c.must(await(c, func(done func(error)) {
+	c.changeCatalog(func(done func(error)) {
 		c.alive().node.Router().CreateTopic(command, func(t *catalog.Topic, err error) {
 			topic = t
 			done(err)
 		})
-	}))
+	})
 	c.leader(at(topic, 0))
 	return topic
+}
+
+// changeCatalog repeats a command while the catalog changes its leader, as a client would.
+func (c *testCluster) changeCatalog(send func(done func(error))) {
+	c.t.Helper()
+	var err error
+	c.until("a ready leader of the catalog", func() bool {
+		err = await(c, send)
+		return !errors.Is(err, partitions.ErrNotReady) && !errors.Is(err, partitions.ErrNotLeader)
+	})
+	c.must(err)
 }
 
 // newTestQueue creates the topic "jobs" on some brokers, and starts the queue "mail" at its first record.
@@ -378,10 +389,10 @@ func TestUndeliverableRecordsAreReturned(t *testing.T) {
 // alter sets a topic setting.
 func (c *testCluster) alter(topic id.TopicID, name, value string) {
 	c.t.Helper()
-	c.must(await(c, func(done func(error)) {
+	c.changeCatalog(func(done func(error)) {
 		command := catalog.AlterTopic{Topic: topic, Set: map[string]string{name: value}}
 		c.alive().node.Router().AlterTopic(command, func(_ *catalog.Topic, err error) { done(err) })
-	}))
+	})
 	c.pass(100 * time.Millisecond)
 }
 
