@@ -104,7 +104,23 @@ func (s *schedule) move() {
 	s.await("the learner catches up", func() bool { return len(target.chain) == len(s.last.chain) })
 	s.episodes(func() {})
 	s.lose(s.last)
+	if !s.integrity && s.removedVoterDiverges() && !s.within(1200, func() bool { return s.leader() != nil }) {
+		s.note("needed hints", s.last)
+		s.integrity = true
+	}
 	s.converge()
+}
+
+// removedVoterDiverges reports whether a replica has applied its removal, and its log conflicts with that of a
+// voter that has not. It cannot tell whether that voter has the change, so only a commit hint lets them elect.
+func (s *schedule) removedVoterDiverges() bool {
+	return slices.ContainsFunc(s.replicas, func(removed *scheduled) bool {
+		return !removed.gone && !s.assigned(removed) && removed.status.Role == partitions.RoleLearner &&
+			slices.ContainsFunc(s.replicas, func(r *scheduled) bool {
+				return !r.gone && r.status.Applied < removed.status.Applied &&
+					!r.chain.startsWith(removed.chain) && !removed.chain.startsWith(r.chain)
+			})
+	})
 }
 
 // elections changes leaders and trims logs, at times while the feature level rises.
