@@ -363,10 +363,12 @@ func (l *ReplicaChecker) commit(g *group, r id.Replica, i id.Index, term id.Term
 			i, g.partition, r, e.time, g.time))
 	}
 	g.time = max(g.time, e.time)
-	if e.kind == partitions.EntryGap {
+	switch e.kind {
+	case partitions.EntryGap:
 		g.next = -1
-	}
-	if e.kind == partitions.EntryExpiry {
+	case partitions.EntryRename:
+		g.rename(i)
+	case partitions.EntryExpiry:
 		l.world.marks.count(MarkProducersExpired)
 		g.written = append(g.written, written{index: i, expired: e.expiry.Through})
 	}

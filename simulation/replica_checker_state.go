@@ -11,17 +11,25 @@ import (
 	"troupe/simulation/oracle"
 )
 
-// written is an idempotent batch or a producer expiry that was committed.
+// written is an idempotent batch, a producer expiry or a rename that was committed.
 type written struct {
 	index   id.Index
 	header  batch.Header
 	expired id.Index // ProducerExpiry.Through; 0 for a batch
+	renamed bool
 }
 
 // write records a committed batch. Entries arrive in order, except for those that were never seen
 // being applied.
 func (g *group) write(i id.Index, h batch.Header) {
 	g.written = append(g.written, written{index: i, header: h})
+}
+
+// rename records a committed EntryRename, after which all sequences start again.
+func (g *group) rename(i id.Index) {
+	clear(g.sequences)
+	clear(g.passed)
+	g.written = append(g.written, written{index: i, renamed: true})
 }
 
 // saved checks that a checkpoint has the newest committed batches of every producer. A replica that
@@ -69,6 +77,13 @@ func (g *group) windows(through id.Index) producerWindows {
 }
 
 func (all producerWindows) apply(w *written) {
+	if w.renamed {
+		for producer, p := range all { // any order: the producers are independent
+			p.count = 0
+			all[producer] = p
+		}
+		return
+	}
 	if w.expired != 0 {
 		for producer, p := range all { // any order: the producers are independent
 			if p.newest <= w.expired && !p.open {
