@@ -68,6 +68,10 @@ func (o *Oracle) starts() *Violation {
 		}
 	}
 	o.dropLossy(observed)
+	for p, h := range o.Harmed { // a lost tail without records may still have held a log start
+		outdated := func(q observation) bool { return h.At > 0 && q.invoked <= h.At }
+		observed[p] = slices.DeleteFunc(observed[p], outdated)
+	}
 	return findDecrease("log-start-fell", "log start offset", observed)
 }
 
