@@ -68,6 +68,8 @@ type Fetch struct {
 	launching     bool   // a goroutine is in advance; completions leave the next step to it
 	final         bool   // no further read is started
 	stopTimer     func() // set if a timer ends the wait; without one, every part is asked to wait
+
+	fillUntil time.Duration // monotonic time after which no tiered part is read again; 0 until mayFill sets it
 }
 
 // FetchRequest describes what a fetch reads.
@@ -271,7 +273,7 @@ func (f *Fetch) nextPass() {
 	}
 	for n := range f.Parts {
 		i := f.Turn(n)
-		if p := &f.Parts[i]; p.calls > 0 && f.hasMore(p) && f.belowPartLimit(p) {
+		if p := &f.Parts[i]; p.calls > 0 && f.hasMore(p) && f.belowPartLimit(p) && f.mayFill(p) {
 			p.pending = true
 			f.queue = append(f.queue, i)
 		}

@@ -2,6 +2,7 @@ package exchange
 
 import (
 	"fmt"
+	"time"
 
 	"troupe/partitions"
 	"troupe/partitions/id"
@@ -15,6 +16,10 @@ import (
 // maxDownloads limits the downloads that one consumer waits for. More would evict each other from the
 // broker's cache before they are read.
 const maxDownloads = 16
+
+// maxFillTime limits how long a fetch that could return goes on to read more of its tiered parts. Such a
+// read may return only one chunk, so a large response takes many round trips to the leader.
+const maxFillTime = 100 * time.Millisecond
 
 // ErrDownloading is for readers that would mistake the empty result of a cold part for the end of the log.
 var ErrDownloading = fmt.Errorf("the records are still being downloaded from tiered storage: %w", partitions.ErrNotReady)
@@ -51,6 +56,19 @@ func (f *Fetch) cachedOnly(p *FetchPart) bool {
 	// A part that has records must not wait for more: with many small segments or a slow store, the
 	// downloads of all passes together would outlast the client's timeout, again and again.
 	return (p.Next > p.Offset || e != nil && len(f.set.entries) > 1) && f.isTiered(p)
+}
+
+// mayFill reports whether there is time to read a part again. The first call for a tiered part after
+// the fetch has reached MinBytes starts maxFillTime.
+func (f *Fetch) mayFill(p *FetchPart) bool {
+	if f.total < max(f.MinBytes, 1) || !f.isTiered(p) {
+		return true
+	}
+	now := f.set.broker.Now().Elapsed
+	if f.fillUntil == 0 {
+		f.fillUntil = now + maxFillTime
+	}
+	return now < f.fillUntil
 }
 
 // noteCold records whether the response to a part's read was cold, and starts the download if so.

@@ -105,3 +105,41 @@ func TestColdPartitionsAreDownloadedInTurn(t *testing.T) {
 		}
 	}
 }
+
+// chunkedBroker returns one batch per read, as if each were in a chunk of its own.
+type chunkedBroker struct {
+	*coldBroker
+	readTime time.Duration
+}
+
+func (b chunkedBroker) Fetch(p id.Partition, q partitions.Fetch, done func(partitions.FetchAnswer)) func() {
+	b.now += b.readTime
+	q.MaxBytes = 1
+	return b.watchedBroker.Fetch(p, q, done)
+}
+
+func TestSlowTieredReadsDoNotHoldBackRecords(t *testing.T) {
+	const stored = 20
+	for _, c := range []struct {
+		readTime         time.Duration
+		minBatches, want int
+	}{
+		{time.Millisecond, 1, stored},
+		{maxFillTime / 2, 1, 3},
+		{maxFillTime / 2, 10, 12},
+	} {
+		b := chunkedBroker{&coldBroker{watchedBroker: newWatchedBroker(t, 1, true, 10)}, c.readTime}
+		b.state.Topics = b.state.Topics.With(1, &catalog.Topic{ID: 1, Tiered: true})
+		for range stored {
+			b.produce(0)
+		}
+		set, parking, got := NewFetchSet(b), newTestParking(), 0
+		set.Add(testPartition(0), 0, 1<<20, nil)
+		r := FetchRequest{Set: set, MinBytes: c.minBatches * len(b.record), MaxBytes: 1 << 20, Until: time.Minute}
+		r.Hold = parking.shared.Bytes.Hold()
+		Start(b, parking, r, func(f *Fetch, _ error) { got = len(f.Parts[0].Batches) })
+		if b.settle(); got != c.want {
+			t.Errorf("reads of %v, at least %d batches: got %d batches, want %d", c.readTime, c.minBatches, got, c.want)
+		}
+	}
+}
