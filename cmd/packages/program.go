@@ -54,6 +54,26 @@ func environment(more ...string) []string {
 	return append(kept, more...)
 }
 
+// notInlined lists large packages that no produce or fetch spends its time in. They are compiled
+// without inlining, which makes the compressed binaries about 1 MB smaller.
+var notInlined = []string{
+	"github.com/bufbuild/...", "github.com/go-jose/...", "github.com/gogo/...", "github.com/hashicorp/...",
+	"github.com/jhump/...", "github.com/miekg/...", "github.com/minio/minio-go/v7/...", "github.com/prometheus/...",
+	"github.com/spf13/...", "github.com/xdg-go/...", "go.yaml.in/...",
+	"troupe/cmd/troupe-sim", "troupe/cmd/troupe/console", "troupe/cmd/troupe/internal/command/...",
+	"troupe/simulation/real",
+}
+
+// buildArguments returns the arguments of the go command that builds a main package.
+func buildArguments(output, main string) []string {
+	// The tag removes gRPC's debug pages, which no broker serves.
+	arguments := []string{"build", "-trimpath", "-buildvcs=auto", "-ldflags=-s -w", "-tags=grpcnotrace"}
+	for _, pattern := range notInlined {
+		arguments = append(arguments, "-gcflags="+pattern+"=-l")
+	}
+	return append(arguments, "-o", output, main)
+}
+
 // build builds static Linux binaries, or ones for this machine if architecture is empty. The broker
 // goes to program, and the simulator beside it.
 func build(ctx context.Context, source, program, architecture string) error {
@@ -62,8 +82,7 @@ func build(ctx context.Context, source, program, architecture string) error {
 		return err
 	}
 	for _, suffix := range []string{"", simulatorSuffix} {
-		command := exec.CommandContext(ctx, "go", "build", "-trimpath", "-buildvcs=auto", "-ldflags=-s -w",
-			"-o", program+suffix, "./cmd/troupe"+suffix)
+		command := exec.CommandContext(ctx, "go", buildArguments(program+suffix, "./cmd/troupe"+suffix)...)
 		command.Dir, command.Env = source, environment("CGO_ENABLED=0", "GOWORK=off")
 		if architecture != "" {
 			command.Env = append(command.Env, "GOOS=linux", "GOARCH="+architecture)
