@@ -59,7 +59,7 @@ var parts = []part{
 		{"retention-cuts", "make bench-volume ROWS=retention-cuts ARGS=-systems=troupe"}, // five rounds of ten
 	}},
 	{"tests", []check{{"test-long", "make tools test-long"}}},
-	{"race", []check{{"race", "make race"}}},
+	{"race", []check{{"race", "make tools race"}}},
 	{"compatibility", []check{{"upgrades", "make upgrade-others"}, {"macos", "make check-macos"}}},
 	{"degraded", []check{{"degraded", "make bench-degraded LENGTH=45s"}}},
 	{"capacity", []check{{"capacity", "make bench-capacity"}, {"costs", "make bench-costs"}, {"crowd", "make bench-crowd"}}},
