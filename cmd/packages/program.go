@@ -58,7 +58,7 @@ func environment(more ...string) []string {
 // without inlining, which makes the compressed binaries about 1 MB smaller.
 var notInlined = []string{
 	"github.com/bufbuild/...", "github.com/go-jose/...", "github.com/gogo/...", "github.com/hashicorp/...",
-	"github.com/jhump/...", "github.com/miekg/...", "github.com/minio/minio-go/v7/...", "github.com/prometheus/...",
+	"github.com/jhump/...", "github.com/miekg/...", "github.com/prometheus/...",
 	"github.com/spf13/...", "github.com/xdg-go/...", "go.yaml.in/...",
 	"troupe/cmd/troupe-sim", "troupe/cmd/troupe/console", "troupe/cmd/troupe/internal/command/...",
 	"troupe/simulation/real",
