@@ -225,6 +225,9 @@ func unproven(before map[string][]byte, v victim, low, high int) (first id.Index
 	var hit id.Index
 	var batches []held
 	for _, name := range sortedKeys(before) {
+		if strings.HasSuffix(name, tempSuffix) { // recovery does not read these
+			continue
+		}
 		if c, err := wal.ParseCheckpoint(before[name], v.owner); err == nil && !strings.HasPrefix(name, snapshotPrefix) {
 			proven = max(proven, c.Index)
 		}

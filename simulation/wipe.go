@@ -62,10 +62,10 @@ func (c *Cluster) renew(b *Broker, why string) {
 }
 
 // markLostAtCreation records the replicas of new partitions, numbered from first, that were placed on
-// wiped brokers.
+// wiped brokers. By the time a client learns of the topic, they may already be leaving.
 func (c *Cluster) markLostAtCreation(t *catalog.Topic, first int) {
 	for n := first; n < len(t.Partitions); n++ {
-		for _, placed := range t.Partitions[n].Replicas {
+		for _, placed := range slices.Concat(t.Partitions[n].Replicas, t.Partitions[n].Leaving) {
 			if !slices.ContainsFunc(c.brokers, func(b *Broker) bool { return b.identity == placed.Node }) {
 				c.world.damageMap.markDamaged(id.Partition{Topic: t.ID, Number: int32(n)}, placed.Replica)
 			}
