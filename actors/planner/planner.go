@@ -119,11 +119,11 @@ func (p *Planner) repair(in *Input) (all []Step, crowded []id.Node) {
 				present = present && in.available(r.Node)
 			}
 		}
-		voters := len(a.Replicas)
-		if shrinks(a) { // if it has a leader without a majority of those that stay, the others still vote
-			voters += len(a.Leaving)
+		if len(lost) == 0 || !present || in.Leaderless[at] {
+			continue
 		}
-		if len(lost) == 0 || 2*len(lost) >= voters || !present || in.Leaderless[at] {
+		// If a moving partition has a leader without a majority of its target, the old replicas still vote.
+		if 2*len(lost) >= len(a.Replicas) && !in.oldMajorityIntact(a) {
 			continue
 		}
 		step := Step{
@@ -146,6 +146,22 @@ func (p *Planner) repair(in *Input) (all []Step, crowded []id.Node) {
 		}
 	}
 	return append(all, moved...), crowded
+}
+
+// oldMajorityIntact reports whether most of the replicas that a partition had before its move still
+// have their logs.
+func (in *Input) oldMajorityIntact(a catalog.Assignment) bool {
+	old, intact := 0, 0
+	for _, r := range a.All() {
+		if a.Fresh != 0 && r.Replica >= a.Fresh {
+			continue
+		}
+		old++
+		if !in.Lost[r.Replica] && !slices.Contains(a.Ruined, r.Replica) {
+			intact++
+		}
+	}
+	return 2*intact > old
 }
 
 // leaves returns a node that a partition has to leave; 0 if there is none.
