@@ -359,6 +359,9 @@ func (l *Log) batchesOfSegment(v view, q *query) error {
 		return err
 	}
 	defer c.close()
+	if len(q.batches) > 0 {
+		l.pacer.LimitReadahead(c.file) // the rest of even a large fetch may be a small read
+	}
 	c.lease = q.buffers
 	for !q.done {
 		if len(v.index.marks) > 0 {
