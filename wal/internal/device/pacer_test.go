@@ -144,3 +144,15 @@ func TestPacerWindowFitsTheDevice(t *testing.T) {
 		}
 	}
 }
+
+func TestOnlyLongWorkProbesASlowDevice(t *testing.T) {
+	var w pacerWindow
+	w.tick(time.Millisecond, false)
+	ticks := 0
+	for ; w.doublings < 2 && ticks < retryTicks; ticks++ {
+		w.tick(time.Millisecond<<w.doublings, true)
+	}
+	if ticks < probeTicks || ticks > probeTicks+stepTicks {
+		t.Errorf("the first probe came after %d ticks, want about %d", ticks, probeTicks)
+	}
+}

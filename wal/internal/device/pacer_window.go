@@ -47,6 +47,8 @@ func (w *pacerWindow) tick(latency time.Duration, used bool) {
 		w.doublings, w.holdTicks = w.doublings-1, retryTicks
 	case w.holdTicks > retryTicks-stepTicks, w.holdTicks > 0 && 2*latency > acceptableLatency(w.doublings+1):
 		w.holdTicks--
+	case w.doublings == 0: // the overlap is no probe, so it does not bring the next one forward
+		w.doublings, w.holdTicks = 1, max(w.holdTicks, stepTicks)
 	default:
 		w.doublings, w.holdTicks = min(w.doublings+1, maxDoublings), stepTicks
 	}
