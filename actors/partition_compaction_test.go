@@ -623,3 +623,36 @@ func TestPullWaitsForTheRunningPass(t *testing.T) {
 	}
 	c.checkLeading(b)
 }
+
+// The others may have compacted their logs before the policy was removed again.
+func TestQuarantinedReplicaRemembersACompactPolicy(t *testing.T) {
+	c := newCompactingCluster(t)
+	b := c.followers()[0]
+	a, _ := b.node.Router().Catalog().Assignment(catalog.Partition())
+	if b.id == a.Replicas[0].Node { // the catalog's leader needs no frame to report its own replica
+		b = c.followers()[1]
+	}
+	c.put(0, 100, "first")
+	path := c.file(b, "hardstate")
+	b.kill()
+	if err := os.Remove(path); err != nil {
+		t.Fatal(err)
+	}
+	c.lose = func(_, _ id.Node, frame []byte) bool { // so that the replica is not replaced
+		kind, _, _ := openFrame(frame)
+		return kind == frameLost
+	}
+	b.start()
+	c.until("quarantined", func() bool { return c.local(b).Role == partitions.RoleQuarantined })
+	for _, policy := range []string{"compact", "delete"} {
+		c.set(b, "cleanup.policy="+policy)
+		c.pass(time.Second)
+		var got responses[partitions.FetchAnswer]
+		a := b.node.router.find(c.p)
+		a.submit(&fetchRequest{Fetch: partitions.Fetch{Request: a.next(), MaxBytes: 1}, done: got.take})
+		c.until("answered", func() bool { return len(got.all) > 0 })
+		if a := got.only(t); len(a.Batches) > 0 || !errors.Is(a.Err, partitions.ErrNotReady) {
+			t.Errorf("policy %s: got %d batches, %v", policy, len(a.Batches), a.Err)
+		}
+	}
+}

@@ -125,7 +125,7 @@ func (p *partition) handleQuarantined(q request) {
 	z := p.current.quarantine
 	switch q := q.(type) {
 	case *fetchRequest:
-		if len(p.others()) > 0 && (p.settings.Compaction.Enabled || z.Compacted()) {
+		if len(p.others()) > 0 && (p.settings.Compaction.Enabled || p.wasCompacted || z.Compacted()) {
 			// The others may have removed values that this replica still has, and then their tombstones.
 			q.reject(fmt.Errorf("%w: this replica of a compacted partition is being repaired from other replicas: %v",
 				partitions.ErrNotReady, z.Reason))
