@@ -64,7 +64,8 @@ func (l logbook) Handle(_ context.Context, r slog.Record) error {
 		return nil
 	}
 	l.check(b.String())
-	if text := b.String(); strings.Contains(text, simulatedBucket) && strings.Contains(text, partitions.ErrDamaged.Error()) {
+	text, _, _ := strings.Cut(b.String(), "the catalog is unavailable") // the rest is not about the store
+	if strings.Contains(text, simulatedBucket) && strings.Contains(text, partitions.ErrDamaged.Error()) {
 		l.trace.raised = oracle.NewViolation("false-damage", "%s took a fault of the store for damage:%s", l.broker, text)
 	}
 	if r.Message == "panic" || strings.HasPrefix(r.Message, "an actor failed") {

@@ -31,6 +31,7 @@ type forkReplica struct {
 	partition id.Partition
 	broker    *Broker
 	applied   id.Index // the highest of any instance
+	term      id.Term  // likewise
 	// tip has its last committed entries when its log was first opened, or opened in quarantine. They go
 	// back to one with a timestamp, because Raft's own entries can be equal in both histories.
 	tip        []partitions.Entry
@@ -158,12 +159,26 @@ func (d *forkDisk) watch(r *partitions.Replica) {
 	if s.Role == partitions.RoleLeader && d.status[s.Replica].Role != s.Role {
 		d.broker.world.recordElection(known.partition, s.Replica, s.Term)
 		d.checker.terms[known.partition] = append(d.checker.terms[known.partition], s.Term)
+		if !known.stored { // a crash has undone its quarantine, and now its history may win
+			known.diverged, known.complete = false, false
+		}
 	}
+	known.term = max(known.term, s.Term)
 	if d.checker.moved[known.partition] && s.Applied != d.status[s.Replica].Applied {
 		known.assignment = r.Status().Assignment
 	}
 	known.reached = known.reached || len(known.tip) > 0 && s.Leader != 0 && s.Applied > known.tip[0].Index
 	d.status[s.Replica], known.applied = s, max(known.applied, s.Applied)
+}
+
+// reachedTerm reports whether a broker's replica of a partition has ever been in a term, or a later one.
+func (c *forkChecker) reachedTerm(b *Broker, p id.Partition, term id.Term) bool {
+	for _, r := range c.replicas { // any order: one is enough
+		if r.broker == b && r.partition == p && r.term >= term {
+			return true
+		}
+	}
+	return false
 }
 
 // SaveQuarantine checks that the rollback can explain a quarantine.

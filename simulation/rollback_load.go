@@ -44,6 +44,7 @@ type rollbackTopic struct {
 type ackedBatch struct {
 	bytes []byte
 	base  id.Offset
+	term  id.Term // of the leader that acknowledged it
 	// retried is set if a later term may have committed it. Its copies alone then do not protect it.
 	retried bool
 	copies  int  // on the disks that the brokers have after the rollback
@@ -197,7 +198,7 @@ func (l *rollbackLoad) produce(t *rollbackTopic) {
 			if !accept(a.Err) {
 				return
 			}
-			l.acknowledged(t, &ackedBatch{bytes: built, base: a.Base, retried: a.Duplicate, safe: true})
+			l.acknowledged(t, &ackedBatch{bytes: built, base: a.Base, term: a.Term, retried: a.Duplicate, safe: true})
 			if !l.running {
 				return
 			}
@@ -247,6 +248,10 @@ func (l *rollbackLoad) acknowledged(t *rollbackTopic, a *ackedBatch) {
 func (l *rollbackLoad) countCopies(b *Broker) {
 	for _, t := range l.topics {
 		for _, a := range t.acked {
+			// A deposed leader may hold an earlier attempt at the same offset. That is another entry.
+			if !l.phase.logs.reachedTerm(b, t.partition, a.term) {
+				continue
+			}
 			if a.copies < rollbackReplicas && !a.retried && b.disk.missing(t.partition, a.base, a.bytes) == "" {
 				a.copies++
 			}

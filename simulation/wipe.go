@@ -109,13 +109,15 @@ func (c *Cluster) heldBy(node id.Node) (lost map[id.Partition]id.Replica, permit
 
 // assignedUnseen reports whether the committed catalog assigns a node a partition of an internal topic that
 // is not in live. That list omits them while the catalogs of the running brokers lag, and the node may be their
-// only voter before it has created their replicas.
+// only voter before it has created their replicas. The same goes for a user's partition with one replica, until
+// a client has seen it.
 func (c *Cluster) assignedUnseen(node id.Node, live []id.Partition) bool {
 	on := func(m partitions.Placed) bool { return m.Node == node }
 	for t := range c.world.replicas.placements.machine.State().Topics.Values() {
-		for n := 0; t.ID < catalog.FirstUserTopic && n < len(t.Partitions); n++ {
+		for n, a := range t.Partitions {
 			p := id.Partition{Topic: t.ID, Number: int32(n)}
-			if !slices.Contains(live, p) && slices.ContainsFunc(t.Partitions[n].Replicas, on) {
+			needed := t.ID < catalog.FirstUserTopic || len(a.Replicas) == 1 && !c.world.deleted[p]
+			if needed && !slices.Contains(live, p) && slices.ContainsFunc(a.Replicas, on) {
 				return true
 			}
 		}
