@@ -96,6 +96,8 @@ const (
 	Undo id.Level = 24
 	// Renames restarts producers' sequences when a topic is undeleted under another name.
 	Renames id.Level = 25
+	// SafeDeletion makes undeletions safe for running clients, and changes when deleted data is erased.
+	SafeDeletion id.Level = 26
 )
 
 // levels summarizes the features of each level.
@@ -128,6 +130,7 @@ var levels = [...]string{
 	CoordinatorSettings: "cluster-wide defaults for groups, longer transaction timeouts, and ACLs for subnets",
 	Undo:                "undeleting and protecting topics",
 	Renames:             "undeleting topics under another name",
+	SafeDeletion:        "undeleting a topic whose name is in use, and keeping more deleted topics",
 }
 
 // NewestLevel is the highest feature level that this release supports.
