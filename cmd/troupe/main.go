@@ -58,6 +58,7 @@ func run(ctx context.Context, arguments []string, in io.Reader, out, problems io
 	root.SetErr(problems)
 	rejectUnknownShells(root)
 	command, err := root.ExecuteContextC(ctx)
+	problems = s.Hints(problems)
 	var usage *terminal.UsageError
 	var exit *cli.ExitError
 	switch {
@@ -114,11 +115,12 @@ Exit codes: 0 success, 1 failure, 2 usage error, 10 unhealthy. See ` + "`troupe 
   troupe consume hello --until end`,
 		SilenceErrors: true,
 		SilenceUsage:  true,
-		PersistentPreRunE: func(*cobra.Command, []string) error {
+		PersistentPreRunE: func(c *cobra.Command, _ []string) error {
 			if s.Output != "table" && s.Output != "json" {
 				return fmt.Errorf("invalid value %q for --output: must be table or json", s.Output)
 			}
 			s.Started = true
+			s.RememberConnection(c.Root().PersistentFlags())
 			return nil
 		},
 	}

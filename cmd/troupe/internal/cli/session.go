@@ -26,6 +26,8 @@ type Session struct {
 	// Started is set once the command line has been parsed. Earlier errors are usage errors.
 	Started bool
 	yes     bool // see YesFlag
+
+	connection string // see ConnectionFlags
 }
 
 // BrokerAddresses parses --broker, a comma-separated list of addresses.
@@ -120,7 +122,7 @@ func connectionBroke(err error) bool {
 
 // Statusf prints a line of progress to standard error.
 func (s *Session) Statusf(format string, values ...any) {
-	fmt.Fprintf(s.Problems, format+"\n", values...)
+	fmt.Fprintf(s.Hints(s.Problems), format+"\n", values...)
 }
 
 // DescribeConcurrency is the number of concurrent DescribeTopic requests.
@@ -135,7 +137,7 @@ func (s *Session) Connected(run func(*cobra.Command, []string, *client.Client) e
 
 // Printf writes to standard output.
 func (s *Session) Printf(format string, values ...any) error {
-	_, err := fmt.Fprintf(s.Out, format, values...)
+	_, err := fmt.Fprintf(s.Hints(s.Out), format, values...)
 	return err
 }
 
@@ -145,6 +147,6 @@ func (s *Session) Resultf(object any, format string, values ...any) error {
 	if s.Output == "json" {
 		return s.JSON(object)
 	}
-	fmt.Fprintf(s.Out, format, values...)
+	fmt.Fprintf(s.Hints(s.Out), format, values...)
 	return nil
 }

@@ -125,19 +125,6 @@ func printUndo(s *cli.Session, group string, old []protocol.OffsetCommit) {
 	if len(old) == 0 || s.Output == "json" {
 		return
 	}
-	flags := ""
-	if s.Named != nil && s.Named() {
-		flags = " --broker " + shellWord(s.Broker)
-	}
-	commands := position.UndoCommands(shellWord(group), flags, old)
+	commands := position.UndoCommands(cli.ShellWord(group), s.ConnectionFlags(), old)
 	fmt.Fprintf(s.Problems, "\nTo undo this, run:\n  %s\n", strings.Join(commands, "\n  "))
-}
-
-// shellWord quotes printable text for pasting into a shell.
-func shellWord(word string) string {
-	const plain = "abcdefghijklmnopqrstuvwxyzABCDEFGHIJKLMNOPQRSTUVWXYZ0123456789._-:,"
-	if strings.Trim(word, plain) == "" {
-		return word
-	}
-	return "'" + strings.ReplaceAll(word, "'", `'\''`) + "'"
 }
