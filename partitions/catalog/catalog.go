@@ -101,6 +101,9 @@ type State struct {
 	totals       totals // of Topics
 	queueIndex   queueIndex
 	keepsDeleted bool // KeepDeletedTopics was applied
+	// vacated has the topics of Deleted whose name no other topic has had since their deletion. It is
+	// empty below SafeDeletion.
+	vacated sorted.Map[id.Topic, id.TopicID]
 }
 
 // Topic is one topic with its partitions.
@@ -129,9 +132,15 @@ type Topic struct {
 	// Tiered is set once RemoteStorageEnable has been true, and is never cleared: from then on the
 	// bucket may hold objects of the topic.
 	Tiered bool
-	// Renamed is when the topic was last undeleted under another name, or 0. From level Renames on, it
+	// Renamed is when the topic last got another name, or 0. From level Renames on, it
 	// rises with each rename, whatever the clocks do.
 	Renamed id.Timestamp
+	// Reused is when the topic last took a name under which clients may have used another topic, or 0.
+	// It rises each time, and is 0 below SafeDeletion.
+	Reused id.Timestamp
+	// NameTag is part of the topic's Kafka ID, so that the ID of a former name reaches nothing. It is 0
+	// until the first rename from SafeDeletion on.
+	NameTag uint32
 }
 
 // empty returns the state before the first command.

@@ -62,6 +62,8 @@ import (
 //	47 HideTopic        topic uvarint | at varint
 //	48 PurgeDeleted     topic uvarint | version varint
 //	49 UndeleteTopic    topic uvarint | name string | allow new readers bool | at varint
+//	50 HideTopic        as kind 47 | by string, not empty
+//	51 UndeleteTopic    as kind 49 | replace uvarint, not 0 | keep as string
 //
 //	string     uvarint length, bytes
 //	settings   uvarint n, n × (string name, string value), names ascending
@@ -152,13 +154,18 @@ const (
 	kindPurgeDeleted      commandKind = 48
 	kindUndeleteTopic     commandKind = 49
 
-	newestKind = kindUndeleteTopic
+	kindHideTopicBy  commandKind = 50
+	kindReplaceTopic commandKind = 51
+
+	newestKind = kindReplaceTopic
 )
 
 // since returns the feature level that introduced a kind of command. A release without that level
 // cannot decode the kind. Commands other than Raise are rejected until the cluster has reached it.
 func (k commandKind) since() id.Level {
 	switch {
+	case k >= kindHideTopicBy:
+		return SafeDeletion
 	case k >= kindKeepDeletedTopics:
 		return Undo
 	case k >= kindSkipIDs:
@@ -285,7 +292,8 @@ func decodeBody(kind commandKind, r *reader) Command {
 		return decodeAlterSettings(kind, r)
 	case kindCreateTopicOld:
 		return decodeCreateTopicOld(r)
-	case kindDeleteTopic, kindKeepDeletedTopics, kindHideTopic, kindPurgeDeleted, kindUndeleteTopic:
+	case kindDeleteTopic, kindKeepDeletedTopics, kindHideTopic, kindPurgeDeleted, kindUndeleteTopic,
+		kindHideTopicBy, kindReplaceTopic:
 		return decodeDeletionCommand(kind, r)
 	case kindReserveProducers:
 		return ReserveProducers{Count: r.varint()}

@@ -144,6 +144,8 @@ var golden = []struct {
 	{HideTopic{Topic: 16, At: 5}, "012f" + "10" + "0a"},
 	{PurgeDeleted{Topic: 16, Version: 3}, "0130" + "10" + "06"},
 	{UndeleteTopic{Topic: 16, Name: "a", AllowNewReaders: true, At: 5}, "0131" + "10" + "0161" + "01" + "0a"},
+	{HideTopic{Topic: 16, At: 5, By: "u"}, "0132" + "10" + "0a" + "0175"},
+	{UndeleteTopic{Topic: 16, At: 5, Replace: 17, KeepAs: "b"}, "0133" + "10" + "00" + "00" + "0a" + "11" + "0162"},
 }
 
 func TestCommandBytes(t *testing.T) {

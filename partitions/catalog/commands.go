@@ -140,7 +140,7 @@ func (c CreateTopic) apply(next *State) (Result, error) {
 		return Result{}, err
 	}
 	if t := next.Topic(c.Name); t != nil {
-		return Result{Topic: t}, fmt.Errorf("topic %q already exists (id %v): %w", c.Name, t.ID, ErrTopicExists)
+		return Result{Topic: t}, errNameTaken(t)
 	}
 	if err := next.Room(c.Partitions, MaxTopics, MaxPartitionsInAll); err != nil {
 		return Result{}, fmt.Errorf("topic %q: %w", c.Name, err)

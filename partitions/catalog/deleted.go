@@ -41,6 +41,10 @@ type DeletedTopic struct {
 	At    id.Timestamp
 	// Version is the offset of the deletion, which tells it from other deletions of the topic.
 	Version id.Offset
+	// By is the user that deleted the topic. It is empty without a login, and below SafeDeletion.
+	By string
+
+	readers string // the encoded readRules at the deletion; empty below SafeDeletion
 }
 
 // KeepDeletedTopics is the command that gives a new cluster the default of DeletedTopicRetention.
@@ -52,6 +56,7 @@ type KeepDeletedTopics struct{}
 type HideTopic struct {
 	Topic id.TopicID
 	At    id.Timestamp
+	By    string // becomes DeletedTopic.By; it needs SafeDeletion
 }
 
 // PurgeDeleted is the command that erases a deleted topic. It is rejected if the topic was undeleted
@@ -136,7 +141,11 @@ func (c HideTopic) apply(next *State) (Result, error) {
 	next.suspendQueues(t.ID)
 	next.remove(t)
 	next.retire(t)
-	next.Deleted = next.Deleted.With(t.ID, &DeletedTopic{Topic: t, At: c.At, Version: next.Version})
+	d := &DeletedTopic{Topic: t, At: c.At, Version: next.Version, By: c.By}
+	if next.Level >= SafeDeletion {
+		d.readers, next.vacated = next.Security.readRules(t.Name).encode(), next.vacated.With(t.Name, t.ID)
+	}
+	next.Deleted = next.Deleted.With(t.ID, d)
 	next.boundDeleted()
 	return Result{Topic: t}, nil
 }
@@ -155,8 +164,16 @@ func errNotDeleted(topic id.TopicID) error {
 		topic, partitions.ErrUnknownTopic)
 }
 
-func (s *State) purgeDeleted(d *DeletedTopic) {
+// unlistDeleted removes a topic from State.Deleted.
+func (s *State) unlistDeleted(d *DeletedTopic) {
 	s.Deleted = s.Deleted.Without(d.Topic.ID)
+	if s.vacated.At(d.Topic.Name) == d.Topic.ID {
+		s.vacated = s.vacated.Without(d.Topic.Name)
+	}
+}
+
+func (s *State) purgeDeleted(d *DeletedTopic) {
+	s.unlistDeleted(d)
 	s.dropSuspended(func(q suspendedQueue) bool { return q.topic == d.Topic.ID })
 	s.doom(d.Topic)
 }
@@ -179,6 +196,8 @@ func (s *State) boundDeleted() {
 // have undeleted them.
 func (s *State) restartDeleted(at id.Timestamp) {
 	for topic, d := range s.Deleted.All() {
-		s.Deleted = s.Deleted.With(topic, &DeletedTopic{Topic: d.Topic, At: max(at, d.At), Version: d.Version})
+		restarted := *d
+		restarted.At = max(at, d.At)
+		s.Deleted = s.Deleted.With(topic, &restarted)
 	}
 }

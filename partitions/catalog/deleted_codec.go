@@ -2,20 +2,37 @@ package catalog
 
 import (
 	"encoding/binary"
+	"math"
 
 	"troupe/partitions/id"
 	"troupe/partitions/queues"
 )
 
 func (KeepDeletedTopics) kind() commandKind { return kindKeepDeletedTopics }
-func (HideTopic) kind() commandKind         { return kindHideTopic }
 func (PurgeDeleted) kind() commandKind      { return kindPurgeDeleted }
-func (UndeleteTopic) kind() commandKind     { return kindUndeleteTopic }
+
+func (c HideTopic) kind() commandKind {
+	if c.By != "" {
+		return kindHideTopicBy
+	}
+	return kindHideTopic
+}
+
+func (c UndeleteTopic) kind() commandKind {
+	if c.Replace != 0 {
+		return kindReplaceTopic
+	}
+	return kindUndeleteTopic
+}
 
 func (KeepDeletedTopics) encode(b []byte) []byte { return b }
 
 func (c HideTopic) encode(b []byte) []byte {
-	return binary.AppendVarint(binary.AppendUvarint(b, uint64(c.Topic)), int64(c.At))
+	b = binary.AppendVarint(binary.AppendUvarint(b, uint64(c.Topic)), int64(c.At))
+	if c.By != "" {
+		b = appendString(b, c.By)
+	}
+	return b
 }
 
 func (c PurgeDeleted) encode(b []byte) []byte {
@@ -24,7 +41,11 @@ func (c PurgeDeleted) encode(b []byte) []byte {
 
 func (c UndeleteTopic) encode(b []byte) []byte {
 	b = appendString(binary.AppendUvarint(b, uint64(c.Topic)), string(c.Name))
-	return binary.AppendVarint(appendBool(b, c.AllowNewReaders), int64(c.At))
+	b = binary.AppendVarint(appendBool(b, c.AllowNewReaders), int64(c.At))
+	if c.Replace != 0 {
+		b = appendString(binary.AppendUvarint(b, uint64(c.Replace)), string(c.KeepAs))
+	}
+	return b
 }
 
 func decodeDeletionCommand(kind commandKind, r *reader) Command {
@@ -35,12 +56,25 @@ func decodeDeletionCommand(kind commandKind, r *reader) Command {
 	switch kind {
 	case kindHideTopic:
 		return HideTopic{Topic: topic, At: id.Timestamp(r.varint())}
+	case kindHideTopicBy:
+		c := HideTopic{Topic: topic, At: id.Timestamp(r.varint()), By: r.string()}
+		if c.kind() != kind {
+			r.fail()
+		}
+		return c
 	case kindPurgeDeleted:
 		return PurgeDeleted{Topic: topic, Version: id.Offset(r.varint())}
-	case kindUndeleteTopic:
-		return UndeleteTopic{
+	case kindUndeleteTopic, kindReplaceTopic:
+		c := UndeleteTopic{
 			Topic: topic, Name: id.Topic(r.string()), AllowNewReaders: r.bool(), At: id.Timestamp(r.varint()),
 		}
+		if kind == kindReplaceTopic {
+			c.Replace, c.KeepAs = id.TopicID(r.uvarint()), id.Topic(r.string())
+		}
+		if c.kind() != kind {
+			r.fail()
+		}
+		return c
 	}
 	return DeleteTopic{Topic: topic}
 }
@@ -101,5 +135,35 @@ func (s *State) decodeDeleted(r *reader, format byte) {
 	}
 	for t := range s.StoredTopics() {
 		t.Renamed = id.Timestamp(r.varint()) // no other state shares the topic yet
+	}
+}
+
+// encodeNames appends what level SafeDeletion records about the names of topics and their users:
+//
+//	for each of Deleted: vacated bool | by string | readers string: empty, or see readRules.encode
+//	| for each of StoredTopics: reused varint | name tag uvarint
+func (s *State) encodeNames(b []byte) []byte {
+	for topic, d := range s.Deleted.All() {
+		b = appendString(appendString(appendBool(b, s.vacated.At(d.Topic.Name) == topic), d.By), d.readers)
+	}
+	for t := range s.StoredTopics() {
+		b = binary.AppendUvarint(binary.AppendVarint(b, int64(t.Reused)), uint64(t.NameTag))
+	}
+	return b
+}
+
+// decodeNames reads what encodeNames wrote, into topics that no other state shares yet.
+func (s *State) decodeNames(r *reader) {
+	for topic, d := range s.Deleted.All() {
+		if name := d.Topic.Name; r.bool() {
+			if s.vacated.At(name) != 0 || s.Topic(name) != nil {
+				r.fail()
+			}
+			s.vacated = s.vacated.With(name, topic)
+		}
+		d.By, d.readers = r.string(), r.string()
+	}
+	for t := range s.StoredTopics() {
+		t.Reused, t.NameTag = id.Timestamp(r.varint()), uint32(r.within(int64(r.uvarint()), math.MaxUint32))
 	}
 }

@@ -2,6 +2,7 @@ package catalog
 
 import (
 	"fmt"
+	"maps"
 
 	"troupe/partitions/id"
 )
@@ -40,7 +41,7 @@ func (s *State) resumeQueues(t *Topic, allowNewReaders bool) error {
 		config, chooser := s.QueueSettings(q.name), s.DeadLetterUsers.At(q.name)
 		switch {
 		case config.DeadLetterTopic == t.Name:
-			return fmt.Errorf("queue %q would read its own dead-letter topic %q: %w", q.name, t.Name, ErrInvalidName)
+			return errReadsDeadLetters(q.name, t.Name)
 		case s.queueIndex.configs.Len() >= MaxQueueTopics:
 			return fmt.Errorf("the cluster has reached its limit of %d queue-topic pairs; delete some queues: %w",
 				MaxQueueTopics, ErrTooMany)
@@ -52,4 +53,25 @@ func (s *State) resumeQueues(t *Topic, allowNewReaders bool) error {
 		s.addQueueTopic(config, t.ID, queue, q.opened)
 	}
 	return nil
+}
+
+func errReadsDeadLetters(queue string, topic id.Topic) error {
+	return fmt.Errorf("queue %q would read its own dead-letter topic %q: %w", queue, topic, ErrInvalidName)
+}
+
+// redirectDeadLetters makes queues follow their dead-letter topic to its new name, unless another
+// dead-letter topic has the former one.
+func (s *State) redirectDeadLetters(former id.Topic, t *Topic) {
+	successor := s.Topic(former)
+	if s.Level < SafeDeletion || !t.AcceptsDeadLetters() || successor != nil && successor.AcceptsDeadLetters() {
+		return
+	}
+	for queue, settings := range s.GroupSettings.All() {
+		if settings[QueueDeadLetterTopic] == string(former) && s.QueueID(queue, t.ID) == 0 {
+			settings = maps.Clone(settings)
+			settings[QueueDeadLetterTopic] = string(t.Name)
+			s.GroupSettings = s.GroupSettings.With(queue, settings)
+			s.reconfigureQueue(queue)
+		}
+	}
 }

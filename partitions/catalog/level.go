@@ -189,6 +189,9 @@ func (c Raise) apply(next *State) (Result, error) {
 			next.reconfigureQueue(name) // for queues.Config.StoreKeys
 		}
 	}
+	if from < SafeDeletion && c.Level >= SafeDeletion {
+		next.vacated = next.inferVacated()
+	}
 	return Result{}, nil
 }
 

@@ -43,13 +43,15 @@ import (
 //	demotions   for each node: cause u8 | since varint | slowness | strikes u8 | slow until varint; after retired,
 //	            from format 17 on
 //	deleted     see encodeDeleted; after demotions, from format 18 on
+//	names       see encodeNames; after deleted, from format 19 on
 //	topic ids   uvarint n, n × uvarint topic, ascending
 //	placed      replica uvarint | node u64
 //
 // The primitives are those of commands (codec.go). Equal states have equal snapshots. The feature level
 // determines the format:
 //
-//   - Format 18 is written unless its section is all zero, which needs level Undo.
+//   - Format 18 is written unless its section is all zero, which needs level Undo. From level SafeDeletion on,
+//     format 19 takes its place.
 //   - Format 17 is written while any Node.Demotion is not zero, which needs level Demotions.
 //   - Format 16 is written while there are RetiredMirrors, which needs level Interoperability.
 //   - Format 15 is written once a ClaimBucket was applied, which needs level Safeguards.
@@ -65,6 +67,7 @@ import (
 //   - Formats 1 and 2 are only read. Format 2 has no recoveries. In format 1 an assignment ends with
 //     replicas and the snapshot with doomed; its only node is the catalog's founder.
 const (
+	snapshotFormatNames      = 19
 	snapshotFormatDeleted    = 18
 	snapshotFormatDemotions  = 17
 	snapshotFormatRetired    = 16
@@ -92,6 +95,9 @@ func (s *State) Snapshot() []byte { return s.encode() }
 func (s *State) format() byte {
 	switch {
 	case s.Level >= Undo && (s.keepsDeleted || s.Undeletions > 0 || s.Deleted.Len() > 0):
+		if s.Level >= SafeDeletion {
+			return snapshotFormatNames
+		}
 		return snapshotFormatDeleted
 	case s.Level >= Demotions && s.hasDemotions():
 		return snapshotFormatDemotions
@@ -201,6 +207,9 @@ func (s *State) encodeSections(b []byte, format byte) []byte {
 	if format >= snapshotFormatDeleted {
 		b = s.encodeDeleted(b, format)
 	}
+	if format >= snapshotFormatNames {
+		b = s.encodeNames(b)
+	}
 	return b
 }
 
@@ -263,6 +272,8 @@ func newestFormat(maxLevel id.Level) byte {
 	switch {
 	case maxLevel < NodeLevels:
 		return snapshotFormatFresh
+	case maxLevel >= SafeDeletion:
+		return snapshotFormatNames
 	case maxLevel >= Undo:
 		return snapshotFormatDeleted
 	case maxLevel >= Demotions:
@@ -367,6 +378,9 @@ func decodeSections(r *reader, s *State, format byte) {
 	}
 	if format >= snapshotFormatDeleted {
 		s.decodeDeleted(r, format)
+	}
+	if format >= snapshotFormatNames {
+		s.decodeNames(r)
 	}
 }
 

@@ -129,13 +129,16 @@ func (f *StateMachine) Restore(snapshot []byte) error {
 // add inserts a topic, or replaces the one with its ID, which may be deleted.
 func (s *State) add(t *Topic) {
 	if d := s.Deleted.At(t.ID); d != nil {
-		s.Deleted = s.Deleted.With(t.ID, &DeletedTopic{Topic: t, At: d.At, Version: d.Version})
+		changed := *d
+		changed.Topic = t
+		s.Deleted = s.Deleted.With(t.ID, &changed)
 		return
 	}
 	if was := s.Topics.At(t.ID); was != nil {
 		s.totals.count(was, -1)
 	} else {
 		s.unretire(t)
+		s.vacated = s.vacated.Without(t.Name)
 	}
 	s.totals.count(t, 1)
 	s.Topics, s.ByName = s.Topics.With(t.ID, t), s.ByName.With(t.Name, t.ID)

@@ -20,7 +20,7 @@ var plainMaps = cmp.Options{
 	cmp.AllowUnexported(State{}, totals{}, queueIndex{}, opening{}), plain[queues.ID, opening](),
 	plain[string, *Queue](), plain[id.TopicID, queues.ID](), plain[queues.ID, *queues.Config](), plain[id.TopicID, []string](),
 	plain[string, *Principal](), plain[id.TopicID, *DeletedTopic](), plain[queues.ID, suspendedQueue](),
-	cmp.AllowUnexported(suspendedQueue{}),
+	cmp.AllowUnexported(suspendedQueue{}, DeletedTopic{}),
 	cmp.Transformer("topics", func(m sorted.Map[id.TopicID, *Topic]) map[id.TopicID]*Topic { return maps.Collect(m.All()) }),
 	cmp.Transformer("users", func(m sorted.Map[string, *User]) map[string]*User { return maps.Collect(m.All()) }),
 	cmp.Transformer("settings", func(m sorted.Map[string, settings]) map[string]settings { return maps.Collect(m.All()) }),

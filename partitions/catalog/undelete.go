@@ -3,10 +3,8 @@ package catalog
 import (
 	"cmp"
 	"fmt"
-	"maps"
-	"slices"
-	"strings"
 
+	"troupe/partitions"
 	"troupe/partitions/id"
 )
 
@@ -19,11 +17,19 @@ type UndeleteTopic struct {
 	// AllowNewReaders skips the checks that return ErrNewReaders.
 	AllowNewReaders bool
 	At              id.Timestamp
+	// Replace is the live topic that has the name, or 0. The same command renames it to KeepAs. It needs
+	// SafeDeletion.
+	Replace id.TopicID
+	KeepAs  id.Topic
 }
 
 // Check returns the error with which a state would reject the command, or nil. It is ErrLevel,
 // partitions.ErrUnknownTopic, ErrInvalidName, ErrTopicExists, ErrNewReaders, ErrTooMany or ErrInvalidSetting.
+// With Replace it can also be ErrProtected, or partitions.ErrNotReady if that topic does not have the name.
 func (c UndeleteTopic) Check(s *State) error {
+	if err := s.requireLevel(SafeDeletion, "replacing a topic"); c.Replace != 0 && err != nil {
+		return err
+	}
 	_, err := s.Try(c)
 	if d := s.Deleted.At(c.Topic); err == nil && c.Name != "" && c.Name != d.Topic.Name {
 		err = s.requireLevel(Renames, "undeleting a topic under another name")
@@ -41,88 +47,68 @@ func (c UndeleteTopic) apply(next *State) (Result, error) {
 	if err := cmp.Or(validName(t.Name, next.Level), t.keepInherited(d.Topic.Inherited, next.Level)); err != nil {
 		return Result{}, err
 	}
-	if other := next.Topic(t.Name); other != nil {
-		return Result{Topic: other}, fmt.Errorf("topic %q already exists (id %v): %w", t.Name, other.ID, ErrTopicExists)
-	}
-	if readers := next.Security.newReaders(d.Topic.Name, t.Name); len(readers) > 0 && !c.AllowNewReaders {
-		return Result{}, fmt.Errorf("the ACLs may let %s read topic %q, but not topic %q: %w",
-			sample(readers), t.Name, d.Topic.Name, ErrNewReaders)
-	}
-	if t.Name != d.Topic.Name {
-		t.Renamed = max(c.At, d.At)
-		if next.Level >= Renames {
-			t.Renamed = max(t.Renamed, d.Topic.Renamed+1)
+	if c.Replace != 0 {
+		if err := c.moveAside(next, t.Name); err != nil {
+			return Result{}, err
 		}
 	}
-	next.Deleted = next.Deleted.Without(t.ID)
+	if other := next.Topic(t.Name); other != nil {
+		return Result{Topic: other}, errNameTaken(other)
+	}
+	if err := next.Security.checkUndeletion(d, t.Name); err != nil && !c.AllowNewReaders {
+		return Result{}, err
+	}
+	switch at := max(c.At, d.At); {
+	case t.Name != d.Topic.Name:
+		t.noteRename(d.Topic.Name, at, next.Level)
+	case next.Level >= SafeDeletion && next.NameReused(d, t.Name):
+		t.Reused = max(at, t.Reused+1)
+	}
+	next.unlistDeleted(d)
 	next.Undeletions++
 	next.add(&t) // boundDeleted has left room for it
+	if c.Replace != 0 {
+		next.redirectDeadLetters(t.Name, next.Topics.At(c.Replace))
+	}
 	if err := next.resumeQueues(&t, c.AllowNewReaders); err != nil {
 		return Result{}, err
 	}
+	next.redirectDeadLetters(d.Topic.Name, &t)
 	return Result{Topic: &t}, nil
 }
 
-// Renamed returns the partitions.Produce.Renamed for a batch that a client has sent to one of the state's topics.
-func (s *State) Renamed(t *Topic) id.Timestamp {
-	if s.Level < Renames {
-		return 0
+// moveAside renames the topic c.Replace, which must have the given name. It keeps its queues and offsets.
+func (c UndeleteTopic) moveAside(next *State, name id.Topic) error {
+	was := next.Topic(name)
+	switch {
+	case was == nil || was.ID != c.Replace:
+		return fmt.Errorf("topic %v no longer has the name %q: %w", c.Replace, name, partitions.ErrNotReady)
+	case was.Restore.Phase == RestoreLoading:
+		return fmt.Errorf("topic %q cannot be renamed while it is being restored or mirrored: %w", name, ErrInvalidName)
+	case next.Topic(c.KeepAs) != nil:
+		return errNameTaken(next.Topic(c.KeepAs))
 	}
-	return t.Renamed
-}
-
-// ruleSubject is the clients that an ACL applies to.
-type ruleSubject struct{ principal, host string }
-
-type ruleSubjects map[ruleSubject]bool
-
-const allUsers = UserPrincipal + "*"
-
-// cover reports whether one of the subjects certainly includes all clients of s.
-func (all ruleSubjects) cover(s ruleSubject) bool {
-	return all[s] || all[ruleSubject{s.principal, "*"}] || all[ruleSubject{allUsers, s.host}] ||
-		all[ruleSubject{allUsers, "*"}]
-}
-
-// isBroad reports whether the subject may include any user. The catalog does not know a group's members.
-func (s ruleSubject) isBroad() bool {
-	return s.principal == allUsers || strings.HasPrefix(s.principal, GroupPrincipal)
-}
-
-// readRules returns the subjects that the ACLs allow and deny to read a topic.
-func (s *Security) readRules(topic id.Topic) (allowed, denied ruleSubjects) {
-	allowed, denied = ruleSubjects{{UserPrincipal + Anonymous, "*"}: true}, ruleSubjects{}
-	for i := range s.Rules {
-		switch r := &s.Rules[i]; {
-		case !r.governsReads() || !r.matches(string(topic)):
-		case r.Permission == PermissionAllow:
-			allowed[ruleSubject{r.Principal, r.Host}] = true
-		default:
-			denied[ruleSubject{r.Principal, r.Host}] = true
+	if err := cmp.Or(validName(c.KeepAs, next.Level), was.CheckUnprotected()); err != nil {
+		return err
+	}
+	if err := next.Security.checkRename(name, c.KeepAs); err != nil && !c.AllowNewReaders {
+		return err
+	}
+	for _, queue := range next.QueuesOf(was.ID) {
+		if next.QueueSettings(queue).DeadLetterTopic == c.KeepAs {
+			return errReadsDeadLetters(queue, c.KeepAs)
 		}
 	}
-	return allowed, denied
+	t := *was
+	t.Name = c.KeepAs
+	t.noteRename(name, c.At, next.Level)
+	next.retire(was)
+	next.unretire(&t)
+	next.ByName, next.vacated = next.ByName.Without(name), next.vacated.Without(t.Name)
+	next.add(&t)
+	return nil
 }
 
-// newReaders lists the principals that would gain access to a topic's records if it were renamed, through a
-// further permission or a lost denial. In doubt about groups and subnets, it lists them.
-func (s *Security) newReaders(from, to id.Topic) []string {
-	wasAllowed, wasDenied := s.readRules(from)
-	allowed, denied := s.readRules(to)
-	gains, readers, anyone := map[string]bool{}, map[string]bool{}, false
-	for a := range allowed { // any order: into maps
-		if denied.cover(a) {
-			continue
-		}
-		readers[a.principal], anyone = true, anyone || a.isBroad()
-		if !wasAllowed.cover(a) {
-			gains[a.principal] = true
-		}
-	}
-	for d := range wasDenied { // any order: into a map
-		if !denied.cover(d) && (anyone || readers[d.principal] || d.isBroad() && len(readers) > 0) {
-			gains[d.principal] = true
-		}
-	}
-	return slices.Sorted(maps.Keys(gains))
+func errNameTaken(by *Topic) error {
+	return fmt.Errorf("topic %q already exists (id %v): %w", by.Name, by.ID, ErrTopicExists)
 }
