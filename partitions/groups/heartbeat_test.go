@@ -188,12 +188,14 @@ func TestSubscriptionsAndTopicsChange(t *testing.T) {
 
 	q := beats("a", 2, parts(0, 1, 2)...)
 	q.Topics, q.Pattern = nil, "u|more.*"
+	h.expectAssignment(h.send(q), 3) // the revocation comes first
+	q.Epoch, q.Owned = 3, nil
 	a = h.send(q)
 	got := answer[*Beaten](h, a)
 	if len(got.Partitions) != 5 || got.Partitions[0].Topic != 17 {
 		t.Fatalf("%+v", got)
 	}
-	q.Epoch, q.Owned = got.Epoch, slices.Concat(parts(0, 1, 2), got.Partitions)
+	q.Epoch, q.Owned = got.Epoch, got.Partitions
 	a = h.send(q)
 	know("t:3", "u:5", "uu:1", "more-of-it:1", "no-more:1")
 	got = answer[*Beaten](h, a)
@@ -209,7 +211,7 @@ func TestSubscriptionsAndTopicsChange(t *testing.T) {
 	}
 	h.failOver()
 	know("t:3", "u:5") // this broker is behind
-	q.Epoch = got.Epoch
+	q.Epoch, q.Owned = got.Epoch, got.Partitions
 	a = h.send(q)
 	h.waits(a)
 	know("t:3", "u:0", "uu:1", "more-of-it:3", "no-more:1")

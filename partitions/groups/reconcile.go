@@ -17,6 +17,10 @@ import (
 //     assignment. Only then does the partition leave its Owned.
 //   - The partition enters the new member's Owned, and the new member is notified.
 //
+// As in Kafka, a member gets no partition while it has others to release. Kafka's consumers keep
+// positions by topic name. If one assignment replaced a deleted topic with a new one of that name,
+// they would see no change, and continue at the old position.
+//
 // Member.Epoch increases exactly when the member's partitions change. So a delayed or duplicated
 // Beat carries an older epoch, and releases nothing. Kafka's consumers do not repeat what they
 // read, and need other rules: see givesUp.
@@ -182,8 +186,8 @@ func (r *revision) assign(s *catalog.State) {
 	r.assigned = true
 }
 
-// change gives each member the partitions of its target that no other member owns. It returns the
-// command for the log, or nil if nothing changes.
+// change gives each member the partitions of its target that no other member owns, unless it has
+// some to release. It returns the command for the log, or nil if nothing changes.
 func (r *revision) change() *change {
 	members := r.members()
 	var held []id.Partition // that members have yet to release
@@ -198,7 +202,7 @@ func (r *revision) change() *change {
 		k.Left = false
 	}
 	for _, m := range members {
-		if free := without(without(m.Target, m.Owned), held); len(free) > 0 {
+		if free := without(without(m.Target, m.Owned), held); len(free) > 0 && len(m.revoking()) == 0 {
 			m = r.edit(m)
 			m.Owned = slices.Concat(m.Owned, free)
 			slices.SortFunc(m.Owned, id.Partition.Compare)

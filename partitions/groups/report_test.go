@@ -175,3 +175,16 @@ func TestCommitWithoutJoining(t *testing.T) {
 	h.expectAssignment(h.send(joinBeat("a")), 1, 0)
 	expect(t, "to a group with members", commit(-1, 7), ErrUnknownMember)
 }
+
+func TestRecreatedTopicIsGrantedAfterTheOldOneIsReleased(t *testing.T) {
+	h := newHeartbeatHost(t, Limits{}, "t:1")
+	h.expectAssignment(h.send(joinBeat("a")), 1, 0)
+	h.expectAssignment(h.send(ackBeat("a", 1, 0)), 1, 0)
+	h.c.Know(topicsNamed("t:0", "t:1"))
+	h.run()
+	h.expectAssignment(h.send(emptyBeat("a", 1)), 2)
+	h.expectAssignment(h.send(emptyBeat("a", 2)), 2)
+	if a := ask[*Beaten](h, ackBeat("a", 2)); len(a.Partitions) != 1 || a.Partitions[0].Topic != 17 {
+		t.Errorf("after the release: %+v, want the new topic", a)
+	}
+}
