@@ -61,7 +61,7 @@ func (s *Session) redriveLetters(c call, r *protocol.RedriveLettersRequest, seen
 	step := s.newRedrive(seen, r.Queue, r.Missing, r.Cursor)
 	step.Chosen, step.Discard = true, r.Discard
 	s.queues.Redrive(step, func(err error) {
-		s.auditRedrive(step)
+		s.auditRedrive(step, err)
 		c.reply(&protocol.RedriveLettersResponse{
 			RedriveQueueResponse: s.redriveResponse(topic, step, err), Discarded: step.Discarded,
 		})
@@ -92,7 +92,14 @@ func (s *Session) newRedrive(seen exchange.CatalogView, queue string, missing pr
 
 // auditRedrive logs the letters that a step has finished without their original records. The broker
 // logs the others.
-func (s *Session) auditRedrive(step *exchange.Redrive) {
+func (s *Session) auditRedrive(step *exchange.Redrive, err error) {
+	if err != nil { // the step may have finished more letters than it has counted
+		what := "dead letters redriven"
+		if step.Discard {
+			what = "dead letters discarded"
+		}
+		exchange.AuditChange(s.identity, err, what, "queue", step.Queue)
+	}
 	if step.Copied > 0 {
 		s.identity.TellChange("dead letters redriven", "queue", step.Queue, "copies", step.Copied)
 	}

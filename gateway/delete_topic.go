@@ -38,9 +38,7 @@ func (s *Session) deleteTopic(c call, r *protocol.DeleteTopicRequest, seen excha
 		return
 	}
 	broker.PurgeTopic(topic.ID, func(err error) {
-		if err == nil {
-			s.identity.TellChange("topic deleted", "topic", r.Topic, "purge", true)
-		}
+		exchange.AuditChange(s.identity, err, "topic deleted", "topic", r.Topic, "purge", true)
 		done(err)
 	})
 }

@@ -28,9 +28,7 @@ func (s *Session) demoteNode(c call, r *protocol.DemoteNodeRequest, _ exchange.C
 		what = "broker promoted"
 	}
 	demoter.Demote(catalog.Demote{Node: r.Node, On: r.On}, func(err error) {
-		if err == nil {
-			s.identity.TellChange(what, "broker", r.Node.String())
-		}
+		exchange.AuditChange(s.identity, err, what, "broker", r.Node.String())
 		respond(err)
 	})
 }

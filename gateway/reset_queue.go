@@ -122,7 +122,7 @@ func (s *Session) redriveQueue(c call, r *protocol.RedriveQueueRequest, seen exc
 	}
 	step := s.newRedrive(seen, r.Queue, r.Missing, r.Cursor)
 	s.queues.Redrive(step, func(err error) {
-		s.auditRedrive(step)
+		s.auditRedrive(step, err)
 		c.reply(new(s.redriveResponse(topic, step, err)))
 	})
 }

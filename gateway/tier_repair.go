@@ -1,6 +1,8 @@
 package gateway
 
 import (
+	"cmp"
+
 	"troupe/gateway/access"
 	"troupe/gateway/exchange"
 	"troupe/gateway/protocol"
@@ -60,6 +62,8 @@ func (s *Session) takeOverBucket(c call, r *protocol.TakeOverBucketRequest, seen
 	}
 	done := func(err error) {
 		if err != nil {
+			exchange.AuditChange(s.identity, err, "bucket taken over",
+				"bucket", cmp.Or(r.URL, seen.TierBucket()), "accept_loss", r.AcceptLoss)
 			c.reject(s.clientError("tiered storage", err))
 			return
 		}
@@ -94,6 +98,10 @@ func (s *Session) repairTier(c call, r *protocol.RepairTierRequest, seen exchang
 	req := partitions.TierRepair{ID: uint64(r.ID), Action: partitions.TierAction(r.Action)} // the values are the same
 	admin.RepairTier(id.Partition{Topic: topic.ID, Number: r.Partition}, req, func(a partitions.TierRepairAnswer) {
 		if a.Err != nil {
+			if r.Action != protocol.TierCheck {
+				exchange.AuditChange(s.identity, a.Err, "tiered storage repaired",
+					"topic", r.Topic, "partition", r.Partition)
+			}
 			c.reject(s.readError(what, a.Err))
 			return
 		}
@@ -110,11 +118,11 @@ func (s *Session) abandonPurges(c call, _ *protocol.AbandonPurgesRequest, seen e
 		return
 	}
 	admin.AbandonPurges(func(prefixes []string, err error) {
+		exchange.AuditChange(s.identity, err, "removal of deleted topics' objects abandoned", "prefixes", prefixes)
 		if err != nil {
 			c.reject(s.clientError("tiered storage", err))
 			return
 		}
-		s.identity.TellChange("removal of deleted topics' objects abandoned", "prefixes", prefixes)
 		c.reply(&protocol.AbandonPurgesResponse{Prefixes: prefixes})
 	})
 }

@@ -1,7 +1,10 @@
 package exchange
 
 import (
+	"slices"
+
 	"troupe/gateway/access"
+	"troupe/gateway/protocol"
 	"troupe/partitions"
 	"troupe/partitions/catalog"
 	"troupe/partitions/id"
@@ -31,31 +34,60 @@ func optional[T any](b Broker) T {
 	return t
 }
 
-// topicChange wraps done so that a successful change to a topic is logged.
-func (a *audited) topicChange(what string, done func(*catalog.Topic, error), attributes ...any) func(*catalog.Topic, error) {
+// AuditChange logs a change whose request has ended with err, unless err shows that it had no
+// effect. If it may have had one, the event says that the outcome is unknown.
+func AuditChange(by *access.Identity, err error, what string, attributes ...any) {
+	switch {
+	case err == nil:
+		by.TellChange(what, attributes...)
+	case outcomeUnknown(err):
+		by.TellChange(what, append(slices.Clip(attributes), "outcome", "unknown")...)
+	}
+}
+
+// outcomeUnknown reports whether a request has failed, but may have taken effect or still do so.
+func outcomeUnknown(err error) bool {
+	code, _ := CodeOf(err)
+	return code == protocol.CodeOutcomeUnknown
+}
+
+// topicChange wraps done so that a change to a topic is logged. The event describes the resulting
+// topic. If the outcome is unknown, it has the attributes in requested instead.
+func (a *audited) topicChange(what string, done func(*catalog.Topic, error), requested []any,
+	attributes ...any) func(*catalog.Topic, error) {
 	return func(t *catalog.Topic, err error) {
+		about := requested
 		if err == nil {
-			a.by.TellChange(what, append([]any{"topic", string(t.Name), "partitions", len(t.Partitions), "settings", t.Settings}, attributes...)...)
+			about = []any{"topic", string(t.Name), "partitions", len(t.Partitions), "settings", t.Settings}
 		}
+		AuditChange(a.by, err, what, append(about, attributes...)...)
 		done(t, err)
 	}
 }
 
 func (a *audited) change(what string, done func(error), attributes ...any) func(error) {
 	return func(err error) {
-		if err == nil {
-			a.by.TellChange(what, attributes...)
-		}
+		AuditChange(a.by, err, what, attributes...)
 		done(err)
 	}
 }
 
+// aboutTopic returns the attribute that names a topic, followed by more.
+func (a *audited) aboutTopic(topic id.TopicID, more ...any) []any {
+	name := ""
+	if t := a.Catalog().Topics.At(topic); t != nil {
+		name = string(t.Name)
+	}
+	return append([]any{"topic", name}, more...)
+}
+
 func (a *audited) CreateTopic(c catalog.CreateTopic, done func(*catalog.Topic, error)) {
-	a.FullBroker.CreateTopic(c, a.topicChange("topic created", done))
+	a.FullBroker.CreateTopic(c, a.topicChange("topic created", done,
+		[]any{"topic", string(c.Name), "partitions", c.Partitions, "settings", c.Settings}))
 }
 
 func (a *audited) AddPartitions(c catalog.AddPartitions, done func(*catalog.Topic, error)) {
-	a.FullBroker.AddPartitions(c, a.topicChange("partitions added", done))
+	a.FullBroker.AddPartitions(c, a.topicChange("partitions added", done, a.aboutTopic(c.Topic)))
 }
 
 func (a *audited) AlterTopic(c catalog.AlterTopic, done func(*catalog.Topic, error)) {
@@ -63,7 +95,8 @@ func (a *audited) AlterTopic(c catalog.AlterTopic, done func(*catalog.Topic, err
 	if t := a.Catalog().Topics.At(c.Topic); t != nil {
 		before = t.Settings
 	}
-	a.FullBroker.AlterTopic(c, a.topicChange("topic settings changed", done, "before", before))
+	a.FullBroker.AlterTopic(c, a.topicChange("topic settings changed", done,
+		a.aboutTopic(c.Topic, "set", c.Set, "unset", c.Unset), "before", before))
 }
 
 func (a *audited) AlterSettings(c catalog.AlterSettings, done func(error)) {
@@ -71,40 +104,34 @@ func (a *audited) AlterSettings(c catalog.AlterSettings, done func(error)) {
 }
 
 func (a *audited) AdvanceRestore(c catalog.AdvanceRestore, done func(error)) {
-	what, name := "topic restored", ""
+	what := "topic restored"
 	if c.To == catalog.RestoreConfirmed {
 		what = "topic restore confirmed"
 	}
-	if t := a.Catalog().Topics.At(c.Topic); t != nil {
-		name = string(t.Name)
-	}
-	a.FullBroker.AdvanceRestore(c, a.change(what, done, "topic", name))
+	a.FullBroker.AdvanceRestore(c, a.change(what, done, a.aboutTopic(c.Topic)...))
 }
 
 func (a *audited) DeleteTopic(topic id.TopicID, done func(error)) {
-	name := ""
-	if t := a.Catalog().Topics.At(topic); t != nil {
-		name = string(t.Name)
-	}
-	a.FullBroker.DeleteTopic(topic, a.change("topic deleted", done, "topic", name))
+	a.FullBroker.DeleteTopic(topic, a.change("topic deleted", done, a.aboutTopic(topic)...))
 }
 
 func (a *audited) Assign(c catalog.Assign, done func(*catalog.Topic, error)) {
-	a.FullBroker.Assign(c, a.topicChange("replica assignment changed", done, "partition", c.Partition.Number,
-		"brokers", nodeNames(c.Nodes)))
+	a.FullBroker.Assign(c, a.topicChange("replica assignment changed", done, a.aboutTopic(c.Partition.Topic),
+		"partition", c.Partition.Number, "brokers", nodeNames(c.Nodes)))
 }
 
 func (a *audited) Recover(p id.Partition, from id.Node, done func(*catalog.Topic, error)) {
 	a.FullBroker.Recover(p, from, a.topicChange("partition recovered with possible data loss", done,
-		"partition", p.Number, "from", from.String()))
+		a.aboutTopic(p.Topic), "partition", p.Number, "from", from.String()))
 }
 
 func (a *audited) Compact(p id.Partition, done func(partitions.CompactAnswer)) {
 	a.FullBroker.Compact(p, func(resp partitions.CompactAnswer) {
-		if t := a.Catalog().Topics.At(p.Topic); t != nil && resp.Err == nil {
-			a.by.TellChange("compaction requested", "topic", string(t.Name), "partition", p.Number,
-				"point", int64(resp.Through))
+		about := a.aboutTopic(p.Topic, "partition", p.Number)
+		if resp.Err == nil {
+			about = append(about, "point", int64(resp.Through))
 		}
+		AuditChange(a.by, resp.Err, "compaction requested", about...)
 		done(resp)
 	})
 }
@@ -116,20 +143,19 @@ func (a *audited) Transact(q transactions.Request, done func(transactions.Answer
 		return
 	}
 	a.FullBroker.Transact(q, func(resp transactions.Answer) {
+		about := []any{"transactional_id", abort.ID}
 		if resp.Refused() == nil {
-			a.by.TellChange("transaction aborted", "transactional_id", abort.ID,
-				"number", int64(resp.(*transactions.Ended).Number))
+			about = append(about, "number", int64(resp.(*transactions.Ended).Number))
 		}
+		AuditChange(a.by, resp.Refused(), "transaction aborted", about...)
 		done(resp)
 	})
 }
 
 func (a *audited) Mark(p id.Partition, m partitions.Marker, done func(partitions.MarkerAnswer)) {
 	a.FullBroker.Mark(p, m, func(resp partitions.MarkerAnswer) {
-		if t := a.Catalog().Topics.At(p.Topic); t != nil && resp.Err == nil {
-			a.by.TellChange("orphaned transaction aborted", "topic", string(t.Name), "partition", p.Number,
-				"producer", int64(m.Producer), "number", int64(m.Number))
-		}
+		AuditChange(a.by, resp.Err, "orphaned transaction aborted",
+			a.aboutTopic(p.Topic, "partition", p.Number, "producer", int64(m.Producer), "number", int64(m.Number))...)
 		done(resp)
 	})
 }

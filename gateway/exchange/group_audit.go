@@ -172,8 +172,9 @@ func (g *groupAudit) logRemovals(q *groups.Leave, done func(groups.Answer)) func
 	inspects := g.inspects.Load()
 	return func(resp groups.Answer) {
 		for i, m := range q.Members {
-			if (inspects || m.Member == "") && resp.Refused() == nil && !partFailed(resp, i) {
-				g.by.TellChange("group member removed", "group", q.Group, "member", cmp.Or(m.Instance, m.Member))
+			if (inspects || m.Member == "") && !partFailed(resp, i) {
+				AuditChange(g.by, resp.Refused(), "group member removed",
+					"group", q.Group, "member", cmp.Or(m.Instance, m.Member))
 			}
 		}
 		done(resp)

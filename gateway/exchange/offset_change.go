@@ -2,13 +2,11 @@ package exchange
 
 import (
 	"cmp"
-	"errors"
 	"maps"
 	"slices"
 
 	"troupe/gateway/access"
 	"troupe/gateway/protocol"
-	"troupe/partitions"
 	"troupe/partitions/catalog"
 	"troupe/partitions/groups"
 	"troupe/partitions/id"
@@ -93,7 +91,7 @@ func partFailed(resp groups.Answer, i int) bool {
 // log writes the change's audit events, unless err shows that it had no effect.
 func (c *offsetChange) log(by *access.Identity, state *catalog.State, moves []offsetMove, err error) {
 	about := []any{"group", c.group}
-	if errors.Is(err, partitions.ErrOutcomeUnknown) { // a retry might find the old offsets gone
+	if outcomeUnknown(err) { // a retry might find the old offsets gone
 		about = append(about, "outcome", "unknown")
 	} else if err != nil {
 		return

@@ -1,9 +1,6 @@
 package exchange
 
 import (
-	"errors"
-
-	"troupe/partitions"
 	"troupe/partitions/catalog"
 	"troupe/partitions/id"
 	"troupe/partitions/queues"
@@ -35,7 +32,9 @@ func (a *audited) Queue(p id.Partition, r queues.Request, done func(queues.Answe
 		return func() {} // a reset does not wait for other clients
 	}
 	return a.FullBroker.Queue(p, r, func(resp queues.Answer) {
-		if resp.Err == nil && len(resp.Redriven) > 0 {
+		if resp.Err != nil {
+			AuditChange(a.by, resp.Err, "dead letters redriven", about...)
+		} else if len(resp.Redriven) > 0 {
 			a.by.TellChange("dead letters redriven", append(about, "records", countOffsets(resp.Redriven))...)
 		}
 		done(resp)
@@ -54,10 +53,9 @@ func (a *audited) resetQueue(p id.Partition, r queues.Request, about []any, done
 		}
 		a.FullBroker.Queue(p, r, func(resp queues.Answer) {
 			if resp.Err == nil {
-				a.by.TellChange("queue reset", append(about, "offset", int64(resp.Status.Next))...)
-			} else if errors.Is(resp.Err, partitions.ErrOutcomeUnknown) { // a retry might find the old position gone
-				a.by.TellChange("queue reset", append(about, "outcome", "unknown")...)
+				about = append(about, "offset", int64(resp.Status.Next))
 			}
+			AuditChange(a.by, resp.Err, "queue reset", about...)
 			done(resp)
 		})
 	})

@@ -1,7 +1,6 @@
 package exchange
 
 import (
-	"errors"
 	"strings"
 
 	"troupe/partitions"
@@ -18,9 +17,8 @@ func (a *audited) DeleteRecords(p id.Partition, r partitions.DeleteRecords, done
 		const what = "records deleted"
 		about := []any{"topic", string(t.Name), "partition", p.Number}
 		switch {
-		case errors.Is(resp.Err, partitions.ErrOutcomeUnknown):
-			a.by.TellChange(what, append(about, "outcome", "unknown")...)
 		case resp.Err != nil:
+			AuditChange(a.by, resp.Err, what, about...)
 		case t.Restore.Mirroring() || strings.HasSuffix(string(t.Name), "-repartition"):
 			// Mirrors and Kafka Streams trim every partition of these topics continually.
 			a.by.TellRoutineChange(a.Now().Elapsed, what, string(t.Name), "partition", p.Number,

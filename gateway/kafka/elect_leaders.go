@@ -152,10 +152,10 @@ func (e *election) begin(kind int8, view View) {
 func (e *election) transfer() {
 	cfg := &e.session.cfg
 	cfg.Broker.TransferLeader(e.partition, e.preferred.Replica, func(leads bool, err error) {
-		if t := cfg.Broker.Catalog().Topics.At(e.partition.Topic); t != nil && !leads && err == nil && !e.logged {
-			e.logged = true
-			cfg.Identity.TellChange("leader election requested", "topic", string(t.Name), "partition", e.partition.Number,
-				"broker", e.preferred.Node.String())
+		if t := cfg.Broker.Catalog().Topics.At(e.partition.Topic); t != nil && !leads && !e.logged {
+			e.logged = err == nil
+			exchange.AuditChange(cfg.Identity, err, "leader election requested", "topic", string(t.Name),
+				"partition", e.partition.Number, "broker", e.preferred.Node.String())
 		}
 		switch {
 		case leads && !e.retried:

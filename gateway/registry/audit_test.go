@@ -3,6 +3,9 @@ package registry
 import (
 	"strings"
 	"testing"
+
+	"troupe/partitions"
+	"troupe/partitions/schemas"
 )
 
 func TestEveryChangingRouteIsAudited(t *testing.T) {
@@ -32,5 +35,21 @@ func TestEveryChangingRouteIsAudited(t *testing.T) {
 		if r.method != "GET" && !checked[r.operation] {
 			t.Errorf("%s leaves no audit event, or has no case here", r.operation)
 		}
+	}
+}
+
+// The retry of a change that has taken effect is rejected, so the last error proves nothing.
+func TestChangeWithLostResponseIsAudited(t *testing.T) {
+	f := newFixture(t)
+	results := []error{partitions.ErrOutcomeUnknown, schemas.ErrStale}
+	f.broker.setIntercept(func(req schemas.Request) (err error) {
+		if _, ok := req.(*schemas.Register); ok && len(results) > 0 {
+			err, results = results[0], results[1:]
+		}
+		return err
+	})
+	f.ok("POST /subjects/s/versions", body(`"int"`))
+	if !strings.Contains(f.audit.String(), "audit.subject=s audit.outcome=unknown") {
+		t.Errorf("no event with an unknown outcome:\n%s", f.audit)
 	}
 }

@@ -9,6 +9,7 @@ import (
 	"time"
 
 	"troupe/gateway/access"
+	"troupe/gateway/exchange"
 	"troupe/partitions"
 	"troupe/partitions/catalog"
 	"troupe/partitions/schemas"
@@ -105,8 +106,25 @@ const (
 
 // store sends a request to the coordinator, and retries it during a failover.
 func (c *call) store(req schemas.Request) (schemas.Response, error) {
+	resp, _, err := c.storeWithRetries(req)
+	return resp, err
+}
+
+// storeChange is store for a change. It writes the audit event if the change fails but may have
+// taken effect. The caller logs a success, with its results.
+func (c *call) storeChange(req schemas.Request, event string, attributes ...any) (schemas.Response, error) {
+	resp, uncertain, err := c.storeWithRetries(req)
+	if err != nil && uncertain {
+		exchange.AuditChange(c.client, partitions.ErrOutcomeUnknown, event, attributes...)
+	}
+	return resp, err
+}
+
+// storeWithRetries also reports whether the outcome of any attempt is unknown. A retry may be
+// rejected just because such an attempt has taken effect.
+func (c *call) storeWithRetries(req schemas.Request) (_ schemas.Response, uncertain bool, _ error) {
 	if err := c.admit(); err != nil {
-		return schemas.Response{}, err
+		return schemas.Response{}, false, err
 	}
 	ctx, cancel := context.WithTimeout(c.ctx, coordinatorTimeout)
 	defer cancel()
@@ -116,19 +134,21 @@ func (c *call) store(req schemas.Request) (schemas.Response, error) {
 		c.broker.Schemas(req, func(resp schemas.Response) { done <- resp })
 		select {
 		case resp := <-done:
+			uncertain = uncertain || errors.Is(resp.Err, partitions.ErrOutcomeUnknown)
 			if !retriable(req, resp.Err) {
-				return resp, resp.Err
+				return resp, uncertain, resp.Err
 			}
 			cause = resp.Err
 		case <-ctx.Done():
+			uncertain = true
 		}
 		select {
 		case <-time.After(backoff):
 		case <-ctx.Done():
 		}
 	}
-	return schemas.Response{}, errorf(codeTimeout, "the schema registry's coordinator is unavailable (%v), and a "+
-		"change may or may not have been applied; retry, or run `troupe cluster status`", cause)
+	return schemas.Response{}, uncertain, errorf(codeTimeout, "the schema registry's coordinator is unavailable "+
+		"(%v), and a change may or may not have been applied; retry, or run `troupe cluster status`", cause)
 }
 
 // retriable reports whether a request can be sent again after an error.

@@ -115,10 +115,13 @@ func (c *call) deleteConfig() (any, error) {
 
 // setConfig replaces the config that was read. The audit log omits metadata and rules, which may be sensitive.
 func (c *call) setConfig(read schemas.Response, next config) error {
-	_, err := c.store(&schemas.SetConfig{Subject: c.subject, Revision: read.Revision, Config: encodeStored(next)})
+	const event = "schema registry config changed"
+	about := []any{"subject", c.subject, "compatibility", string(next.Level),
+		"before", string(decodeStored[config](read.Settings.Config).Level)}
+	_, err := c.storeChange(&schemas.SetConfig{Subject: c.subject, Revision: read.Revision, Config: encodeStored(next)},
+		event, about...)
 	if err == nil {
-		c.client.TellChange("schema registry config changed", "subject", c.subject, "compatibility", string(next.Level),
-			"before", string(decodeStored[config](read.Settings.Config).Level))
+		c.client.TellChange(event, about...)
 	}
 	return err
 }

@@ -38,7 +38,9 @@ func (c *call) delete(version int32) ([]int32, error) {
 		return nil, err
 	}
 	permanent := c.flag("permanent")
-	resp, err := c.store(&schemas.Delete{Subject: c.subject, Version: version, Permanent: permanent})
+	const event = "schema versions deleted"
+	resp, err := c.storeChange(&schemas.Delete{Subject: c.subject, Version: version, Permanent: permanent},
+		event, "subject", c.subject, "version", version, "permanent", permanent)
 	if permanent && (err == nil || codeOf(err) == codeTimeout) {
 		c.cache.clear()
 	}
@@ -52,6 +54,6 @@ func (c *call) delete(version int32) ([]int32, error) {
 	for i, v := range resp.Versions {
 		numbers[i] = v.Number
 	}
-	c.client.TellChange("schema versions deleted", "subject", c.subject, "versions", numbers, "permanent", permanent)
+	c.client.TellChange(event, "subject", c.subject, "versions", numbers, "permanent", permanent)
 	return numbers, nil
 }

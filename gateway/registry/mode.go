@@ -87,10 +87,11 @@ func (c *call) deleteSubjectModes() error {
 }
 
 func (c *call) setMode(subject string, mode schemas.Mode) (before schemas.Settings, err error) {
-	resp, err := c.store(&schemas.SetMode{Subject: subject, Mode: mode, Force: c.flag("force")})
+	const event = "schema registry mode changed"
+	resp, err := c.storeChange(&schemas.SetMode{Subject: subject, Mode: mode, Force: c.flag("force")},
+		event, "subject", subject, "mode", mode.String())
 	if err == nil {
-		c.client.TellChange("schema registry mode changed", "subject", subject, "mode", mode.String(),
-			"before", resp.Settings.Mode.String())
+		c.client.TellChange(event, "subject", subject, "mode", mode.String(), "before", resp.Settings.Mode.String())
 	}
 	return resp.Settings, err
 }

@@ -100,7 +100,7 @@ func (c *call) addVersion(next *candidate, subject *subjectState, requested int3
 	}
 	next.identify()
 	return commitWithFreeGUID(next, func() (any, error) {
-		return c.commit("schema registered",
+		return c.commit("schema registered", subject.name,
 			&schemas.Register{Subject: subject.name, Revision: subject.revision, Schema: next.Schema})
 	})
 }
@@ -141,8 +141,8 @@ func (c *call) validate(next *candidate) error {
 }
 
 // commit sends a Register, Import or Undelete request, and describes the resulting version.
-func (c *call) commit(event string, req schemas.Request) (*schemaResponse, error) {
-	resp, err := c.store(req)
+func (c *call) commit(event, subject string, req schemas.Request) (*schemaResponse, error) {
+	resp, err := c.storeChange(req, event, "subject", subject)
 	if err != nil {
 		return nil, err
 	}
@@ -172,11 +172,11 @@ func (c *call) importSchema(req *schemaRequest) (any, error) {
 	rendered.identify()
 	commit := func() (any, error) {
 		s.Hash, s.GUID = rendered.Hash, rendered.GUID
-		resp, err := c.commit("schema imported", &schemas.Import{
+		resp, err := c.commit("schema imported", c.subject, &schemas.Import{
 			Subject: c.subject, Version: max(req.Version, 0), Schema: s, Deleted: req.Deleted, Created: max(req.Created, 0),
 		})
 		if err == nil && resp.Deleted && !req.Deleted && c.state.Level >= catalog.Interoperability {
-			return c.commit("schema version undeleted",
+			return c.commit("schema version undeleted", c.subject,
 				&schemas.Undelete{Subject: c.subject, Version: resp.Version, ID: resp.ID})
 		}
 		return resp, err

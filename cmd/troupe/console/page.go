@@ -203,7 +203,9 @@ func statusOf(e *protocol.Error) (status int, title string) {
 		return http.StatusNotFound, "Not found"
 	case e.Code == protocol.CodeNotAuthorized:
 		return http.StatusForbidden, "Not authorized"
-	case e.Retriable || e.Code == protocol.CodeOutcomeUnknown:
+	case e.Code == protocol.CodeOutcomeUnknown:
+		return http.StatusServiceUnavailable, "The request may have taken effect"
+	case e.Retriable:
 		return http.StatusServiceUnavailable, "Temporarily unavailable"
 	}
 	return http.StatusBadRequest, "Request rejected"
