@@ -202,12 +202,28 @@ func groupConfigs(state *catalog.State, group string) (all []config) {
 		if o.sources == nil && !catalog.KafkaHas(o.Name) {
 			continue // Kafka would reject it from a tool that copies the settings there
 		}
-		synonym := catalog.GroupDefaultPrefix + o.Name
+		synonym := groupSynonym(o.Name)
 		o.fromStored(kmsg.ConfigSourceDynamicDefaultBrokerConfig, synonym, state.ClusterSettings)
 		o.from(kmsg.ConfigSourceDefaultConfig, synonym, o.Default)
 		all = append(all, o)
 	}
 	return all
+}
+
+// groupSynonym returns the name under which Kafka lists a group setting's default: that of a broker
+// setting, or its own if there is none.
+func groupSynonym(name string) string {
+	switch name {
+	case "streams.assignor.name":
+		return "group.streams.assignors"
+	case "share.auto.offset.reset", "share.isolation.level", "share.renew.acknowledge.enable",
+		"errors.deadletterqueue.topic.name", "errors.deadletterqueue.copy.record.enable":
+		return name
+	}
+	if !catalog.KafkaHas(name) {
+		return name
+	}
+	return catalog.GroupDefaultPrefix + name
 }
 
 // clusterConfigs lists the cluster-wide settings. As in Kafka, only those that are set are listed.

@@ -277,3 +277,21 @@ func TestForbiddenLooksUnknown(t *testing.T) {
 		}
 	}
 }
+
+func TestDeletingAMissingTopicNeedsOnlyDescribe(t *testing.T) {
+	b := newACLBroker(t, catalog.Rule{
+		Resource: catalog.ResourceTopic, Pattern: catalog.PatternLiteral, Name: "missing", Principal: "User:ann",
+		Host: "*", Operation: catalog.OperationDescribe, Permission: catalog.PermissionAllow,
+	})
+	for name, want := range map[string]int16{"missing": 3, "hidden": deniedCodes[catalog.ResourceTopic]} {
+		resp := sendAsAnn(t, currentACLBroker{b}, &kmsg.DeleteTopicsRequest{Version: 4, TopicNames: []string{name}})
+		if got := resp.(*kmsg.DeleteTopicsResponse).Topics[0].ErrorCode; got != want {
+			t.Errorf("%s: error code %d, want %d", name, got, want)
+		}
+	}
+}
+
+// currentACLBroker knows that its catalog is up to date.
+type currentACLBroker struct{ aclBroker }
+
+func (currentACLBroker) Refresh(done func(error)) { done(nil) }

@@ -258,6 +258,9 @@ func (s *Session) deleteTopic(c *call, seen exchange.CatalogView, result *kmsg.D
 	} else if result.Topic != nil {
 		name = *result.Topic
 	}
+	if t == nil && mayDescribe(seen, name) { // as in Kafka, such a client learns that the topic is missing
+		seen.Needs.Topic = catalog.OperationDescribe
+	}
 	t, err := seen.ResolveWritable(name, 0)
 	if err != nil {
 		done(err)
