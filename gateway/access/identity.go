@@ -74,6 +74,14 @@ func (i *Identity) permissions(s *catalog.Security) *permissions {
 // has logged in as a user that still exists. A request also needs a session that has not Expired.
 func (i *Identity) Admitted(s *catalog.Security) bool { return i.permissions(s).admitted }
 
+// At returns an identity with the same login for another connection. ACLs and audit events then use
+// that peer's address.
+func (i *Identity) At(peer Peer) *Identity {
+	moved := &Identity{policy: i.policy, peer: peer}
+	moved.user.Store(i.user.Load())
+	return moved
+}
+
 // User returns the user that has logged in, or "".
 func (i *Identity) User() string { return i.user.Load().name }
 

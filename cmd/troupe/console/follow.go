@@ -26,8 +26,8 @@ type omission struct {
 	Records   int64
 }
 
-// follow streams new records until the browser disconnects or a limit is reached. If records arrive
-// too fast to read, it shows the newest and the number skipped.
+// follow streams new records until the browser disconnects or logs out, or a limit is reached. If
+// records arrive too fast to read, it shows the newest and the number skipped.
 func (v *visit) follow(s *search) error {
 	for i := range s.left {
 		s.left[i].From = s.left[i].Until // start at each partition's current end
@@ -40,6 +40,9 @@ func (v *visit) follow(s *search) error {
 		}
 		sent, before := time.Now(), found
 		err := v.request(v.r.Context(), req, resp)
+		if err == nil && v.sessionEnded() {
+			err = errors.New("the session has ended; log in again")
+		}
 		for i := 0; err == nil && i < len(resp.Partitions); i++ {
 			var rows int
 			rows, err = v.sendFetched(s, i, &resp.Partitions[i])

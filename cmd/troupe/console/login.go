@@ -89,7 +89,7 @@ func (c *Console) authenticate(b exchange.Broker, r *http.Request) *access.Ident
 	}
 	if sent, err := r.Cookie(cookie(b)); err == nil {
 		if known := c.logins.find(sent.Value); known != nil && known.Admitted(users) && !known.Expired(users, b.Now().Elapsed) {
-			return known
+			return known.At(c.peer(r)) // the browser may have moved to another network
 		}
 	}
 	identity := c.options.Policy().Begin(c.peer(r))
@@ -107,6 +107,17 @@ func (c *Console) authenticate(b exchange.Broker, r *http.Request) *access.Ident
 		return nil
 	}
 	return identity
+}
+
+// sessionEnded reports whether the browser has logged out or lost its session since the request
+// began. A request with credentials of its own needs no session.
+func (v *visit) sessionEnded() bool {
+	_, _, password := v.r.BasicAuth()
+	if _, token := bearerToken(v.broker.Catalog().Security, v.r); password || token {
+		return false
+	}
+	now := v.authenticate(v.broker, v.r)
+	return now == nil || now.User() != v.identity.User()
 }
 
 // loginWait is how long a login waits for its turn behind failing logins from the same address.
