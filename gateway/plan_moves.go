@@ -1,6 +1,7 @@
 package gateway
 
 import (
+	"slices"
 	"strings"
 
 	"troupe/gateway/access"
@@ -25,12 +26,35 @@ func (s *Session) planMoves(c call, _ *protocol.PlanMovesRequest, _ exchange.Cat
 			return
 		}
 		state := s.broker.Catalog()
-		c.reply(&protocol.PlanMovesResponse{
+		resp := &protocol.PlanMovesResponse{
 			Moving: plannedMoves(state, p.Moving), Next: plannedMoves(state, p.Next), Held: plannedMoves(state, p.Held), Away: p.Away,
 			SecondsLeft: p.SecondsLeft, BalancingOff: !state.Balances(),
 			Deleted: deletedReplicas(state), Copied: p.Copied,
-		})
+		}
+		s.hideMoves(state.Security, resp)
+		c.reply(resp)
 	})
+}
+
+// hideMoves replaces the moves of topics that the client may not describe with counts, so that it
+// can still wait for them. A client that may reassign every partition needs all names to do so.
+func (s *Session) hideMoves(security *catalog.Security, plan *protocol.PlanMovesResponse) {
+	if s.identity.MayCluster(security, catalog.OperationAlter) {
+		return
+	}
+	for _, list := range []*[]protocol.PlannedMove{&plan.Moving, &plan.Next, &plan.Held} {
+		*list = slices.DeleteFunc(*list, func(m protocol.PlannedMove) bool {
+			if m.TopicID < catalog.FirstUserTopic ||
+				s.identity.May(security, catalog.OperationDescribe, catalog.ResourceTopic, m.Topic) {
+				return false
+			}
+			plan.Hidden++
+			if list == &plan.Moving || list == &plan.Next && len(m.To) > len(m.From) {
+				plan.HiddenUnsettled++
+			}
+			return true
+		})
+	}
 }
 
 // deletedReplicas counts the replicas of deleted topics on each draining broker.

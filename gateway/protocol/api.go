@@ -112,7 +112,7 @@ var apis = []struct {
 	{APIDescribeCluster, "DescribeCluster", 8, func() Message { return new(DescribeClusterRequest) }, func() Message { return new(DescribeClusterResponse) }},
 	{APIDrainNode, "DrainNode", 1, func() Message { return new(DrainNodeRequest) }, func() Message { return new(DrainNodeResponse) }},
 	{APIDismissNode, "DismissNode", 1, func() Message { return new(DismissNodeRequest) }, func() Message { return new(DismissNodeResponse) }},
-	{APIPlanMoves, "PlanMoves", 3, func() Message { return new(PlanMovesRequest) }, func() Message { return new(PlanMovesResponse) }},
+	{APIPlanMoves, "PlanMoves", 4, func() Message { return new(PlanMovesRequest) }, func() Message { return new(PlanMovesResponse) }},
 	{APIAuthenticate, "Authenticate", 1, func() Message { return new(AuthenticateRequest) }, func() Message { return new(AuthenticateResponse) }},
 	{APIClusterSettings, "ClusterSettings", 3, func() Message { return new(ClusterSettingsRequest) }, func() Message { return new(ClusterSettingsResponse) }},
 	{APICreateTopic, "CreateTopic", 2, func() Message { return new(CreateTopicRequest) }, func() Message { return new(CreateTopicResponse) }},

@@ -19,6 +19,9 @@ type PlanMovesResponse struct {
 	// Copied is how many bytes the running moves that empty a broker or rebuild a replica have copied,
 	// including those of deleted topics.
 	Copied int64
+	// Hidden counts the moves that the lists omit because the user may not describe their topics.
+	// HiddenUnsettled counts those among them that are in progress, or planned to add a replica.
+	Hidden, HiddenUnsettled int64
 }
 
 // DeletedReplicas counts the replicas of deleted topics on a broker.
@@ -62,6 +65,8 @@ func (m *PlanMovesResponse) layout() []field {
 		boolField("balancing_off", &m.BalancingOff),
 		listField("deleted", &m.Deleted, maxResponseItems),
 		intField("copied", &m.Copied, 0),
+		intField("hidden", &m.Hidden, 0),
+		intField("hidden_unsettled", &m.HiddenUnsettled, 0),
 	}
 }
 

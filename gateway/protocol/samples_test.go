@@ -99,7 +99,7 @@ func samples() []sample {
 				DiskFree: 700, DiskTotal: 1000, DiskReserve: 50, UnderReplicated: 1}}}},
 		{"PlanMovesRequest", &PlanMovesRequest{}},
 		{"PlanMovesResponse", &PlanMovesResponse{Away: []id.Node{other}, SecondsLeft: 90, BalancingOff: true,
-			Deleted: []DeletedReplicas{{Node: other, Replicas: 2}}, Copied: 4096,
+			Deleted: []DeletedReplicas{{Node: other, Replicas: 2}}, Copied: 4096, Hidden: 5, HiddenUnsettled: 3,
 			Moving: []PlannedMove{{Topic: "orders", TopicID: 17, Partition: 1, Assigned: 30, From: []id.Node{node}, To: []id.Node{other}, Why: "moves", Bytes: 1}},
 			Next:   []PlannedMove{{Topic: "orders", TopicID: 17, Partition: 2, Assigned: 20, From: []id.Node{node}, To: []id.Node{other}, Why: "balance", Bytes: 2}},
 			Held:   []PlannedMove{{Topic: "orders", TopicID: 17, Partition: 3, Assigned: 20, From: []id.Node{other}, To: []id.Node{node}, Why: "balance", Bytes: 3}}}},

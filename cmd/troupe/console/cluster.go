@@ -159,6 +159,7 @@ func (v *visit) moves() error {
 		{Title: "Deferred", Explained: "These reassignments improve balance or free disk space. They wait while " +
 			"a broker is down or automatic balancing is off. To start them now, run troupe cluster rebalance."},
 	}}
+	p.Quiet = p.Quiet && plan.Hidden == 0
 	p.Left, p.Off = health.WorkLeft(plan), plan.BalancingOff
 	for _, n := range v.view.Nodes {
 		if !n.Alive && n.Replicas > 0 {

@@ -7,8 +7,8 @@ import (
 	"troupe/gateway/protocol"
 )
 
-// WorkLeft says how much a plan has left to copy and how long that takes, or returns "" if it copies
-// nothing.
+// WorkLeft says how much a plan has left to copy, how long that takes, and how many moves it hides.
+// It returns "" if the plan copies and hides nothing.
 func WorkLeft(plan *protocol.PlanMovesResponse) string {
 	var parts []string
 	if left := bytesToCopy(plan.Moving) + bytesToCopy(plan.Next); left > 0 {
@@ -16,6 +16,9 @@ func WorkLeft(plan *protocol.PlanMovesResponse) string {
 	}
 	if held := bytesToCopy(plan.Held); held > 0 {
 		parts = append(parts, terminal.BytesText(held)+" deferred")
+	}
+	if plan.Hidden > 0 {
+		parts = append(parts, terminal.Plural(plan.Hidden, "reassignment")+" not shown, of topics that you may not describe")
 	}
 	return strings.Join(parts, "; ")
 }

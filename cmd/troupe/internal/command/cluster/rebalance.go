@@ -103,6 +103,7 @@ func showPlan(s *cli.Session, plan *protocol.PlanMovesResponse, cluster *protoco
 	if s.Output == "json" {
 		return s.JSON(map[string]any{
 			"moves": all, "away": nodeTexts(plan.Away), "seconds_left": plan.SecondsLeft, "balancing_off": plan.BalancingOff,
+			"hidden": plan.Hidden,
 		})
 	}
 	if plan.BalancingOff {
@@ -111,6 +112,10 @@ func showPlan(s *cli.Session, plan *protocol.PlanMovesResponse, cluster *protoco
 	}
 	if len(plan.Away) > 0 {
 		fmt.Fprintf(s.Problems, "down, but may come back: broker %s\n", strings.Join(nodeTexts(plan.Away), ", broker "))
+	}
+	if len(all) == 0 && plan.Hidden > 0 {
+		_, err := fmt.Fprintln(s.Problems, health.WorkLeft(plan))
+		return err
 	}
 	if len(all) == 0 {
 		return printEmptyPlan(s, cluster)
@@ -197,7 +202,7 @@ func (r *Rebalancing) run(ctx context.Context) error {
 		if err != nil {
 			return false, err
 		}
-		left := len(plan.Next) + len(plan.Held)
+		left := len(plan.Next) + len(plan.Held) + int(plan.Hidden)
 		if len(plan.Moving)+left == 0 && len(r.Started) == 0 || !r.flags.wait {
 			return true, nil
 		}
@@ -225,6 +230,10 @@ func (r *Rebalancing) forgetFinished(plan *protocol.PlanMovesResponse) {
 
 // startDeferred starts deferred moves, up to the concurrency limit.
 func (r *Rebalancing) startDeferred(ctx context.Context, plan *protocol.PlanMovesResponse) error {
+	if plan.Hidden > plan.HiddenUnsettled && (plan.BalancingOff || len(plan.Away) > 0) {
+		return protocol.NewError(protocol.CodeNotAuthorized,
+			"starting deferred reassignments requires the alter permission on the cluster")
+	}
 	for _, m := range plan.Held[:min(len(plan.Held), max(r.flags.moves-len(plan.Moving), 0))] {
 		request := &protocol.AssignReplicasRequest{Topic: m.Topic, TopicID: m.TopicID, Partition: m.Partition, Nodes: m.To, If: m.Assigned}
 		assigned, err := r.Broker.AssignReplicas(ctx, request)

@@ -119,5 +119,5 @@ func countUnsettled(ctx context.Context, broker *client.Client) (int, error) {
 			}
 		}
 	}
-	return len(unsettled), nil
+	return len(unsettled) + int(plan.HiddenUnsettled), nil
 }
