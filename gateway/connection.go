@@ -35,6 +35,7 @@ type connection struct {
 	tracked *activity.Conn
 
 	address string        // of the client, for per-address limits
+	user    string        // for whom Server.users counts it, or ""; only the reader touches it
 	account memoryAccount // of its requests; only the reader touches it
 	stopped chan struct{} // closed when no more requests are read
 	readBy  time.Time     // the socket's read deadline, as the reader set it; only the reader touches it
@@ -171,6 +172,9 @@ func (c *connection) read() error {
 			return err
 		}
 		c.loggedIn()
+		if err := c.countUser(); err != nil {
+			return err
+		}
 	}
 	return nil
 }

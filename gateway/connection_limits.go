@@ -43,17 +43,30 @@ func (s *Server) LimitUsage() []partitions.LimitUsage {
 			Limit: partitions.LimitAddressConnections, Used: int64(count), Max: int64(limit),
 		})
 	}
+	if limit := s.users.configured; limit > 0 && limit < s.limits.Connections { // the total warns of the default
+		_, count := s.users.busiest()
+		all = append(all, partitions.LimitUsage{
+			Limit: partitions.LimitUserConnections, Used: int64(count), Max: int64(limit),
+		})
+	}
 	return all
 }
 
-// Problems returns a message for operators while the server refuses new clients from every address.
+// Problems returns a message for operators while the server refuses new clients from every address,
+// or those of one user.
 func (s *Server) Problems() []string {
 	s.mu.Lock()
 	defer s.mu.Unlock()
 	if u := s.totalUsage(); u.Used < u.Max && (!u.Near() || time.Since(s.rejectedAt) > rejectionMemory) {
-		return nil
+		return s.users.problems(s.broker.Catalog().Security)
 	}
-	busiest, _ := s.busiestAddress()
+	busiest, most := s.busiestAddress()
+	switch user, count := s.users.busiest(); {
+	case count > most:
+		busiest = "user " + quote(user)
+	case count > 0:
+		busiest += " (among users, " + quote(user) + ")"
+	}
 	return []string{fmt.Sprintf("new clients are refused at the limit of %d connections, and %s has the most; %s",
 		s.limits.Connections, busiest, connectionAdvice)}
 }

@@ -17,6 +17,8 @@ const (
 	deleteQueues      = "delete unused queues with `troupe queue delete`"
 	deleteTopics      = "delete unused topics with `troupe topic delete`"
 	connectionAdvice  = "look for a client that leaks connections, or raise gateway.connections and the open file limit"
+
+	userConnectionAdvice = "look for a client that leaks connections, or raise gateway.connections_per_user"
 )
 
 // limitTexts has, for each limit, what it counts and what the operator can do.
@@ -60,6 +62,8 @@ var limitTexts = map[partitions.Limit]struct{ counts, advice string }{
 	partitions.LimitConnections: {"client connections", connectionAdvice},
 	partitions.LimitAddressConnections: {"connections from one address", "at the limit, new ones are refused, and " +
 		"the address is logged; look for a client that leaks connections, or raise gateway.connections_per_address"},
+	partitions.LimitUserConnections: {"connections of one user",
+		"at the limit, new ones are refused, and the user is named; " + userConnectionAdvice},
 	partitions.LimitScrubSeconds: {"seconds spent on one pass of the scrub", "the scrub is behind, so corruption " +
 		"is found later; set data.scrub_bytes to auto, use a faster disk, or raise data.scrub_every"},
 }
@@ -85,7 +89,7 @@ func limitNotices(state *catalog.State, view partitions.ClusterView, maxTopics, 
 func limitPlace(state *catalog.State, view partitions.ClusterView, u partitions.LimitUsage) string {
 	switch t := state.Topics.At(u.Partition.Topic); {
 	case u.Limit == partitions.LimitConnections, u.Limit == partitions.LimitAddressConnections,
-		u.Limit == partitions.LimitScrubSeconds:
+		u.Limit == partitions.LimitUserConnections, u.Limit == partitions.LimitScrubSeconds:
 		at := slices.IndexFunc(view.Nodes, func(n partitions.NodeView) bool { return slices.Contains(n.NearLimits, u) })
 		return "broker " + view.Nodes[at].Node.String()
 	case u.Group != "":

@@ -32,6 +32,7 @@ type Server struct {
 	clients    *activity.Tracker
 	handshakes handshakeSlots // of all listeners
 	logins     *LoginRates
+	users      userConnections
 	senders    replySenders
 	slow       slowRequests
 	shortage   memoryShortage
@@ -58,6 +59,7 @@ func NewServer(broker Broker, limits Limits, log *slog.Logger) *Server {
 		listeners: make(map[net.Listener]struct{}), connections: make(map[*connection]struct{}), addresses: make(map[string]int),
 		warnings: make(map[string]*warning), handshakes: newHandshakeSlots(), logins: &LoginRates{},
 	}
+	s.users.total, s.users.open = limits.Connections, make(map[string]int)
 	s.senders.limit = sizing.ForThreads(runtime.GOMAXPROCS(0)).ReplySenders
 	now := func() time.Duration { return broker.Now().Elapsed }
 	s.quotas, s.clients = quota.NewLimiter(now), activity.NewTracker(now)
@@ -171,12 +173,7 @@ const maxRejecting = 256
 // rejectConnection sends a client a retriable error that names the limit, and closes the
 // connection. The caller holds mu.
 func (s *Server) rejectConnection(c *connection, limit string, value int) {
-	c.port.meter.TurnedAway()
-	s.limitWarning.count(func(clients int) {
-		s.log.Warn("connections rejected: connection limit reached", "client", c.conn.RemoteAddr().String(),
-			"limit", limit, "most", value, "clients", clients,
-			"next", "raise the setting gateway."+limit+" or close idle connections")
-	})
+	s.noteRejection(c, limit, value)
 	if s.rejecting >= min(maxRejecting, s.limits.Connections) || !s.logins.allow(c.address) {
 		c.conn.Close()
 		return
@@ -194,8 +191,19 @@ func (s *Server) rejectConnection(c *connection, limit string, value int) {
 	}()
 }
 
+// noteRejection counts and logs a rejected connection. The caller holds mu.
+func (s *Server) noteRejection(c *connection, limit string, value int, attributes ...any) {
+	c.port.meter.TurnedAway()
+	s.limitWarning.count(func(clients int) {
+		s.log.With(attributes...).Warn("connections rejected: connection limit reached",
+			"client", c.conn.RemoteAddr().String(), "limit", limit, "most", value, "clients", clients,
+			"next", "raise the setting gateway."+limit+" or close idle connections")
+	})
+}
+
 // forget removes a closed connection from the server's counts.
 func (s *Server) forget(c *connection) {
+	s.users.remove(c.user)
 	s.mu.Lock()
 	delete(s.connections, c)
 	c.port.open--

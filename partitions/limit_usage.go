@@ -50,6 +50,7 @@ const (
 	LimitAddressConnections
 	// LimitScrubSeconds is the period in which a pass of the scrub should finish.
 	LimitScrubSeconds
+	LimitUserConnections
 )
 
 var limitNames = [...]string{
@@ -83,6 +84,7 @@ var limitNames = [...]string{
 	LimitConnections:            "connections",
 	LimitAddressConnections:     "connections_per_address",
 	LimitScrubSeconds:           "scrub_seconds",
+	LimitUserConnections:        "connections_per_user",
 }
 
 // String returns the limit's name in metrics, or "" for a limit that this version does not know.

@@ -226,6 +226,7 @@ func (b *service) firstLevel() id.Level {
 // run serves clients until the context ends.
 func (b *service) run(ctx context.Context) error {
 	b.server = gateway.NewServer(b.http.broker(), b.config.Gateway.Limits, b.log)
+	b.server.LimitUserConnections(b.config.Gateway.ConnectionsPerUser)
 	b.server.ShareLogins(&b.clients.rates)
 	b.server.Tell(b.files.clientsOf(b.http.metrics.Gateway))
 	b.http.metrics.WatchQuotas(b.server.QuotaUsage)

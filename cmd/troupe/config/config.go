@@ -79,6 +79,7 @@ type Gateway struct {
 	ClientAuthority         string // CA file; "" to trust only the CA derived from the secret
 	CertificateName         string // cn, dn or san: the client certificate field that holds the user name
 	Limits                  gateway.Limits
+	ConnectionsPerUser      int // see gateway.Server.LimitUserConnections
 }
 
 // validate rejects a certificate without a key, and the reverse.

@@ -148,6 +148,9 @@ var table = []Setting{
 		func(c *Config) any { return &c.Gateway.Limits.Connections }},
 	{"gateway.connections_per_address", "", Count, "max open client connections per IP address", "",
 		func(c *Config) any { return &c.Gateway.Limits.ConnectionsPerAddress }},
+	{"gateway.connections_per_user", "", OptionalCount, "max open client connections per user; 0 means 90 % of " +
+		"gateway.connections if the cluster has several users, and otherwise no limit", "",
+		func(c *Config) any { return &c.Gateway.ConnectionsPerUser }},
 	{"gateway.handshake_time", "", Duration, "timeout for a new connection to complete the handshake", "",
 		func(c *Config) any { return &c.Gateway.Limits.HandshakeTime }},
 	{"gateway.idle_time", "", Duration, "time after which an idle client connection is closed", "",
