@@ -70,8 +70,6 @@ type partition struct {
 	assignment partitions.Assignment                 // likewise
 	catalog    *actor.PID                            // the catalog actor, which receives settled and gone
 	observe    func(machine partitions.StateMachine) // called before responses whenever the state machine may have changed; may be nil
-	// wasCompacted is set if any earlier settings of this actor enabled compaction.
-	wasCompacted bool
 
 	self     *actor.PID
 	storage  storage
@@ -155,7 +153,6 @@ func (p *partition) Receive(c actor.Context) {
 	case leave:
 		p.leave(m)
 	case configure:
-		p.wasCompacted = p.wasCompacted || p.settings.Compaction.Enabled
 		p.settings, p.assignment = m.settings, m.assignment
 		if p.running() {
 			p.configureReplica()

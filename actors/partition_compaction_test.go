@@ -624,8 +624,8 @@ func TestPullWaitsForTheRunningPass(t *testing.T) {
 	c.checkLeading(b)
 }
 
-// The others may have compacted their logs before the policy was removed again.
-func TestQuarantinedReplicaRemembersACompactPolicy(t *testing.T) {
+// The others may have deleted records that it still has, whatever the policy.
+func TestQuarantinedReplicaWithPeersServesNothing(t *testing.T) {
 	c := newCompactingCluster(t)
 	b := c.followers()[0]
 	a, _ := b.node.Router().Catalog().Assignment(catalog.Partition())
@@ -644,7 +644,7 @@ func TestQuarantinedReplicaRemembersACompactPolicy(t *testing.T) {
 	}
 	b.start()
 	c.until("quarantined", func() bool { return c.local(b).Role == partitions.RoleQuarantined })
-	for _, policy := range []string{"compact", "delete"} {
+	for _, policy := range []string{"delete", "compact", "delete"} {
 		c.set(b, "cleanup.policy="+policy)
 		c.pass(time.Second)
 		var got responses[partitions.FetchAnswer]
@@ -653,6 +653,13 @@ func TestQuarantinedReplicaRemembersACompactPolicy(t *testing.T) {
 		c.until("answered", func() bool { return len(got.all) > 0 })
 		if a := got.only(t); len(a.Batches) > 0 || !errors.Is(a.Err, partitions.ErrNotReady) {
 			t.Errorf("policy %s: got %d batches, %v", policy, len(a.Batches), a.Err)
+		}
+		var offsets responses[partitions.OffsetAnswer]
+		earliest := partitions.ListOffsets{Request: a.next(), At: partitions.OffsetEarliest}
+		a.submit(offsetsKind.newCall(earliest, offsets.take))
+		c.until("answered", func() bool { return len(offsets.all) > 0 })
+		if a := offsets.only(t); a.Verified || !errors.Is(a.Err, partitions.ErrNotReady) {
+			t.Errorf("policy %s: got the offset %+v", policy, a)
 		}
 	}
 }

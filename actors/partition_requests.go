@@ -5,6 +5,7 @@ import (
 	"slices"
 
 	"troupe/partitions"
+	"troupe/partitions/catalog"
 )
 
 // partitionRequests holds the requests of a partition's actor.
@@ -123,14 +124,18 @@ func (p *partition) handleHeld() {
 // handleQuarantined handles a request for a damaged log.
 func (p *partition) handleQuarantined(q request) {
 	z := p.current.quarantine
-	switch q := q.(type) {
-	case *fetchRequest:
-		if len(p.others()) > 0 && (p.settings.Compaction.Enabled || p.wasCompacted || z.Compacted()) {
-			// The others may have removed values that this replica still has, and then their tombstones.
-			q.reject(fmt.Errorf("%w: this replica of a compacted partition is being repaired from other replicas: %v",
-				partitions.ErrNotReady, z.Reason))
+	switch q.(type) {
+	case *fetchRequest, *offsetsRequest:
+		// The others may have trimmed, expired or compacted records that this replica still has. The
+		// catalog's readers are brokers, which can use any committed prefix.
+		if len(p.others()) > 0 && p.partition != catalog.Partition() {
+			q.reject(fmt.Errorf("%w: this replica is damaged, and waits for a repair from the other replicas: %v",
+				partitions.ErrNotReady, z))
 			return
 		}
+	}
+	switch q := q.(type) {
+	case *fetchRequest:
 		a, read := z.Fetch(q.Fetch)
 		if read == nil {
 			q.respond(a)

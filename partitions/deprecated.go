@@ -28,3 +28,14 @@ type Scratch interface {
 	Get() *[]byte
 	Put(*[]byte)
 }
+
+// Compacted reports whether the log is known to have had a compaction point.
+//
+// Deprecated: What a quarantined replica may serve does not depend on compaction.
+func (q *Quarantine) Compacted() bool {
+	if q.log == nil {
+		return false
+	}
+	newest := q.log.Recovered().Newest
+	return ManifestOf(q.log).Through > 0 || newest != nil && newest.Compaction.Through > 0
+}

@@ -82,15 +82,6 @@ func (q *Quarantine) Amnesic() bool {
 // Diverged reports whether the log contradicts its leader's. None of it may then be served.
 func (q *Quarantine) Diverged() bool { return errors.Is(q.Reason, ErrDiverged) }
 
-// Compacted reports whether the log is known to have had a compaction point.
-func (q *Quarantine) Compacted() bool {
-	if q.log == nil {
-		return false
-	}
-	newest := q.log.Recovered().Newest
-	return ManifestOf(q.log).Through > 0 || newest != nil && newest.Compaction.Through > 0
-}
-
 // String returns the reason for an operator. It omits the partition, whose name is shown beside it.
 func (q *Quarantine) String() string {
 	if q.Diverged() { // without details, so that a broker reports all such replicas in one line

@@ -5,7 +5,6 @@ import (
 	"slices"
 	"time"
 
-	"troupe/partitions"
 	"troupe/partitions/batch"
 	"troupe/partitions/catalog"
 	"troupe/partitions/id"
@@ -14,26 +13,15 @@ import (
 
 // This file has what each checker forgets in a long run. See longRun.review.
 
-// fronts returns the lowest first entry of each partition's logs that were used since a time, or that
-// may be quarantined. Those apply nothing, but serve their old records while there is no leader.
+// fronts returns the lowest first entry of each partition's logs that were used since a time.
 func (l *ReplicaChecker) fronts(since time.Duration) map[id.Partition]id.Index {
 	fronts := map[id.Partition]id.Index{}
-	for r, c := range l.replicas { // any order: the lowest counts
-		if h := l.world.damageMap.byReplica[r]; h != nil && h.unhealthy && l.assigned(c.partition, r) {
-			c.used = l.world.scheduler.Now()
-		}
+	for _, c := range l.replicas { // any order: the lowest counts
 		if front, known := fronts[c.partition]; c.used >= since && (!known || c.first < front) {
 			fronts[c.partition] = c.first
 		}
 	}
 	return fronts
-}
-
-// assigned reports whether the newest catalog has a replica.
-func (l *ReplicaChecker) assigned(p id.Partition, r id.Replica) bool {
-	t := l.world.compaction.topic(p.Topic)
-	return t != nil && int(p.Number) < len(t.Partitions) &&
-		slices.ContainsFunc(t.Partitions[p.Number].All(), func(x partitions.Placed) bool { return x.Replica == r })
 }
 
 // forgetBelow drops the entries that precede both the front of all logs and the log start offset,
