@@ -46,4 +46,5 @@ func (r *Replica) LimitReplay() {
 		r.wantCheckpointSoon()
 		r.considerCheckpoint()
 	}
+	r.checkErasure()
 }

@@ -75,6 +75,9 @@ type Write struct {
 	HardState HardState
 	// Changed says that HardState differs from that of the previous write.
 	Changed bool
+	// SegmentMillis, unless it is 0, asks for a new segment before a batch whose append time is
+	// further than this from that of the segment's first batch.
+	SegmentMillis int64
 }
 
 // Log is one replica's persistent storage: its entries, vote and checkpoints. Package wal

@@ -96,6 +96,9 @@ type Limits struct {
 	ComparisonHoldSeconds int
 	// TierSegmentBytes is the max size of a tiered segment, approximately; default 64 MiB.
 	TierSegmentBytes int
+	// MinSegmentMillis is the shortest span after which segment.ms closes a segment of the log;
+	// default 15 s.
+	MinSegmentMillis int
 }
 
 // DefaultLimits has the values for zero fields of Limits.
@@ -111,6 +114,7 @@ var DefaultLimits = Limits{
 
 	ComparisonHoldSeconds: 3600,
 	TierSegmentBytes:      64 << 20,
+	MinSegmentMillis:      15_000,
 }
 
 // Replica is one copy of a partition: a Raft group member, with the partition's offsets, producers
@@ -263,6 +267,7 @@ func (l Limits) orDefaults() Limits {
 	fill(&l.ComparisonHoldSeconds, DefaultLimits.ComparisonHoldSeconds)
 	fill(&l.TrimDelayTicks, DefaultLimits.TrimDelayTicks)
 	fill(&l.TierSegmentBytes, DefaultLimits.TierSegmentBytes)
+	fill(&l.MinSegmentMillis, DefaultLimits.MinSegmentMillis)
 	return l
 }
 
@@ -417,6 +422,7 @@ func (r *Replica) Rest() {
 	r.log.tail.recent = r.log.tail.first
 	r.trimming.start, r.trimming.saved = 0, 0
 	r.checkpointQueueEntries()
+	r.checkErasure()
 	r.considerTrim()
 	r.checkpointForTrim()
 }

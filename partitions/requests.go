@@ -200,6 +200,7 @@ type Trim struct {
 	tier     tier.State // as of a durable checkpoint
 
 	compacted bool        // records below End are dropped, too
+	roll      bool        // the active segment is closed first
 	prepared  *Checkpoint // the new base, if Prepare has computed it
 	read      int64       // bytes of payload
 
@@ -278,6 +279,7 @@ type Settings struct {
 	Compaction    CompactionSettings
 	Writers       Writers
 	Tiering       TierSettings
+	SegmentMillis int64 // segment.ms, or 0 for its default
 
 	// The gateway applies the rest, because a replica does not decode records.
 

@@ -26,6 +26,7 @@ type trimming struct {
 
 	compacted compactedTrim
 	pace      trimPace
+	erasure   erasure
 }
 
 // trimBytes bounds how much of the log one Trim drops. Appends wait while it removes the files, so
@@ -50,8 +51,9 @@ func (r *Replica) considerTrim() {
 	if trim.End > trim.required {
 		delay = min(delay, tierTrimDelayTicks)
 	}
+	erases := t.erasure.start(&trim, r.checkpoint.saved)
 	// Segments of queue entries can become obsolete while the log start stays.
-	if r.checkpoint.start > t.start || t.compacted.extend(&trim, r, delay, r.full != nil) ||
+	if erases || r.checkpoint.start > t.start || t.compacted.extend(&trim, r, delay, r.full != nil) ||
 		trim.End <= trim.Start && r.checkpoint.saved > t.saved && r.hasQueueEntries() {
 		t.pending, t.start, t.saved = true, r.checkpoint.start, r.checkpoint.saved
 		trim.maxIndex = trim.Below
@@ -164,6 +166,9 @@ func (r *Replica) Trimmed(base *Checkpoint) {
 // there is nothing to drop. It reads the dropped entries only if no summary has the new base.
 // Errors are the log's, or ErrDamaged if such an entry is corrupt. That entry is then kept.
 func (t *Trim) Run(log Log) (*Checkpoint, error) {
+	if err := t.rollDeleted(log); err != nil {
+		return t.Base, err
+	}
 	end, err := log.FrontEnd(t.limit(), t.Below)
 	if err != nil || end <= t.Base.Index {
 		return t.Base, err

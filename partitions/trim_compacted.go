@@ -62,6 +62,9 @@ func (t *Trim) Compacted() bool { return t.compacted }
 // Prepare does the reading for Run, and returns how many bytes it read, but at least 1. Unlike Run it
 // may be called while the log is written. It returns 0 if there is nothing to drop.
 func (t *Trim) Prepare(log Log) (bytes int64, err error) {
+	if err := t.rollDeleted(log); err != nil {
+		return 0, err
+	}
 	if store := StoreOf(log); store != nil && t.compacted {
 		if err := store.Roll(t.End); err != nil {
 			return 0, err

@@ -147,6 +147,7 @@ func (r *Replica) submit(w Write, p pendingWrite) {
 	}
 	w.HardState, w.Changed = r.writes.state, r.writes.deferred || r.writes.elected || commit > r.writes.writtenCommit
 	w.HardState.Commit = commit
+	w.SegmentMillis = r.segmentMillis()
 	if len(r.writes.withheld) > 0 && w.Snapshot == nil {
 		w.Entries = append(r.writes.withheld, w.Entries...)
 	}

@@ -44,7 +44,8 @@ func (l *Log) TryCommit(writes []partitions.Write, done func(error)) bool {
 	}
 	defer l.unlock()
 	length, small := l.recordLength(writes)
-	if !small || l.bypassesJournal(length) || !l.mayDefer(length) || !l.reserveDeferred(length) {
+	if !small || l.bypassesJournal(length) || !l.mayDefer(length) || !l.withinSpan(writes) ||
+		!l.reserveDeferred(length) {
 		return false
 	}
 	b := bufferPool.Get().(*buffers)

@@ -333,6 +333,10 @@
 //
 // Each group starts at a new block, so writing it cannot tear an earlier group.
 //
+// Deleted records are erased by overwriting released generations with zeros (journal_erase.go). No
+// replay reads those, and they share no block with a generation in use. So a crash may leave any part
+// of them, and the start that follows removes both files.
+//
 // # Sharing a slow device
 //
 // These mechanisms decide when bytes reach the device. None of them makes anything durable, so a wrong
@@ -423,7 +427,7 @@
 // write from damage. Both are pure, and the simulator's disk uses them too.
 //
 //   - Writing: log.go appends and syncs, group_sync.go shares syncs among logs, and tail.go
-//     supplies tidwall's buffers.
+//     supplies tidwall's buffers. segment_span.go starts segments by age.
 //   - Opening and repair: open.go recovers a log after a crash. fill.go restores damaged entries,
 //     as planned by segment_repair.go.
 //   - Removing entries: truncate.go removes a suffix, drop_front.go removes a deleted prefix, and
@@ -443,7 +447,7 @@
 //   - The commit journal: journal_format.go defines its format, journal_log.go decides what goes
 //     into it, journal.go forms the groups, journal_flush.go frees its space, and journal_replay.go
 //     and journal_recovery.go replay it. deferred.go and journal_behind.go defer appends.
-//     journal_size.go decides how large it grows.
+//     journal_size.go decides how large it grows, and journal_erase.go clears deleted records.
 //   - Offline tools: offline_inspect.go inspects a log that no broker has open, offline_loss.go
 //     computes what its damage costs, offline_repair.go repairs it, and offline_compacted*.go do
 //     all three for compacted segments.

@@ -20,7 +20,8 @@ import (
 // tidwall's TruncateFront is never called: it rewrites a segment, unlinks before it renames, and
 // does not fsync the directory. tidwall's handle stays open and still lists the dropped segments.
 // That is safe because it uses the list only to read and to truncate, which this package never has
-// it do. Appends, rolls, fsyncs and LastIndex use only the last segment, which is never dropped.
+// it do. Appends, rolls, fsyncs and LastIndex use only the last segment, which is never dropped:
+// if all its records are deleted, the replica first has it closed (Roll).
 
 // FrontEnd implements partitions.Log. It may read segments whose bounds are unknown.
 func (l *Log) FrontEnd(start id.Offset, below id.Index) (id.Index, error) {
@@ -68,6 +69,7 @@ func (l *Log) DropFront(base *partitions.Checkpoint) error {
 		panic(&partitions.InvariantError{Invariant: "a base checkpoint must cover only durable entries", Got: base.Index, Want: l.durable})
 	}
 	gone := l.obsoleteSegments(base)
+	l.eraseJournaled(len(gone)) // first, because the next open finishes a drop that fails
 	if err := l.checkpoints.saveBase(base); err != nil {
 		return l.replaceFailed("base", err)
 	}

@@ -20,6 +20,8 @@ type sparse struct {
 	points []point
 	marks  []mark
 	expiry expiryTable
+	// firstAppended is the append time of the first batch, or 0.
+	firstAppended id.Timestamp
 	bounds
 }
 
@@ -52,6 +54,7 @@ type point struct {
 type span struct {
 	base, next id.Offset
 	newest     id.Timestamp
+	appended   id.Timestamp // 0 for a gap
 }
 
 // spanOf returns the span of a batch or a gap. ok is false if the entry has no offsets.
@@ -72,7 +75,8 @@ func batchSpan(e *partitions.Entry) (s span, ok bool) {
 	if err != nil {
 		return span{}, false // it was written that way, since the frame's checksum verified
 	}
-	return span{base: h.BaseOffset, next: h.NextOffset(), newest: partitions.RetentionTime(&h, e.AppendTime)}, true
+	newest := partitions.RetentionTime(&h, e.AppendTime)
+	return span{base: h.BaseOffset, next: h.NextOffset(), newest: newest, appended: e.AppendTime}, true
 }
 
 // add indexes a batch. Batches must be added in segment order.
@@ -87,6 +91,9 @@ func (x *sparse) add(at int64, index id.Index, s span) {
 		x.base, x.newest, x.hasOffsets = s.base, s.newest, true
 	}
 	x.next, x.newest = s.next, max(x.newest, s.newest)
+	if x.firstAppended == 0 {
+		x.firstAppended = s.appended
+	}
 	x.damagedEnd = false
 	x.expiry.add(s)
 }

@@ -45,6 +45,9 @@ func (l *Log) install(w *partitions.Write) error {
 			return err
 		}
 	}
+	if l.phase != PhaseEmpty {
+		l.eraseJournaled(len(l.segments))
+	}
 	if err := l.checkpoints.writeFreeing(snapshotName(c.Index), c); err != nil {
 		return err
 	}

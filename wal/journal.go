@@ -67,6 +67,7 @@ type journal struct {
 	committing    bool
 	stalled       atomic.Bool // may be read without mu; set only while flusher.busy is
 	flusher       journalFlusher
+	eraser        journalEraser
 	behind        writeBehind
 	writeback     writeback
 	saturation    saturation
@@ -104,6 +105,7 @@ type journalGroup struct {
 // journalCommit is a Log.Commit that waits for the journal.
 type journalCommit struct {
 	log      *Log
+	segment  *segment // that has its bytes
 	done     func(error)
 	at       int // of its record in the group
 	sequence uint64
@@ -242,7 +244,9 @@ func (j *journal) writeGroup() (g *journalGroup, durable bool) {
 	}
 	for i := range g.commits {
 		g.commits[i].member.recorded(j.current, g.commits[i].sequence, j.hurries())
+		g.commits[i].segment.generation.Store(j.current)
 	}
+	j.eraser.written(j.current, int64(j.writer.next.block)*journalBlock, j.flusher.now)
 	j.saturation.groups++
 	j.saturation.bytes += bytes
 	j.stats.Syncs++

@@ -86,6 +86,10 @@ func (w *journalWorkload) step() {
 	case n < 2:
 		w.now += defaultJournalAge
 		w.directory.TickJournal(w.now)
+	case n < 6:
+		w.directory.journal.erase(allGenerations)
+		w.now += defaultJournalAge / eraseDelayShare
+		w.directory.TickJournal(w.now)
 	case m.pending:
 	case l == nil:
 		w.reopen(i)
@@ -134,12 +138,13 @@ func (w *journalWorkload) nextWrite(m *modelledLog) (write partitions.Write) {
 	for range entries {
 		size := []int{100, 300, 700, 2500}[w.random.IntN(4)]
 		e := partitions.Entry{
-			Index: next.last() + 1, Term: next.state.Term, Type: partitions.EntryBatch,
+			Index: next.last() + 1, Term: next.state.Term, Type: partitions.EntryBatch, AppendTime: id.Timestamp(next.last()),
 			Payload: makeBatch(2*id.Offset(next.last()), 2, id.Timestamp(w.random.Int64()), size),
 		}
 		next.entries, write.Entries = append(slices.Clip(next.entries), e), append(write.Entries, e)
 	}
 	write.HardState, write.Changed, m.offered = next.state, true, next
+	write.SegmentMillis = 12
 	return write
 }
 

@@ -42,8 +42,8 @@ type journalFlusher struct {
 }
 
 // TickJournal lets the commit journal write what Log.TryCommit has deferred, flush logs whose records
-// are old, and retry what has failed. Call it about twice a second, with a reading of a monotonic
-// clock. It does not block.
+// are old, erase deleted records, and retry what has failed. Call it about twice a second, with a
+// reading of a monotonic clock. It does not block.
 func (d *Directory) TickJournal(now time.Duration) {
 	j, load := d.journal, d.device.Load(now)
 	j.mu.Lock()
@@ -59,10 +59,12 @@ func (d *Directory) TickJournal(now time.Duration) {
 		j.resume()
 	}
 	j.startWriteBehind()
+	j.startErasing()
 	if len(j.members) == 0 {
 		f.rotatedAt = now
 	}
-	due := !j.accepting || j.current != j.state.Generation || j.diskIsFull() || now-f.rotatedAt >= j.age
+	due := !j.accepting || j.current != j.state.Generation || j.diskIsFull() || now-f.rotatedAt >= j.age ||
+		j.eraser.awaitsRelease(j.current, now-j.age)
 	if j.state.ID != 0 && due && now >= f.retryAt {
 		j.startMaintenance()
 	}
@@ -180,6 +182,7 @@ func (j *journal) create() error {
 	defer j.mu.Unlock()
 	j.writer, j.state, j.current, j.accepting, j.full = w, state, state.Generation, err == nil, false
 	j.grownTo = 0
+	clear(j.eraser.extents[:])
 	return err
 }
 

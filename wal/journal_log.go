@@ -100,7 +100,8 @@ func (l *Log) submitAppended(writes []partitions.Write, length int, done func(er
 // submit passes a record to the journal, and reports whether it took it. appendBytes must append the
 // record's length bytes.
 func (l *Log) submit(r *JournalRecord, length int, done func(error), appendBytes func([]byte) []byte) bool {
-	submitted := r.Sequence != 0 && l.journal.submit(journalCommit{log: l, done: done}, r, length, appendBytes)
+	c := journalCommit{log: l, segment: l.segments[len(l.segments)-1], done: done}
+	submitted := r.Sequence != 0 && l.journal.submit(c, r, length, appendBytes)
 	if submitted {
 		l.journaled = journaled{sequence: r.Sequence, last: r.Last, state: r.HardState}
 	}

@@ -26,6 +26,7 @@ type Log struct {
 	level        *featureLevel
 	journal      *journal      // nil for the catalog, and for a log that is opened offline
 	pacer        *device.Pacer // nil for a log that is opened offline
+	openedIn     uint64        // the journal's generation when the log was opened
 	recovered    partitions.Recovered
 	// onRelease is called once, when the log is closed, with the error that poisoned it, if any,
 	// and its durable index.
@@ -102,6 +103,7 @@ type buffers struct {
 	batch  tidwall.Batch
 	bytes  int // in batch
 	places []place
+	span   segmentSpan // of the last segment with the staged entries; valid if there are any
 }
 
 func (b *buffers) reset() {
@@ -180,6 +182,9 @@ func (l *Log) append(writes []partitions.Write) error {
 			}
 			if l.phase == PhaseEmpty {
 				panic(&partitions.InvariantError{Invariant: "an empty log must begin with a snapshot", Got: e.Index, Want: 0})
+			}
+			if err := l.limitSpan(b, &w, e); err != nil {
+				return err
 			}
 			next++
 			b.places = append(b.places, l.encode(&b.batch, e))

@@ -315,7 +315,7 @@ func (o *opening) log() *Log {
 	l := &Log{
 		sys: o.sys, directory: o.directory, owner: o.owner, segmentBytes: o.segmentBytes, awake: o.awake,
 		recovered: o.recovered, checkpoints: o.checkpoints, state: o.recovered.HardState,
-		phase: o.slot.Phase, level: o.level, journal: o.journal, pacer: o.pacer,
+		phase: o.slot.Phase, level: o.level, journal: o.journal, pacer: o.pacer, openedIn: o.journal.generation(),
 		last: o.verdict.Last, durable: o.verdict.Last,
 	}
 	l.begin, l.commit, l.requiredEnd = o.firsts[0], l.state.Commit, o.requiredEnd

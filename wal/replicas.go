@@ -227,5 +227,6 @@ func (d *Directory) unregister(p id.Partition, r id.Replica) error {
 	delete(d.opened, r)
 	d.mu.Unlock()
 	d.journal.forget(r)
+	d.journal.erase(allGenerations)
 	return nil
 }

@@ -22,6 +22,8 @@ type segment struct {
 	// clean is where the pages begin that are neither on the device nor queued for writeback. It is only
 	// a hint. Guarded by Log.writing.
 	clean int64
+	// generation is the newest one of the journal that has bytes of the segment, since the log opened.
+	generation atomic.Uint64
 	// bytesBefore and batchBytesBefore are running totals over the earlier segments, including dropped ones.
 	// Guarded by Log.mu.
 	bytesBefore, batchBytesBefore int64

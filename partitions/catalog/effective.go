@@ -32,6 +32,9 @@ func (t *Topic) Effective() partitions.Settings {
 	if v, ok := t.override(maxDecompressedBytes); ok {
 		e.MaxRecordBytes = int(storedNumber(v))
 	}
+	if v, ok := t.override(segmentMillis); ok {
+		e.SegmentMillis = storedNumber(v)
+	}
 	e.Compression, e.Recompress = t.compression()
 	e.RequireKey, e.Writers = t.Compacted(), t.Restore.writers()
 	if e.RequireKey && !t.Restore.suspendsCompaction() {

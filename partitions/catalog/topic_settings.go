@@ -149,8 +149,9 @@ var compactionSettings = []Setting{
 	},
 	{
 		Name: segmentMillis, Unit: "ms", Range: "1 or more, such as 1h", Default: strconv.Itoa(7 * day),
-		Description: "age at which a record becomes eligible for compaction; values above 5 minutes are treated as 5 " +
-			"minutes; also how long a tiered segment waits to fill, up to a day; no effect on retention",
+		Description: "longest time between the appends to one log segment (at least 15 s), which bounds how long " +
+			"expired records stay on disk; also the age at which a record becomes eligible for compaction (at most 5 " +
+			"minutes), and how long a tiered segment waits to fill (at most a day)",
 		Synonym: "log.roll.ms", Common: true, min: 1, max: math.MaxInt64, since: Retention,
 		released: &releasedRange{min: 60_000, max: math.MaxInt64},
 	},
