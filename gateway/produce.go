@@ -50,6 +50,12 @@ func (s *Session) produce(c call, r *protocol.ProduceRequest, seen exchange.Cata
 		c.reject(s.clientError(subject(r.Topic), err))
 		return
 	}
+	if r.DeleteKey {
+		if e := checkKeyDeletion(r); e != nil {
+			c.reject(e)
+			return
+		}
+	}
 	resp := &protocol.ProduceResponse{TopicID: topic.ID, Partitions: make([]protocol.ProducedPartition, len(r.Partitions))}
 	now := s.broker.Now()
 	all := exchange.NewGatherParts(len(r.Partitions), func(last exchange.Part) {
@@ -84,6 +90,9 @@ func (s *Session) produce(c call, r *protocol.ProduceRequest, seen exchange.Cata
 			} else if produced.Term = a.Term; r.Acks != protocol.AcksNone {
 				produced.BaseOffset, produced.AppendTime, produced.Duplicate = a.Base, a.AppendTime, a.Duplicate
 				produced.LogStart, produced.HighWatermark = a.LogStart, a.HighWatermark
+			}
+			if r.DeleteKey {
+				s.auditKeyDeletion(r.Topic, req.Partition, a)
 			}
 			all.DonePart(exchange.AppendedPart(r.Topic, req.Partition, a))
 		}

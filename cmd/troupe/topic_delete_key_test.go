@@ -39,3 +39,23 @@ func TestDeleteKeyOfAnyPartitioner(t *testing.T) {
 		t.Errorf("compaction has kept %q, want %q", got, want)
 	}
 }
+
+func TestDeleteKeyStartsACompaction(t *testing.T) {
+	testenv.Long(t)
+	b := troupetest.Start(t, troupetest.WithCompactedTopic("accounts", 1),
+		troupetest.WithUser("ann", "open sesame", "all topic:accounts"),
+		troupetest.WithUser("ben", "open sesame", "read,write topic:accounts"))
+	at := "--broker=" + b.Addr()
+	t.Setenv("TROUPE_PASSWORD", "open sesame")
+	must(t, "a:private\nb:private\nc:public\n", at, "--user=ann", "produce", "accounts", "--key-delimiter=:")
+	runCases(t, at, []commandCase{
+		{"--user=ben topic delete-key accounts a", cli.ExitOK, "needs the alter permission"},
+		{"--user=ann topic delete-key accounts a", cli.ExitOK, "started the compaction"},
+		{"--user=ann topic delete-key accounts b --output json", cli.ExitOK, `"compaction": "started"`},
+	})
+	awaitMatch(t, at+" --user=ann consume accounts --until=end", `^\s*public\s*$`)
+	runCases(t, at, []commandCase{
+		{"--user=ann topic alter accounts --set min.compaction.lag.ms=1h", cli.ExitOK, ""},
+		{"--user=ann topic delete-key accounts c", cli.ExitOK, "delays their compaction"},
+	})
+}

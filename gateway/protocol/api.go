@@ -124,7 +124,7 @@ var apis = []struct {
 	{APICompareReplicas, "CompareReplicas", 2, func() Message { return new(CompareReplicasRequest) }, func() Message { return new(CompareReplicasResponse) }},
 	{APIAddPartitions, "AddPartitions", 1, func() Message { return new(AddPartitionsRequest) }, func() Message { return new(AddPartitionsResponse) }},
 	{APIInitProducer, "InitProducer", 1, func() Message { return new(InitProducerRequest) }, func() Message { return new(InitProducerResponse) }},
-	{APIProduce, "Produce", 2, func() Message { return new(ProduceRequest) }, func() Message { return new(ProduceResponse) }},
+	{APIProduce, "Produce", 3, func() Message { return new(ProduceRequest) }, func() Message { return new(ProduceResponse) }},
 	{APIFetch, "Fetch", 3, func() Message { return new(FetchRequest) }, func() Message { return new(FetchResponse) }},
 	{APIListOffsets, "ListOffsets", 2, func() Message { return new(ListOffsetsRequest) }, func() Message { return new(ListOffsetsResponse) }},
 	{APIDeleteRecords, "DeleteRecords", 2, func() Message { return new(DeleteRecordsRequest) }, func() Message { return new(DeleteRecordsResponse) }},

@@ -22,6 +22,8 @@ type ProduceRequest struct {
 	// TransactionalID adds the batches to that id's transaction, and opens one if necessary. It must
 	// be set if and only if the batches are transactional.
 	TransactionalID string
+	// DeleteKey has the write recorded in the audit log. Each partition's Records must be one tombstone.
+	DeleteKey bool
 }
 
 // ProducePartition is the data for one partition: Batch, or Records if Batch is nil.
@@ -61,11 +63,18 @@ func (*ProduceRequest) API() API { return APIProduce }
 func (*ProduceResponse) API() API { return APIProduce }
 
 func (m *ProduceRequest) encode(w *writer) {
+	n := 4
+	if m.DeleteKey {
+		n++
+	}
 	if m.TransactionalID == "" {
-		w.fields(4)
+		w.fields(n)
 	} else {
-		w.fields(5)
+		w.fields(n + 1)
 		w.putStr("transactional_id", m.TransactionalID)
+	}
+	if m.DeleteKey {
+		w.putBool("delete_key", true)
 	}
 	w.putStr("topic", m.Topic)
 	w.putUint("topic_id", uint64(m.TopicID))
@@ -84,6 +93,8 @@ func (m *ProduceRequest) decode(r *reader) {
 			m.TopicID = r.topicID()
 		case "transactional_id":
 			m.TransactionalID = r.str()
+		case "delete_key":
+			m.DeleteKey = r.bool()
 		case "acks":
 			m.Acks = Acks(r.int(-1, 1))
 		case "partitions":

@@ -141,7 +141,7 @@ func samples() []sample {
 			Replicas: []ComparedReplica{{Node: node, Replica: 6, Verdict: "differs", Index: 80, Offset: 70}, {Node: other, Replica: 7, Verdict: "uncompared", Offset: NoOffset, Reason: "away"}}}},
 		{"InitProducerRequest", &InitProducerRequest{}},
 		{"InitProducerResponse", &InitProducerResponse{Producer: 4000, Epoch: 1}},
-		{"ProduceRequest", &ProduceRequest{Topic: "orders", TopicID: 17, Acks: AcksLeader, TransactionalID: "copier", Partitions: []ProducePartition{
+		{"ProduceRequest", &ProduceRequest{Topic: "orders", TopicID: 17, Acks: AcksLeader, TransactionalID: "copier", DeleteKey: true, Partitions: []ProducePartition{
 			{Partition: 3, Batch: large, ExpectEnd: 70},
 			{Partition: 4, Records: sampleRecords(), ExpectEnd: NoOffset}}}},
 		{"ProduceResponse", &ProduceResponse{TopicID: 17, Partitions: []ProducedPartition{

@@ -2,7 +2,9 @@ package topic
 
 import (
 	"context"
+	"errors"
 	"fmt"
+	"maps"
 	"slices"
 	"strconv"
 	"strings"
@@ -25,11 +27,15 @@ func topicDeleteKeyCommand(s *cli.Session) *cobra.Command {
 	command := &cobra.Command{
 		Use:   "delete-key TOPIC KEY",
 		Short: "Delete a key from a compacted topic",
-		Long: `Write a tombstone to every partition in which the key has a value. Compaction then removes those values.
+		Long: `Write a tombstone to every partition in which the key has a value, and start the compaction that removes
+those values. The broker records the deletion in its audit log.
 
 Clients map keys to partitions in different ways, and adding partitions changes the mapping. So the command reads
 the whole topic to find the key, and needs both the read and the write permission. It waits for open transactions
 that may hide a value, and fails without writing if they do not end in time.
+
+Starting the compaction needs the alter permission. Without it, the command writes the tombstones and says that
+consumers can still read the old values. To wait for the compaction, run "troupe topic compact".
 
 The exit code is 0 if the key is now deleted or already was, and 3 if the topic has no record with the key. After a
 failure, it is safe to run the command again.`,
@@ -49,7 +55,7 @@ failure, it is safe to run the command again.`,
 					return err
 				}
 				return result.print(s, arguments[1], flags.ifExists)
-			}, client.WithDeliveryTimeout(cli.RequestTimeout))
+			})
 		},
 	}
 	f := command.Flags()
@@ -65,7 +71,15 @@ type keyDeletion struct {
 	Found      bool    `json:"found"`      // the key had a value or a tombstone
 	Partitions []int32 `json:"partitions"` // in which it had a value; ascending
 	DryRun     bool    `json:"dry_run"`
+	Compaction string  `json:"compaction,omitempty"` // empty if none was needed
 }
+
+// Values of keyDeletion.Compaction.
+const (
+	compactionStarted       = "started"
+	compactionDeferred      = "deferred" // a tombstone is too new to be compacted
+	compactionNotAuthorized = "not_authorized"
+)
 
 func deleteKey(ctx context.Context, broker *client.Client, topic string, key []byte,
 	dryRun bool) (*keyDeletion, error) {
@@ -82,35 +96,79 @@ func deleteKey(ctx context.Context, broker *client.Client, topic string, key []b
 		return nil, fmt.Errorf("key not deleted: %w", err)
 	}
 	result := &keyDeletion{Topic: topic, Found: len(found) > 0, Partitions: []int32{}, DryRun: dryRun}
-	var tombstones []*client.Record
+	tombstones := map[int32]client.Offset{}
 	for i := range found {
-		if r := &found[i]; r.Value != nil {
-			tombstones, result.Partitions = append(tombstones, tombstoneFor(r)), append(result.Partitions, r.Partition)
+		r := &found[i]
+		tombstones[r.Partition] = r.Offset
+		if r.Value == nil {
+			continue
+		}
+		if result.Partitions = append(result.Partitions, r.Partition); dryRun {
+			continue
+		}
+		tombstones[r.Partition], err = broker.DeleteKey(ctx, topic, r.Partition, r.Key, keySchemaHeaders(r)...)
+		if err != nil {
+			return nil, fmt.Errorf("the key may still have a value: %w", err)
 		}
 	}
 	slices.Sort(result.Partitions)
-	if dryRun || len(tombstones) == 0 {
-		return result, nil
-	}
-	if err := broker.ProduceSync(ctx, tombstones...); err != nil {
-		return nil, fmt.Errorf("the key may still have a value: %w", err)
-	}
-	return result, nil
-}
-
-// tombstoneFor returns the record that deletes r. It keeps a header that names the key's schema,
-// without which consumers could not decode the key.
-func tombstoneFor(r *client.Record) *client.Record {
-	tombstone := &client.Record{Topic: r.Topic, Key: r.Key}
-	for _, h := range r.Headers {
-		if h.Key == schemaclient.Key.Header() {
-			tombstone.Headers = append(tombstone.Headers, h)
+	for i := range described.Partitions { // an earlier tombstone needs a compaction too, unless it has had one
+		if p := &described.Partitions[i]; p.Compaction != nil && p.Compaction.End > tombstones[p.Partition] {
+			delete(tombstones, p.Partition)
 		}
 	}
-	return tombstone.ToPartition(r.Partition)
+	if !dryRun && len(tombstones) > 0 {
+		result.Compaction, err = compactThrough(ctx, broker, topic, tombstones)
+	}
+	return result, err
+}
+
+// compactThrough starts to compact the partitions that have tombstones at the given offsets, and
+// returns keyDeletion.Compaction.
+func compactThrough(ctx context.Context, broker *client.Client, topic string,
+	tombstones map[int32]client.Offset) (string, error) {
+	points, err := broker.Compact(ctx, topic, slices.Sorted(maps.Keys(tombstones))...)
+	if errors.Is(err, client.CodeNotAuthorized) {
+		return compactionNotAuthorized, nil
+	}
+	if err != nil {
+		return "", fmt.Errorf("the key is deleted, but its old values are still readable; run the command again: %w", err)
+	}
+	for partition, offset := range tombstones {
+		if points[partition] <= offset {
+			return compactionDeferred, nil
+		}
+	}
+	return compactionStarted, nil
+}
+
+// keySchemaHeaders returns the headers that name the schema of r's key. Without them, consumers could
+// not decode the key of its tombstone.
+func keySchemaHeaders(r *client.Record) (headers []client.Header) {
+	for _, h := range r.Headers {
+		if h.Key == schemaclient.Key.Header() {
+			headers = append(headers, h)
+		}
+	}
+	return headers
+}
+
+// printCompaction says what happens to the old values.
+func (d *keyDeletion) printCompaction(s *cli.Session) {
+	switch d.Compaction {
+	case compactionStarted:
+		fmt.Fprintln(s.Problems, "started the compaction that removes the key's old values")
+	case compactionDeferred:
+		fmt.Fprintf(s.Problems, "the key's old values are still readable, because min.compaction.lag.ms or an open "+
+			"transaction delays their compaction; run `troupe topic compact %s` when that has ended\n", d.Topic)
+	case compactionNotAuthorized:
+		fmt.Fprintf(s.Problems, "the key's old values are still readable, because starting a compaction needs the alter "+
+			"permission on the topic; ask a user who has it to run `troupe topic compact %s`\n", d.Topic)
+	}
 }
 
 func (d *keyDeletion) print(s *cli.Session, key string, ifExists bool) error {
+	defer d.printCompaction(s)
 	switch {
 	case !d.Found && !ifExists:
 		return cli.Exitf(cli.ExitKeyMissing, "key %q not found in topic %s; if the keys are binary or have a schema, "+
