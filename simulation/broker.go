@@ -206,7 +206,8 @@ func (b *Broker) begin() error {
 		Replicas: partitions.Limits{
 			TailBytes: w.options.Tail, CheckpointBytes: w.options.Checkpoint, UncommittedBytes: w.options.UncommittedBytes,
 			AbortedRanges: w.options.Transactions.AbortedRanges, TierSegmentBytes: w.options.Tiering.SegmentBytes,
-			Compaction: w.options.CompactionLimits, TrimDelayTicks: int(w.options.TrimDelay.Milliseconds() / partitions.TickMillis),
+			MinSegmentMillis: int(w.options.RestAfter.Milliseconds()),
+			Compaction:       w.options.CompactionLimits, TrimDelayTicks: int(w.options.TrimDelay.Milliseconds() / partitions.TickMillis),
 		},
 	}
 	b.applySizes(&options.Limits, &options.Seams.Pool.(*Pool).queue)

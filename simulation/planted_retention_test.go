@@ -1,6 +1,7 @@
 package simulation
 
-// Bugs that delete records or state which retention should keep. `make planted` looks for them.
+// Bugs that delete records or state which retention should keep, or keep what it has deleted.
+// `make planted` looks for them.
 var plantedInRetention = []bug{
 	{
 		name: "retention.ms=-1 becomes a limit under compact,delete",
@@ -35,5 +36,20 @@ var plantedInRetention = []bug{
 		name:    "records expire without a grace period",
 		changes: []change{{"partitions/retention.go", "s.until, retention.Grace())", "s.until, 0)"}},
 		found:   []string{"deleted-unread"},
+	},
+	{
+		name:    "erasure skips the last segment",
+		changes: []change{{"partitions/trim_erasure.go", "if !t.roll {", "if true {"}},
+		found:   []string{"not-erased"}, nodes: "1", disk: "real",
+	},
+	{
+		name:    "erasure skips the journal",
+		changes: []change{{"wal/journal_flush.go", "j.startErasing()", ""}},
+		found:   []string{"not-erased"}, nodes: "1", disk: "real",
+	},
+	{
+		name:    "erasure does not wait for the journal's release",
+		changes: []change{{"wal/journal_erase.go", "x.generation < needed &&", ""}},
+		found:   []string{"ack-before-durable", "entry-forgotten", "false-damage"}, nodes: "1", disk: "real",
 	},
 }

@@ -18,11 +18,13 @@ type readRecorder struct {
 func (r readRecorder) Fetch(p id.Partition, f partitions.Fetch, done func(partitions.FetchAnswer)) (giveUp func()) {
 	w := r.broker.world
 	check, invoked, step := w.compaction.fetching(p, f.Offset), w.scheduler.Now(), w.trace.steps
+	checkDeleted := w.watchDeleted(p, f.Offset)
 	return r.Router.Fetch(p, f, func(a partitions.FetchAnswer) {
 		if w.leases.readBefore(a.Batches, step) {
 			w.marks.count(MarkReadAhead)
 		}
 		check(&a)
+		checkDeleted(&a)
 		w.tiering.checkFetch(p, f.Offset, &a)
 		w.checkFollowerRead(r.broker, p, f, &a, invoked)
 		r.checkTerm(p, a.Term, a.Err)

@@ -115,7 +115,7 @@ func (d *realDevice) write(s wal.Step, do func() error, err error) error {
 	// The journal is large and synced often, so only what was written is read back.
 	if name := d.nameOf(s.Path); isJournal(name) {
 		p.overwrite(extent{s.At, s.At + int64(len(s.Bytes))})
-		if reusesJournal(p, s.At) {
+		if reusesJournal(p, s.At) && s.Bytes[0] != 0 { // an erasure writes zeros
 			d.reused()
 		}
 	} else {

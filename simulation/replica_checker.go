@@ -33,7 +33,8 @@ type group struct {
 	appending map[attempt]time.Duration
 	// starts has the log start entries that went to a log. One may survive a failed append, and a sole
 	// voter never appends it again.
-	starts []partitions.Entry
+	starts   []partitions.Entry
+	reported reportedStart
 	// committed has the term of each entry that any replica has applied, from entry 1 on, or 0 if
 	// it is unknown.
 	committed   []id.Term

@@ -254,6 +254,7 @@ func (w *World) settle(admin *Admin) {
 		return
 	}
 	w.violate(w.checkHistory(true))
+	w.awaitErasure()
 	w.expireProducers(admin)
 	w.testTokens()
 }
