@@ -1,47 +1,97 @@
 package actors
 
 import (
+	"fmt"
 	"time"
 
+	"troupe/partitions"
 	"troupe/partitions/catalog"
 	"troupe/partitions/id"
 )
 
-// A produce to a topic that was renamed, from feature level 25, with the response of 1:
+// A produce to a topic that was renamed, from feature level 25, or whose name was reused, from level 26.
+// Both have the response of 1:
 //
 //	14   renamed i64 | kind u8: 1, 12 or 32 | the body of that kind
-const reqRenamedProduce = 14
+//	15   reused i64 | the body of 14, in which renamed may be 0
+const (
+	reqRenamedProduce = 14
+	reqReusedProduce  = 15
+)
 
 var renamedProduceKind = requestKind{
 	number: reqRenamedProduce, level: catalog.Renames, ordered: always, writes: always,
 	decode: decodeRenamedProduce, encodeError: produceKind.encodeError,
 }
 
-// renamedProduce is the form in which a produce with partitions.Produce.Renamed is sent to another broker.
-type renamedProduce struct {
-	forwarded
-	renamed id.Timestamp
+var reusedProduceKind = requestKind{
+	number: reqReusedProduce, level: catalog.SafeDeletion, ordered: always, writes: always,
+	decode: decodeRenamedProduce, encodeError: produceKind.encodeError,
 }
 
-func (q renamedProduce) kindNumber() byte { return reqRenamedProduce }
-func (q renamedProduce) size() int        { return 8 + 1 + q.forwarded.size() }
+// renamedProduce is the form in which a produce with partitions.Produce.Renamed or Reused is sent to
+// another broker.
+type renamedProduce struct {
+	forwarded
+	renamed, reused id.Timestamp
+}
+
+func (q renamedProduce) kindNumber() byte {
+	if q.reused != 0 {
+		return reqReusedProduce
+	}
+	return reqRenamedProduce
+}
+
+func (q renamedProduce) size() int {
+	n := 8 + 1 + q.forwarded.size()
+	if q.reused != 0 {
+		n += 8
+	}
+	return n
+}
 
 func (q renamedProduce) appendTo(b []byte, now time.Duration) []byte {
+	if q.reused != 0 {
+		b = appendNumbers(b, int64(q.reused))
+	}
 	return q.forwarded.appendTo(append(appendNumbers(b, int64(q.renamed)), q.forwarded.kindNumber()), now)
 }
 
 func decodeRenamedProduce(in inbound, r frameReader) (q forwarded, err error) {
-	renamed, body := id.Timestamp(r.u64()), r.u8()
-	switch {
-	case renamed > 0 && body == reqTransactionalProduce:
+	first := id.Timestamp(r.u64())
+	renamed, reused := first, id.Timestamp(0)
+	if in.kindNumber == reqReusedProduce {
+		renamed, reused = id.Timestamp(r.u64()), first
+	}
+	switch valid, body := first > 0 && renamed >= 0, r.u8(); {
+	case valid && body == reqTransactionalProduce:
 		q, err = decodeTransactionalProduce(in, r)
-	case renamed > 0 && (body == reqProduce || body == reqLinkedProduce):
+	case valid && (body == reqProduce || body == reqLinkedProduce):
 		q, err = decodeProduceBody(in, r, body)
 	default:
 		err = r.malformed("renamed produce")
 	}
 	if err == nil {
-		q.(*produceRequest).Renamed = renamed
+		produce := q.(*produceRequest)
+		produce.Renamed, produce.Reused = renamed, reused
 	}
 	return q, err
+}
+
+// checkForwardedName rejects a batch from a broker that does not know yet that its topic was renamed. If
+// only the reuse of the name is new, it adds that to the batch.
+func checkForwardedName(s *catalog.State, topic id.TopicID, q forwarded) error {
+	produce, ok := q.(*produceRequest)
+	if !ok || s.Level < catalog.SafeDeletion || s.Undeletions == 0 {
+		return nil
+	}
+	switch t := s.Topics.At(topic); {
+	case t == nil:
+	case produce.Renamed < t.Renamed:
+		return fmt.Errorf("the batch was sent to a former name of topic %v: %w", topic, partitions.ErrNotReady)
+	case produce.AnySequence:
+		produce.Reused = max(produce.Reused, t.Reused)
+	}
+	return nil
 }

@@ -304,7 +304,7 @@ func reencodeResponse(r frameReader) ([]byte, error) {
 		return nil, err
 	}
 	switch q.kindNumber {
-	case reqProduce, reqLinkedProduce, reqRestore, reqTransactionalProduce, reqRenamedProduce:
+	case reqProduce, reqLinkedProduce, reqRestore, reqTransactionalProduce, reqRenamedProduce, reqReusedProduce:
 		a, err := r.produced()
 		return q.produced(a), err
 	case reqFetch:

@@ -52,8 +52,8 @@ func forPeer(q forwarded) forwarded {
 	if ok && produce.Transaction.ID != "" {
 		q = transactionalProduce{produce}
 	}
-	if ok && produce.Renamed != 0 {
-		q = renamedProduce{q, produce.Renamed}
+	if ok && (produce.Renamed != 0 || produce.Reused != 0) {
+		q = renamedProduce{q, produce.Renamed, produce.Reused}
 	}
 	return q
 }

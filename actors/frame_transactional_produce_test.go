@@ -11,7 +11,7 @@ import (
 	"troupe/partitions/transactions"
 )
 
-// transactionalProduceFrames returns samples of requests 14, 32 and 33 and their responses.
+// transactionalProduceFrames returns samples of requests 14, 15, 32 and 33 and their responses.
 func transactionalProduceFrames(p id.Partition) []namedFrame {
 	request := func(q forwarded) []byte {
 		frame := requestFrame(3, p, forPeer(q), 0)
@@ -32,12 +32,18 @@ func transactionalProduceFrames(p id.Partition) []namedFrame {
 		q.Renamed, q.Transaction.ID = 0x51, transaction
 		return request(&produceRequest{Produce: q})
 	}
+	reused := linked
+	reused.Reused = 0x52
 	return []namedFrame{
 		{"request 14", renamed(plain, "")},
 		{"request 14 with a link", renamed(linked, "")},
 		{"request 14 with a transaction", renamed(linked, "t")},
 		{"answer 14", head(reqRenamedProduce).produced(partitions.ProduceAnswer{Base: 1, Term: 4})},
 		{"answer 14 refused", head(reqRenamedProduce).errorFrame(partitions.ErrNotReady)},
+		{"request 15", request(&produceRequest{Produce: reused})},
+		{"request 15 after a rename", renamed(reused, "")},
+		{"answer 15", head(reqReusedProduce).produced(partitions.ProduceAnswer{Base: 1, Term: 4})},
+		{"answer 15 refused", head(reqReusedProduce).errorFrame(partitions.ErrNotReady)},
 		{"request 32", request(&produceRequest{Produce: plain})},
 		{"request 32 with a link", request(&produceRequest{Produce: linked})},
 		{"answer 32", head(reqTransactionalProduce).produced(partitions.ProduceAnswer{Base: 1, Term: 4})},

@@ -110,6 +110,10 @@ func (n *Node) serve(from *peer, r frameReader) error {
 		q.reject(n.noReplicaError(head.partition))
 		return nil
 	}
+	if err := checkForwardedName(n.router.Catalog(), head.partition.Topic, q); err != nil {
+		q.reject(err)
+		return nil
+	}
 	number := a.next()
 	q.renumber(number)
 	if kind.parks { // before submit, because the response may come before submit returns

@@ -28,6 +28,7 @@ func init() {
 		&producersKind,
 		&transactionalProduceKind,
 		&renamedProduceKind,
+		&reusedProduceKind,
 		&openProducersKind,
 		&compactKind,
 		&manifestKind,

@@ -30,6 +30,7 @@ type leading struct {
 	lastExpiry id.Index // of the newest EntryExpiry that was proposed
 	redater    redater
 	renamed    id.Timestamp // of the newest EntryRename that was proposed
+	reuse      NameReuse    // of the newest EntryReuse that was proposed
 
 	commits    commitHistory
 	transferAt id.Index // the last entry when a transfer to the preferred leader began
@@ -81,6 +82,9 @@ func (r *Replica) Produce(p Produce, now Moment) {
 	}
 	if err == nil && h.Idempotent() {
 		err = r.checkRenamed(p.Renamed, now)
+	}
+	if err == nil && h.Idempotent() {
+		err = r.noteReuse(p.Reused, now)
 	}
 	if err == nil {
 		err = r.propose(p, h, now)
@@ -150,7 +154,13 @@ func (r *Replica) serving() error {
 
 // propose appends an admitted batch, unless it is a duplicate or fails a precondition or limit.
 func (r *Replica) propose(p Produce, h batch.Header, now Moment) (err error) {
-	if e := r.transactions.holding(&h); e != nil {
+	restarts := false
+	if reuse := r.applied.reuse.or(r.leading.reuse); reuse.Reused != 0 {
+		if restarts, err = reuse.check(r.producer(h.Producer), &p, &h); err != nil {
+			return err
+		}
+	}
+	if e := r.transactions.holding(&h, restarts); e != nil {
 		return r.transactions.hold(e, &p)
 	}
 	if !r.leading.streams.follows(p.Link) {
@@ -158,7 +168,7 @@ func (r *Replica) propose(p Produce, h batch.Header, now Moment) (err error) {
 	}
 	switch {
 	case !h.Idempotent():
-	case r.anySequence(&p, &h):
+	case restarts || r.anySequence(&p, &h):
 		if err := r.transactions.checkFirst(&h); err != nil {
 			return err
 		}
@@ -229,6 +239,7 @@ func (r *Replica) append(p Produce, h batch.Header, begin *Begin, now Moment) (e
 	r.leading.bytes += q.bytes
 	if h.Idempotent() {
 		f := r.addInFlight(h.Producer)
+		r.applied.reuse.or(r.leading.reuse).dropStale(&f.state, &h)
 		f.state.note(h)
 		f.open = cmp.Or(begin, f.open)
 		r.transactions.proposed(h.Producer, begin)

@@ -25,6 +25,7 @@ type applied struct {
 	clock         id.Timestamp
 	redating      Redating
 	renamed       id.Timestamp // of the last EntryRename
+	reuse         NameReuse
 	configuration Configuration
 	nodes         []Placed  // the nodes of the members of configuration, ordered by replica
 	assignment    id.Offset // the newest Assignment.Version that a change of the configuration followed
@@ -49,7 +50,7 @@ func (a *applied) restore(c *Checkpoint) {
 	a.configuration, a.nodes, a.assignment = c.Configuration, c.Nodes, c.Assignment
 	a.producers.restore(c.Producers)
 	a.producers.restoreTimes(c)
-	a.compaction, a.redating, a.renamed = c.Compaction, c.Redating, c.Renamed
+	a.compaction, a.redating, a.renamed, a.reuse = c.Compaction, c.Redating, c.Renamed, c.Reuse
 	a.transactions.restore(c)
 	a.queues = restoreQueues(c)
 	a.gaps, a.extended = c.Gaps, c.TracksGaps
@@ -63,7 +64,7 @@ func (a *applied) checkpoint() *Checkpoint {
 		Index: a.index, Term: a.term, Configuration: a.configuration, Nodes: a.nodes, Assignment: a.assignment,
 		NextOffset: a.next, LogStart: a.logStart, Clock: a.clock, Producers: a.producers.snapshot(), Compaction: a.compaction,
 		Transactions: a.transactions.snapshot(), Queues: a.queues.Encode(), Tier: a.tier, Redating: a.redating,
-		History: a.history, Renamed: a.renamed,
+		History: a.history, Renamed: a.renamed, Reuse: a.reuse,
 	}
 }
 
@@ -101,6 +102,8 @@ func (a *applied) step(e Entry) (err error) {
 		return a.stepRedate(e)
 	case EntryRename:
 		return a.stepRename(e)
+	case EntryReuse:
+		return a.stepReuse(e)
 	}
 	return nil
 }
@@ -117,6 +120,9 @@ func (a *applied) stepBatch(e Entry) (err error) {
 	}
 	if h.Idempotent() {
 		if !h.Control() {
+			if a.reuse.Reused != 0 {
+				a.reuse.dropStale(a.producers.find(h.Producer), &h)
+			}
 			a.producers.apply(h, e.Index)
 		}
 		a.producers.stamp(a.clock)

@@ -55,6 +55,8 @@ type Checkpoint struct {
 	Redating Redating
 	// Renamed is the payload of the last EntryRename, or 0.
 	Renamed id.Timestamp
+	// Reuse describes the last EntryReuse.
+	Reuse NameReuse
 }
 
 // Configuration is Raft's ConfState: the voters and learners. Every list is sorted.

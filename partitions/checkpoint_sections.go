@@ -44,6 +44,7 @@ var sections = [...]section{
 	9:  {encodeRedating, decodeRedating},
 	10: {encodeHistory, decodeHistory},
 	11: {encodeRenamed, decodeRenamed},
+	12: {encodeReuse, decodeReuse},
 }
 
 // encodeSections returns the checkpoint's sections, or nil if it has none.

@@ -39,6 +39,9 @@ const (
 	// EntryRename makes all producers start at sequence 0: see producer_rename.go. It uses no offset,
 	// and needs feature level 25.
 	EntryRename EntryType = 12
+	// EntryReuse marks where the topic took a name that another has had: see producer_reuse.go. It uses no
+	// offset, and needs feature level 26.
+	EntryReuse EntryType = 13
 )
 
 // Entry is one entry of the log. It is immutable once it is proposed or read, because its Payload

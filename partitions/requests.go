@@ -50,6 +50,9 @@ type Produce struct {
 	// Renamed identifies the topic's name in the catalog that resolved it. It is 0 for the first name, and
 	// rises with each rename. It is never compared with a clock, and needs feature level 25.
 	Renamed id.Timestamp
+	// Reused rises whenever the topic takes a name that another one may have had. It is 0 for clients that
+	// count sequences by topic ID, and needs feature level 26.
+	Reused id.Timestamp
 }
 
 // ProduceAnswer is the outcome of a Produce.

@@ -112,9 +112,10 @@ func (t *transactionWriter) join(p *Produce, h batch.Header, now Moment) (*Begin
 	return &Begin{ID: p.Transaction.ID, Producer: h.Producer, Epoch: h.Epoch, Number: e.number}, nil
 }
 
-// holding returns the enlistment that a batch must wait for, or nil.
-func (t *transactionWriter) holding(h *batch.Header) *enlistment {
-	if e := t.enlisting.byProducer[h.Producer]; e != nil && !t.repeats(*h) {
+// holding returns the enlistment that a batch must wait for, or nil. A batch that restarts its producer
+// is new, whatever its sequence.
+func (t *transactionWriter) holding(h *batch.Header, restarts bool) *enlistment {
+	if e := t.enlisting.byProducer[h.Producer]; e != nil && (restarts || !t.repeats(*h)) {
 		return e
 	}
 	return nil

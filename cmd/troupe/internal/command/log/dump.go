@@ -167,6 +167,8 @@ func describeFrame(f wal.Stretch) dumpedFrame {
 		d.Type = "redate"
 	case partitions.EntryRename:
 		d.Type = "rename"
+	case partitions.EntryReuse:
+		d.Type = "reuse"
 	case partitions.EntryLogStart:
 		d.Type = "log start"
 		if len(e.Payload) == 8 {
