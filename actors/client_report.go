@@ -52,7 +52,8 @@ func (r *Router) ServeClientReports(report func(query []byte) ([]byte, error)) {
 	r.clientReports.Store(&report)
 }
 
-// ClientReport queries the clients of a broker. Other brokers than this one need feature level 24.
+// ClientReport queries the clients of a broker. Other brokers than this one need feature level 24. From
+// level 26 on, a broker that does not serve clients yet sends an empty report instead of an error.
 func (r *Router) ClientReport(node id.Node, query []byte, done func(report []byte, err error)) {
 	q := &clientsRequest{stateRequest{done: done}, query}
 	switch {
@@ -77,7 +78,10 @@ func (n *Node) serveClients(in inbound, r frameReader) error {
 // reportClients builds the report on the pool, because a large one takes milliseconds.
 func (r *Router) reportClients(q *clientsRequest) {
 	report := r.clientReports.Load()
-	if report == nil {
+	if report == nil && r.shared.level() >= catalog.SafeDeletion {
+		q.respond(nil, nil)
+		return
+	} else if report == nil {
 		q.reject(fmt.Errorf("broker %v does not serve clients yet: %w", r.shared.node, partitions.ErrNotReady))
 		return
 	}

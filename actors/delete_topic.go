@@ -12,14 +12,20 @@ import (
 // topic's files are deleted later, and not while the catalog keeps it for UndeleteTopic.
 //
 // Errors: partitions.ErrUnknownTopic, catalog.ErrInvalidName for an internal topic.
-func (r *Router) DeleteTopic(topic id.TopicID, done func(error)) {
+func (r *Router) DeleteTopic(topic id.TopicID, done func(error)) { r.DeleteTopicAs("", topic, done) }
+
+// DeleteTopicAs is DeleteTopic for a user, whom the catalog records.
+func (r *Router) DeleteTopicAs(user string, topic id.TopicID, done func(error)) {
 	propose := func(err error) {
 		q := &deleteTopicRequest{command: catalog.DeleteTopic{Topic: topic}, done: done}
 		if err != nil {
 			q.reject(err)
 			return
 		}
-		if r.Catalog().Level >= catalog.Undo {
+		switch level := r.Catalog().Level; {
+		case level >= catalog.SafeDeletion:
+			q.command = catalog.HideTopic{Topic: topic, At: r.Now().Time, By: user}
+		case level >= catalog.Undo:
 			q.command = catalog.HideTopic{Topic: topic, At: r.Now().Time}
 		}
 		r.submitToCatalog(q)
@@ -51,7 +57,11 @@ func (r *Router) PurgeDeleted(c catalog.PurgeDeleted, done func(error)) {
 //
 // Errors: those of catalog.UndeleteTopic.Check, and those of a produce to the catalog's partition.
 func (r *Router) UndeleteTopic(c catalog.UndeleteTopic, done func(*catalog.Topic, error)) {
-	if state := r.Catalog(); state.Level < catalog.Undo {
+	switch state := r.Catalog(); {
+	case c.Replace != 0 && state.Level < catalog.SafeDeletion:
+		done(nil, r.plannerInput(state).Below("replacing a topic needs", catalog.SafeDeletion))
+		return
+	case state.Level < catalog.Undo:
 		done(nil, r.plannerInput(state).Below("undeleting a topic needs", catalog.Undo))
 		return
 	}

@@ -13,8 +13,9 @@ import (
 	"troupe/partitions/id"
 )
 
-// deletedTopicBytes is an upper bound on the size of an encoded protocol.DeletedTopic without its nodes.
-const deletedTopicBytes = catalog.MaxNameBytes + 160
+// deletedTopicBytes is an upper bound on the size of an encoded protocol.DeletedTopic without its nodes and
+// user.
+const deletedTopicBytes = catalog.MaxNameBytes + 180
 
 var listDeletedTopicsAPI = api{
 	number: protocol.APIListDeletedTopics, ordering: afterChanges,
@@ -22,15 +23,10 @@ var listDeletedTopicsAPI = api{
 	size: sized(func(_ *Session, _ *protocol.ListDeletedTopicsRequest, state *catalog.State) int {
 		n := 0
 		for d := range state.Deleted.Values() {
-			n += deletedTopicBytes + memberBytes*len(nodesWithReplicas(d.Topic))
+			n += deletedTopicBytes + len(d.By) + memberBytes*len(nodesWithReplicas(d.Topic))
 		}
 		return n
 	}),
-}
-
-var undeleteTopicAPI = api{
-	number: protocol.APIUndeleteTopic, ordering: changing,
-	needs: administrator, run: by((*Session).undeleteTopic),
 }
 
 var purgeDeletedTopicAPI = api{
@@ -65,7 +61,7 @@ func (s *Session) listDeletedTopics(c call, r *protocol.ListDeletedTopicsRequest
 		for i, d := range deleted {
 			resp.Topics[i] = protocol.DeletedTopic{
 				Topic: string(d.Topic.Name), TopicID: d.Topic.ID, Partitions: int32(len(d.Topic.Partitions)),
-				Deleted: d.At, Expires: d.At + id.Timestamp(period), Nodes: nodesWithReplicas(d.Topic),
+				Deleted: d.At, Expires: d.At + id.Timestamp(period), Nodes: nodesWithReplicas(d.Topic), DeletedBy: d.By,
 			}
 			s.measureDeleted(&resp.Topics[i], d.Topic.Compacted(), all.Done)
 		}
@@ -137,30 +133,6 @@ func notDeleted(state *catalog.State, name string, topic id.TopicID) *protocol.E
 	return protocol.NewError(protocol.CodeUnknownTopic, "%s is not among the deleted topics: %s", what, reason)
 }
 
-func (s *Session) undeleteTopic(c call, r *protocol.UndeleteTopicRequest, seen exchange.CatalogView) {
-	s.resolveDeleted(c, seen, r.Topic, r.TopicID, func(broker exchange.Undeleter, d *catalog.DeletedTopic) {
-		command := catalog.UndeleteTopic{Topic: d.Topic.ID, Name: id.Topic(r.NewName), AllowNewReaders: r.AllowNewReaders}
-		state := s.broker.Catalog()
-		err := command.Check(state)
-		if err == nil {
-			err = state.Room(int32(len(d.Topic.Partitions)), s.limits.Topics, s.limits.Partitions)
-		}
-		if err != nil {
-			c.reject(s.clientError(subject(r.Topic), err))
-			return
-		}
-		broker.UndeleteTopic(command, func(t *catalog.Topic, err error) {
-			if err != nil {
-				c.reject(s.clientError(subject(r.Topic), err))
-				return
-			}
-			s.identity.TellChange("topic undeleted", "topic", string(t.Name), "id", t.ID.String(), "before", r.Topic,
-				"allow_new_readers", r.AllowNewReaders)
-			c.reply(&protocol.UndeleteTopicResponse{Topic: string(t.Name), TopicID: t.ID, Catalog: s.broker.Catalog().Version})
-		})
-	})
-}
-
 func (s *Session) purgeDeletedTopic(c call, r *protocol.PurgeDeletedTopicRequest, seen exchange.CatalogView) {
 	s.resolveDeleted(c, seen, r.Topic, r.TopicID, func(broker exchange.Undeleter, d *catalog.DeletedTopic) {
 		if err := s.broker.Catalog().CheckDeletionEnabled(); err != nil {
@@ -168,11 +140,11 @@ func (s *Session) purgeDeletedTopic(c call, r *protocol.PurgeDeletedTopicRequest
 			return
 		}
 		broker.PurgeDeleted(d.Purge(), func(err error) {
+			exchange.AuditChange(s.identity, err, "topic purged", "topic", r.Topic, "id", d.Topic.ID.String())
 			if err != nil {
 				c.reject(s.clientError(subject(r.Topic), err))
 				return
 			}
-			s.identity.TellChange("topic purged", "topic", r.Topic, "id", d.Topic.ID.String())
 			c.reply(&protocol.PurgeDeletedTopicResponse{TopicID: d.Topic.ID})
 		})
 	})

@@ -7,6 +7,7 @@ import (
 	"troupe/gateway/access"
 	"troupe/gateway/exchange"
 	"troupe/gateway/internal/activity"
+	"troupe/gateway/internal/handover"
 	"troupe/gateway/protocol"
 	"troupe/partitions"
 	"troupe/partitions/catalog"
@@ -100,9 +101,12 @@ func (l *clientList) add(node id.Node, payload []byte, err error) {
 
 // reportClients responds to a broker's query for the clients of this server.
 func (s *Server) reportClients(query []byte) ([]byte, error) {
-	_, body, err := protocol.ParseRequest(query)
+	header, body, err := protocol.ParseRequest(query)
 	if err != nil {
 		return nil, err
+	}
+	if report, err := handover.Respond(header.API, body, s.clients, s.broker.Catalog()); report != nil || err != nil {
+		return report, err
 	}
 	var filter protocol.ListClientsRequest
 	if err := body.Decode(&filter); err != nil {

@@ -72,6 +72,9 @@ func (d *Denied) Error() string {
 	case d.Forbidden:
 		return fmt.Sprintf("an ACL denies user %q %v permission on %s; find it with `troupe acl list %s` and remove "+
 			"it with `troupe acl remove`", d.User, d.Operation, of, user)
+	case d.Resource == catalog.ResourceCluster && d.Operation == catalog.OperationAlter:
+		return fmt.Sprintf("user %q has no %v permission on %s; ask an administrator to do this for you, because "+
+			"that permission also lets a user grant itself any other", d.User, d.Operation, of)
 	}
 	msg := fmt.Sprintf("user %q has no %v permission on %s; ask an administrator to run `troupe acl allow %s %v %s`",
 		d.User, d.Operation, of, user, d.Operation, shellWord(typed))

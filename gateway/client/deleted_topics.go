@@ -25,8 +25,8 @@ func (c *Client) ListDeletedTopics(ctx context.Context, topic string) (*protocol
 // positions. It needs the permission to alter the cluster.
 //
 // Error codes: UNKNOWN_TOPIC_OR_PARTITION, TOPIC_EXISTS, INVALID_TOPIC_NAME, TOPIC_GAINS_READERS,
-// TOO_MANY_TOPICS, INVALID_REQUEST if several deleted topics match, and OUTCOME_UNKNOWN if the
-// response was lost.
+// TOPIC_HAS_CONSUMERS, TOPIC_PROTECTED, TOO_MANY_TOPICS, INVALID_REQUEST if several deleted topics
+// match, and OUTCOME_UNKNOWN if the response was lost.
 func (c *Client) UndeleteTopic(ctx context.Context, r UndeleteTopicRequest) (*protocol.UndeleteTopicResponse, error) {
 	resp := new(protocol.UndeleteTopicResponse)
 	if err := c.cluster.callWithRetry(ctx, "undelete topic "+r.Topic, &r, resp, retryIfNotDone); err != nil {

@@ -153,6 +153,7 @@ const (
 	CodeNotRecoverable     = protocol.CodeNotRecoverable
 	CodeNotCompacted       = protocol.CodeNotCompacted
 	CodeTopicGainsReaders  = protocol.CodeTopicGainsReaders
+	CodeTopicHasConsumers  = protocol.CodeTopicHasConsumers
 	CodeInvalidGroup       = protocol.CodeInvalidGroup
 	CodeUnknownGroup       = protocol.CodeUnknownGroup
 	CodeGroupInUse         = protocol.CodeGroupInUse

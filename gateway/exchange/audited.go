@@ -112,7 +112,12 @@ func (a *audited) AdvanceRestore(c catalog.AdvanceRestore, done func(error)) {
 }
 
 func (a *audited) DeleteTopic(topic id.TopicID, done func(error)) {
-	a.FullBroker.DeleteTopic(topic, a.change("topic deleted", done, a.aboutTopic(topic)...))
+	done = a.change("topic deleted", done, a.aboutTopic(topic)...)
+	if b := optional[userDeleter](a); b != nil {
+		b.DeleteTopicAs(a.by.User(), topic, done)
+		return
+	}
+	a.FullBroker.DeleteTopic(topic, done)
 }
 
 func (a *audited) Assign(c catalog.Assign, done func(*catalog.Topic, error)) {

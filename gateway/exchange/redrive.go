@@ -285,8 +285,12 @@ func (s *redriveStep) collect(d *batch.Decompressor, batches [][]byte) error {
 			if !ok || parsed.Queue != s.Queue {
 				return true
 			}
-			l := letter{DeadLetter: parsed, at: r.Offset}
-			l.trusted = l.Cluster == state.Cluster && state.Topics.At(l.TopicID) != nil
+			original := state.Topics.At(parsed.TopicID)
+			trusted := parsed.Cluster == state.Cluster && original != nil
+			if trusted && original.Renamed != 0 {
+				parsed.Topic = original.Name
+			}
+			l := letter{DeadLetter: parsed, at: r.Offset, trusted: trusted}
 			if l.trusted && l.QueueID < state.QueueID(s.Queue, l.TopicID) { // of an earlier queue with this name
 				return true
 			}

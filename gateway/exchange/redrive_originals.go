@@ -253,6 +253,7 @@ func (s *redriveStep) produceCopies(src *source, done func()) {
 			continue
 		}
 		r := partitions.Produce{Batch: b, Acks: partitions.AcksQuorum, ExpectEnd: partitions.NoExpectation}
+		r.Renamed = s.queues.broker.Catalog().Renamed(src.topic)
 		s.queues.broker.Produce(src.partition, r, func(a partitions.ProduceAnswer) {
 			if a.Err != nil {
 				src.fail(a.Err)

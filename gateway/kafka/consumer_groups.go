@@ -50,7 +50,7 @@ var consumerGroupHeartbeatAPI = api{
 
 // consumerGroupHeartbeat joins, stays in or leaves a group, and returns the member's assignment.
 func (s *Session) consumerGroupHeartbeat(c *call, r *kmsg.ConsumerGroupHeartbeatRequest) {
-	resp, state := r.ResponseKind().(*kmsg.ConsumerGroupHeartbeatResponse), s.cfg.Broker.Catalog()
+	resp := r.ResponseKind().(*kmsg.ConsumerGroupHeartbeatResponse)
 	reject := func(code int16, message string) {
 		resp.ErrorCode, resp.ErrorMessage = code, &message
 		c.reply(resp)
@@ -87,14 +87,19 @@ func (s *Session) consumerGroupHeartbeat(c *call, r *kmsg.ConsumerGroupHeartbeat
 			return
 		}
 		resp.MemberID, resp.MemberEpoch, resp.HeartbeatIntervalMillis = &r.MemberID, a.Epoch, a.Every
-		if a.Epoch != r.MemberEpoch || r.Topics != nil && a.Epoch > 0 { // the assignment is new, or the client may have lost it
+		if a.Epoch == r.MemberEpoch && (r.Topics == nil || a.Epoch <= 0) {
+			c.reply(resp)
+			return
+		}
+		c.withAssigned(a.Partitions, func(seen exchange.CatalogView) { // it is new, or the client may have lost it
 			resp.Assignment = &kmsg.ConsumerGroupHeartbeatResponseAssignment{}
 			for _, t := range byTopic(a.Partitions) {
-				resp.Assignment.Topics = append(resp.Assignment.Topics,
-					kmsg.ConsumerGroupHeartbeatResponseAssignmentTopic{TopicID: uuidOf(state.Cluster, t.id), Partitions: t.numbers})
+				resp.Assignment.Topics = append(resp.Assignment.Topics, kmsg.ConsumerGroupHeartbeatResponseAssignmentTopic{
+					TopicID: assignedUUID(seen.State, t.id), Partitions: t.numbers,
+				})
 			}
-		}
-		c.reply(resp)
+			c.reply(resp)
+		})
 	})
 }
 
@@ -286,7 +291,7 @@ func assigned(partitions []id.Partition, state *catalog.State) (a kmsg.Assignmen
 	for _, t := range byTopic(partitions) {
 		if topic := state.Topics.At(t.id); topic != nil {
 			a.TopicPartitions = append(a.TopicPartitions, kmsg.AssignmentTopicPartition{
-				TopicID: uuidOf(state.Cluster, t.id), Topic: string(topic.Name), Partitions: t.numbers,
+				TopicID: topicUUID(state.Cluster, topic), Topic: string(topic.Name), Partitions: t.numbers,
 			})
 		}
 	}

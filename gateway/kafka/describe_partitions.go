@@ -124,7 +124,7 @@ func undescribed(name string, code int16) kmsg.DescribeTopicPartitionsResponseTo
 func (s *Session) describePartitions(t *catalog.Topic, first, end int, view View) kmsg.DescribeTopicPartitionsResponseTopic {
 	name := string(t.Name)
 	described := kmsg.DescribeTopicPartitionsResponseTopic{
-		Topic: &name, TopicID: uuidOf(view.Cluster, t.ID), IsInternal: exchange.Internal(t),
+		Topic: &name, TopicID: topicUUID(view.Cluster, t), IsInternal: exchange.Internal(t),
 		AuthorizedOperations: s.topicOperations(name),
 	}
 	for i := first; i < end; i++ {

@@ -91,6 +91,7 @@ func (s *Session) fetch(c *call, r *kmsg.FetchRequest) {
 		f.Recheck(seen, resp.topicOf)
 		f.Cut()
 		f.Track(s.cfg.Activity, began)
+		s.trackPositions(seen, f.Parts)
 		for i := range f.Parts {
 			c.quota.ChargeFetch(f.Parts[i].Batches)
 		}

@@ -300,7 +300,7 @@ func everyCommit(seen exchange.CatalogView, a *groups.Fetched) (topics []kmsg.Of
 			continue
 		}
 		if len(topics) == 0 || p.Topic != last {
-			topics = append(topics, kmsg.OffsetFetchResponseGroupTopic{Topic: string(topic.Name), TopicID: uuidOf(seen.Cluster, topic.ID)})
+			topics = append(topics, kmsg.OffsetFetchResponseGroupTopic{Topic: string(topic.Name), TopicID: topicUUID(seen.Cluster, topic)})
 		}
 		last = p.Topic
 		result := &topics[len(topics)-1]

@@ -1,7 +1,6 @@
 package kafka
 
 import (
-	"encoding/binary"
 	"errors"
 	"fmt"
 	"slices"
@@ -104,31 +103,6 @@ func (s *Session) listed(r *kmsg.MetadataRequest, state *catalog.State) (n int) 
 	return n
 }
 
-// find returns the topic with the given name or, if that is nil, UUID. It returns nil if there is
-// none.
-func find(state *catalog.State, name *string, uuid [16]byte) *catalog.Topic {
-	if name != nil {
-		return state.Topic(id.Topic(*name))
-	}
-	topic, ours := topicOf(state.Cluster, uuid)
-	if !ours {
-		return nil
-	}
-	return state.Topics.At(topic)
-}
-
-// uuidOf returns a topic's Kafka UUID, which consists of the cluster ID and the topic ID.
-func uuidOf(cluster id.Cluster, topic id.TopicID) (uuid [16]byte) {
-	binary.BigEndian.PutUint64(uuid[:], uint64(cluster))
-	binary.BigEndian.PutUint64(uuid[8:], uint64(topic))
-	return uuid
-}
-
-// topicOf is the inverse of uuidOf. ours is false for a UUID of another cluster.
-func topicOf(cluster id.Cluster, uuid [16]byte) (topic id.TopicID, ours bool) {
-	return id.TopicID(binary.BigEndian.Uint64(uuid[8:])), id.Cluster(binary.BigEndian.Uint64(uuid[:])) == cluster
-}
-
 // describe builds the response when it is written, so that responses that a client does not read
 // cost nothing.
 func (s *Session) describe(c *call, r *kmsg.MetadataRequest, seen exchange.CatalogView) {
@@ -214,7 +188,7 @@ func invalidTopicName(name string) bool {
 func (s *Session) topic(r *kmsg.MetadataRequest, t *catalog.Topic, view View) kmsg.MetadataResponseTopic {
 	result := kmsg.NewMetadataResponseTopic()
 	name := string(t.Name)
-	result.Topic, result.TopicID, result.IsInternal = &name, uuidOf(view.Cluster, t.ID), exchange.Internal(t)
+	result.Topic, result.TopicID, result.IsInternal = &name, topicUUID(view.Cluster, t), exchange.Internal(t)
 	if r.IncludeTopicAuthorizedOperations {
 		result.AuthorizedOperations = s.topicOperations(name)
 	}

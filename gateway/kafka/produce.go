@@ -185,7 +185,7 @@ func (p *produceCall) append(topic *catalog.Topic, err error, req *kmsg.ProduceR
 		}
 	}
 	next := p.batch(partition, req.Records, header)
-	next.Produce.Renamed = p.seen.Renamed(topic)
+	next.Produce.Renamed, next.Produce.Reused = p.seen.Renamed(topic), topic.Reused
 	fence, transactional := next.Fence, header.Transactional()
 	next.Done = func(a partitions.ProduceAnswer) {
 		result.LogStartOffset = int64(a.LogStart)

@@ -61,16 +61,18 @@ func (s *Session) shareGroupHeartbeat(c *call, r *kmsg.ShareGroupHeartbeatReques
 			c.reply(resp)
 			return
 		}
-		seen, topics := c.view(nil), []id.TopicID(nil)
-		resp.Assignment = &kmsg.ShareGroupHeartbeatResponseAssignment{}
-		for _, t := range byTopic(a.Partitions) {
-			topics = append(topics, t.id)
-			resp.Assignment.TopicPartitions = append(resp.Assignment.TopicPartitions,
-				kmsg.ShareGroupHeartbeatResponseAssignmentTopicPartition{
-					TopicID: uuidOf(seen.Cluster, t.id), Partitions: t.numbers,
-				})
-		}
-		s.openAssigned(q.Group, topics, func() { c.reply(resp) })
+		c.withAssigned(a.Partitions, func(seen exchange.CatalogView) {
+			var topics []id.TopicID
+			resp.Assignment = &kmsg.ShareGroupHeartbeatResponseAssignment{}
+			for _, t := range byTopic(a.Partitions) {
+				topics = append(topics, t.id)
+				resp.Assignment.TopicPartitions = append(resp.Assignment.TopicPartitions,
+					kmsg.ShareGroupHeartbeatResponseAssignmentTopicPartition{
+						TopicID: assignedUUID(seen.State, t.id), Partitions: t.numbers,
+					})
+			}
+			s.openAssigned(q.Group, topics, func() { c.reply(resp) })
+		})
 	})
 }
 

@@ -87,7 +87,7 @@ func (s *Session) describeGroupOffsets(c *call, seen exchange.CatalogView, req *
 		out := shareOffsetsTopic{Topic: t.Topic, Partitions: make([]shareOffsetsPartition, len(t.Partitions))}
 		topic, denied := seen.Topic(id.Topic(t.Topic)), seen.CheckTopic(t.Topic)
 		if topic != nil && denied == nil {
-			out.TopicID = uuidOf(seen.Cluster, topic.ID)
+			out.TopicID = topicUUID(seen.Cluster, topic)
 		}
 		for i, number := range t.Partitions {
 			p := &out.Partitions[i]
@@ -214,7 +214,7 @@ func (c *call) shareResets(seen exchange.CatalogView, r *kmsg.AlterShareGroupOff
 		out := kmsg.AlterShareGroupOffsetsResponseTopic{Topic: t.Topic}
 		out.Partitions = make([]kmsg.AlterShareGroupOffsetsResponseTopicPartition, len(t.Partitions))
 		if topic, err := seen.Resolve(t.Topic, 0); err == nil {
-			out.TopicID = uuidOf(seen.Cluster, topic.ID)
+			out.TopicID = topicUUID(seen.Cluster, topic)
 		}
 		for i, p := range t.Partitions {
 			result := &out.Partitions[i]
@@ -265,7 +265,7 @@ func (s *Session) deleteShareOffsets(c *call, r *kmsg.DeleteShareGroupOffsetsReq
 		}
 		out.ErrorCode, out.ErrorMessage = c.shareTopicError(err)
 		if err == nil {
-			out.TopicID, command.Topics = uuidOf(seen.Cluster, topic.ID), append(command.Topics, topic.ID)
+			out.TopicID, command.Topics = topicUUID(seen.Cluster, topic), append(command.Topics, topic.ID)
 		}
 		resp.Topics = append(resp.Topics, out)
 	}

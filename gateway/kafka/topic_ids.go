@@ -1,6 +1,7 @@
 package kafka
 
 import (
+	"encoding/binary"
 	"errors"
 	"fmt"
 
@@ -8,6 +9,7 @@ import (
 	"troupe/gateway/exchange"
 	"troupe/partitions"
 	"troupe/partitions/catalog"
+	"troupe/partitions/id"
 )
 
 // topicIDsFrom is the first version of Produce and of Fetch that names topics by id.
@@ -52,4 +54,55 @@ func (c *call) topicName(seen exchange.CatalogView, name string, uuid [16]byte) 
 		return string(t.Name), nil
 	}
 	return "", errUnknownTopicID
+}
+
+// topicUUID returns a topic's Kafka UUID. Clients take it to stand for a name, so it changes with the name:
+//
+//	+---------------------------------+---------------------+--------------+
+//	| cluster ID, high u32 ^ name tag | cluster ID, low u32 | topic ID u64 |
+//	+---------------------------------+---------------------+--------------+
+func topicUUID(cluster id.Cluster, t *catalog.Topic) [16]byte {
+	return uuidOf(cluster^id.Cluster(t.NameTag)<<32, t.ID)
+}
+
+// uuidOf returns the UUID of a topic without a name tag.
+func uuidOf(cluster id.Cluster, topic id.TopicID) (uuid [16]byte) {
+	binary.BigEndian.PutUint64(uuid[:], uint64(cluster))
+	binary.BigEndian.PutUint64(uuid[8:], uint64(topic))
+	return uuid
+}
+
+// topicOf returns the topic that has a UUID, or had it under a former name. ours is false for a UUID of
+// another cluster.
+func topicOf(cluster id.Cluster, uuid [16]byte) (topic id.TopicID, ours bool) {
+	return id.TopicID(binary.BigEndian.Uint64(uuid[8:])), binary.BigEndian.Uint32(uuid[4:]) == uint32(cluster)
+}
+
+// find returns the topic with the given name or, if that is nil, UUID. It returns nil if there is
+// none.
+func find(state *catalog.State, name *string, uuid [16]byte) *catalog.Topic {
+	if name != nil {
+		return state.Topic(id.Topic(*name))
+	}
+	topic, _ := topicOf(state.Cluster, uuid)
+	if t := state.Topics.At(topic); t != nil && topicUUID(state.Cluster, t) == uuid {
+		return t
+	}
+	return nil
+}
+
+// assignedUUID returns the UUID of a topic in a member's assignment, which may be deleted or unknown here.
+func assignedUUID(state *catalog.State, topic id.TopicID) [16]byte {
+	if t := state.StoredTopic(topic); t != nil {
+		return topicUUID(state.Cluster, t)
+	}
+	return uuidOf(state.Cluster, topic)
+}
+
+// withAssigned calls then with a catalog for assignedUUID. A coordinator on another broker may know first
+// that a topic is back under a new name, and a member gets its assignment only once.
+func (c *call) withAssigned(assigned []id.Partition, then func(exchange.CatalogView)) {
+	c.withCatalog(func(seen exchange.CatalogView) bool {
+		return allowedAll(assigned, func(p *id.Partition) bool { return seen.Deleted.At(p.Topic) == nil })
+	}, then)
 }

@@ -164,7 +164,7 @@ func (s *Session) placeAsAssigned(command *catalog.CreateTopic, r *kmsg.CreateTo
 
 // created describes a new topic, or one that would be.
 func (s *Session) created(result *kmsg.CreateTopicsResponseTopic, t *catalog.Topic) {
-	result.TopicID, result.NumPartitions = uuidOf(exchange.Brokers(s.cfg.Broker).Cluster, t.ID), int32(len(t.Partitions))
+	result.TopicID, result.NumPartitions = topicUUID(exchange.Brokers(s.cfg.Broker).Cluster, t), int32(len(t.Partitions))
 	security := s.cfg.Broker.Catalog().Security
 	if !s.cfg.Identity.May(security, catalog.OperationDescribeConfigs, catalog.ResourceTopic, string(t.Name)) {
 		// As in Kafka, the partition count and the replication factor are hidden with the settings.
@@ -266,7 +266,7 @@ func (s *Session) deleteTopic(c *call, seen exchange.CatalogView, result *kmsg.D
 		done(err)
 		return
 	}
-	result.Topic, result.TopicID = &name, uuidOf(exchange.Brokers(s.cfg.Broker).Cluster, t.ID)
+	result.Topic, result.TopicID = &name, topicUUID(exchange.Brokers(s.cfg.Broker).Cluster, t)
 	if err := c.admitMutation(len(t.Partitions), deleteTopicsQuotaVersion); err != nil {
 		done(err)
 		return

@@ -7,6 +7,7 @@ import (
 	"github.com/twmb/franz-go/pkg/kmsg"
 
 	"troupe/gateway/access"
+	"troupe/gateway/exchange"
 	"troupe/gateway/protocol"
 	"troupe/partitions/id"
 )
@@ -43,6 +44,17 @@ func (p *produceCall) track() {
 	tally.Flush()
 }
 
+// trackPositions records the topics in which a fetch shows the client to have a position.
+func (s *Session) trackPositions(seen exchange.CatalogView, parts []exchange.FetchPart) {
+	var last id.TopicID
+	for i := range parts {
+		if topic := parts[i].Partition.Topic; topic != last {
+			s.cfg.Activity.Fetched(seen.Topics.At(topic))
+			last = topic
+		}
+	}
+}
+
 // idleTopicsInterval is how often all topics of a fetch session are marked as read.
 const idleTopicsInterval = 5 * time.Second
 
@@ -59,6 +71,7 @@ func (s *Session) trackIdleTopics(session *fetchSession, now time.Duration) {
 	for _, t := range session.topics { // any order
 		if t.resolved != nil {
 			tally.Add(t.resolved.ID, 0, 0)
+			s.cfg.Activity.Fetched(t.resolved)
 		}
 	}
 	tally.Flush()

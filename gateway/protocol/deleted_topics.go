@@ -24,6 +24,7 @@ type DeletedTopic struct {
 	Bytes            int64     // on the disk of one replica of each partition
 	Uncounted        int32     // unavailable partitions, which Records and Bytes leave out
 	Nodes            []id.Node // the brokers that have replicas of it
+	DeletedBy        string    // the user; empty without a login, or if it was not recorded
 }
 
 // UndeleteTopicRequest brings a deleted topic back.
@@ -33,6 +34,12 @@ type UndeleteTopicRequest struct {
 	NewName string     // empty for the name that it had
 	// AllowNewReaders accepts that clients which could not read the topic can read it afterwards.
 	AllowNewReaders bool
+	// Replace takes the name from a live topic that has it. That topic stays, as KeepAs or under a generated
+	// name.
+	Replace bool
+	KeepAs  string
+	// AllowSkips accepts that running consumers continue at their positions in another topic of the name.
+	AllowSkips bool
 }
 
 // UndeleteTopicResponse is sent once the responding broker serves the topic.
@@ -40,6 +47,13 @@ type UndeleteTopicResponse struct {
 	Topic   string // its name from now on
 	TopicID id.TopicID
 	Catalog id.Offset // as in CreateTopicResponse
+	// Replaced is the new name of the topic that had the name, or empty.
+	Replaced string
+	// Consumers describes those that may continue at their positions in another topic, or is empty. Without
+	// AllowSkips, they have started during the request.
+	Consumers string
+	// Unconfirmed counts the running brokers that have not confirmed that a name has changed its topic.
+	Unconfirmed int32
 }
 
 // PurgeDeletedTopicRequest erases a deleted topic. It never affects a live one.
@@ -59,6 +73,7 @@ func (m *DeletedTopic) layout() []field {
 		intField("deleted", &m.Deleted, 0), intField("expires", &m.Expires, 0),
 		intField("partitions", &m.Partitions, 0), intField("records", &m.Records, 0),
 		intField("bytes", &m.Bytes, 0), intField("uncounted", &m.Uncounted, 0), nodesField("nodes", &m.Nodes),
+		textField("deleted_by", &m.DeletedBy),
 	}
 }
 
@@ -89,6 +104,7 @@ func (m *UndeleteTopicRequest) layout() []field {
 	return []field{
 		textField("topic", &m.Topic).required(), topicIDField(&m.TopicID),
 		textField("new_name", &m.NewName), boolField("allow_new_readers", &m.AllowNewReaders),
+		boolField("replace", &m.Replace), textField("keep_as", &m.KeepAs), boolField("allow_skips", &m.AllowSkips),
 	}
 }
 
@@ -99,7 +115,11 @@ func (m *UndeleteTopicRequest) decode(r *reader) { readStruct(r, m) }
 func (*UndeleteTopicResponse) API() API { return APIUndeleteTopic }
 
 func (m *UndeleteTopicResponse) layout() []field {
-	return []field{textField("topic", &m.Topic), topicIDField(&m.TopicID), intField("catalog", &m.Catalog, 0)}
+	return []field{
+		textField("topic", &m.Topic), topicIDField(&m.TopicID), intField("catalog", &m.Catalog, 0),
+		textField("replaced", &m.Replaced), textField("consumers", &m.Consumers),
+		intField("unconfirmed", &m.Unconfirmed, 0),
+	}
 }
 
 func (m *UndeleteTopicResponse) encode(w *writer) { w.put(m.layout()) }

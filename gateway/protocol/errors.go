@@ -59,6 +59,7 @@ const (
 	CodeNotCompacted   Code = 44
 
 	CodeTopicGainsReaders Code = 45
+	CodeTopicHasConsumers Code = 46
 
 	CodeInvalidGroup    Code = 50
 	CodeUnknownGroup    Code = 51
@@ -258,6 +259,9 @@ var kinds = []ErrorKind{
 
 	{CodeTopicGainsReaders, "TOPIC_GAINS_READERS", false, NotDone,
 		"Undeleting the topic would show its records to users that could not read them. The message names them.",
+		detailsNone},
+	{CodeTopicHasConsumers, "TOPIC_HAS_CONSUMERS", false, NotDone,
+		"Consumers could continue in the undeleted topic at their positions in another one. The message names them.",
 		detailsNone},
 
 	{CodeInvalidGroup, "INVALID_GROUP", false, NotDone,

@@ -40,3 +40,17 @@ func (g *Group) TopicsRead(s *catalog.State) []id.TopicID {
 	}
 	return sorted(read)
 }
+
+// Consumers returns the members that subscribe to a topic name, whether or not a topic has it.
+func (g *Group) Consumers(name id.Topic) []Member {
+	if g.Kind != Heartbeat && g.Type != consumerType {
+		return nil
+	}
+	return slices.DeleteFunc(slices.Clone(g.Members), func(m Member) bool {
+		if m.Pattern == "" || slices.Contains(m.Topics, name) {
+			return !m.subscribes(g, name)
+		}
+		whole, err := wholeName(m.Pattern)
+		return err == nil && !whole.MatchString(string(name))
+	})
+}

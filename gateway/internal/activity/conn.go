@@ -5,6 +5,7 @@ import (
 	"sync/atomic"
 
 	"troupe/gateway/protocol"
+	"troupe/partitions/id"
 )
 
 // maxNameBytes is how much of a name is kept.
@@ -22,11 +23,13 @@ type Conn struct {
 	closed bool
 	// client is nil during the handshake, whose steps would otherwise each leave a client behind.
 	client atomic.Pointer[client]
+
+	positions positions
 }
 
 // NewConn returns the Conn for a new connection from an address.
 func (t *Tracker) NewConn(address string) *Conn {
-	return &Conn{tracker: t, names: key{address: address}}
+	return &Conn{tracker: t, names: key{address: address}, positions: positions{topics: map[id.Topic]id.TopicID{}}}
 }
 
 // Identify is called for each request. A connection is listed from its first error, or its first
@@ -70,6 +73,8 @@ func (c *Conn) Close() {
 	defer c.tracker.mu.Unlock()
 	c.leave()
 	c.closed = true
+	c.dropPositions()
+	delete(c.tracker.conns, c)
 }
 
 func (c *Conn) leave() {
@@ -92,6 +97,7 @@ func (c *Conn) listed() *client {
 	if k := c.names; c.client.Load() == nil && !c.closed && k.protocol != "" {
 		k.user, k.clientID = clip(k.user), clip(k.clientID)
 		c.client.Store(c.tracker.connect(k))
+		c.tracker.conns[c] = struct{}{}
 	}
 	return c.client.Load()
 }

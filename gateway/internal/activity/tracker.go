@@ -30,10 +30,12 @@ type Tracker struct {
 	started time.Duration
 
 	meters         atomic.Int64 // of all clients
+	positions      atomic.Int64 // of all connections
 	truncatedUntil atomic.Int64 // the time until which reports lack something because of a limit
 
 	mu      sync.Mutex
 	clients map[key]*client
+	conns   map[*Conn]struct{} // those that are open, and have been listed
 	// Each client without a connection is in one of these lists, oldest first. They are separate so
 	// that failed logins and health checks cannot displace the clients that used a topic.
 	closedWithTopics, closedWithout list.List
@@ -75,7 +77,7 @@ const (
 
 // NewTracker returns an empty tracker. now reads a monotonic clock.
 func NewTracker(now func() time.Duration) *Tracker {
-	return &Tracker{now: now, started: now(), clients: map[key]*client{}}
+	return &Tracker{now: now, started: now(), clients: map[key]*client{}, conns: map[*Conn]struct{}{}}
 }
 
 // connect adds a connection to a client. The caller holds mu.

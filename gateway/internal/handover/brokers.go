@@ -1,0 +1,89 @@
+package handover
+
+import (
+	"time"
+
+	"troupe/gateway/exchange"
+	"troupe/gateway/internal/activity"
+	"troupe/gateway/internal/fanout"
+	"troupe/gateway/protocol"
+	"troupe/partitions/catalog"
+	"troupe/partitions/id"
+)
+
+// From feature level 26 on, brokers send these queries through exchange.ClientReporter. Like the query
+// for all clients, they are payloads of the native protocol:
+//
+//	UndeleteTopic {topic, topic_id}  ──►  ListClients: the readers of another topic under that name
+//	Metadata {}                      ──►  Metadata {catalog}
+
+const (
+	// queryTimeout limits each step of a search for consumers.
+	queryTimeout = 2 * time.Second
+	// confirmTimeout limits AwaitBrokers, and confirmInterval is the pause between its queries.
+	confirmTimeout  = 5 * time.Second
+	confirmInterval = 20 * time.Millisecond
+)
+
+// Respond returns the report for one of this package's queries, or nil for any other.
+func Respond(api protocol.API, body protocol.Body, clients *activity.Tracker, state *catalog.State) ([]byte, error) {
+	switch api {
+	case protocol.APIUndeleteTopic:
+		var q protocol.UndeleteTopicRequest
+		if err := body.Decode(&q); err != nil {
+			return nil, err
+		}
+		return protocol.EncodeResponse(0, clients.ReadersOfOther(id.Topic(q.Topic), q.TopicID)).Payload(), nil
+	case protocol.APIMetadata:
+		return protocol.EncodeResponse(0, &protocol.MetadataResponse{Catalog: state.Version}).Payload(), nil
+	}
+	return nil, nil
+}
+
+// running returns a lane for each running broker, or none if brokers cannot be queried.
+func running(b exchange.Broker) (lanes [][]id.Node) {
+	if exchange.ClientReporterOf(b) == nil || b.Catalog().Level < catalog.SafeDeletion {
+		return nil
+	}
+	for _, n := range exchange.Brokers(b).Nodes {
+		if n.Alive {
+			lanes = append(lanes, []id.Node{n.Node})
+		}
+	}
+	return lanes
+}
+
+// query sends a query to a broker, and decodes its report into resp. A broker without a gateway leaves
+// resp unchanged.
+func query(b exchange.Broker, node id.Node, q, resp protocol.Message, done func(error)) {
+	exchange.ClientReporterOf(b).ClientReport(node, protocol.EncodeRequest(0, q).Payload(), func(report []byte, err error) {
+		if err != nil || len(report) == 0 {
+			done(err)
+			return
+		}
+		_, body, err := protocol.ParseResponse(report)
+		if err == nil {
+			err = body.Decode(resp)
+		}
+		done(err)
+	})
+}
+
+// AwaitBrokers waits until each running broker has a version of the catalog. It calls done with the
+// number of those that have not confirmed it in time.
+func AwaitBrokers(b exchange.Broker, version id.Offset, done func(unconfirmed int)) {
+	lanes, deadline := running(b), b.Now().Elapsed+confirmTimeout
+	unconfirmed := len(lanes)
+	f := &fanout.Batch[id.Node, struct{}]{Window: 1, Collect: func(id.Node, struct{}) { unconfirmed-- }}
+	f.Send = func(node id.Node, confirm func(struct{})) {
+		resp := &protocol.MetadataResponse{Catalog: version}
+		query(b, node, new(protocol.MetadataRequest), resp, func(err error) {
+			if err == nil && resp.Catalog >= version {
+				confirm(struct{}{})
+			} else if b.Now().Elapsed < deadline {
+				b.After(confirmInterval, func() { f.Send(node, confirm) })
+			}
+		})
+	}
+	f.Run(b, lanes, confirmTimeout, func(bool) { done(unconfirmed) })
+}

@@ -1,0 +1,118 @@
+package gateway
+
+import (
+	"cmp"
+	"errors"
+	"fmt"
+
+	"troupe/gateway/exchange"
+	"troupe/gateway/internal/handover"
+	"troupe/gateway/protocol"
+	"troupe/partitions"
+	"troupe/partitions/catalog"
+	"troupe/partitions/id"
+)
+
+var undeleteTopicAPI = api{
+	number: protocol.APIUndeleteTopic, ordering: changing,
+	needs: administrator, run: by((*Session).undeleteTopic),
+}
+
+// undeletion is an UndeleteTopic request in progress:
+//
+//	check the command ──► find consumers ──► propose ──► wait for all brokers ──► find consumers
+//
+// The steps around the proposal are only for names that pass from one topic to another.
+type undeletion struct {
+	session *Session
+	call    call
+	request *protocol.UndeleteTopicRequest
+	broker  exchange.Undeleter
+
+	command   catalog.UndeleteTopic
+	names     []handover.Name
+	consumers handover.Consumers
+}
+
+func (s *Session) undeleteTopic(c call, r *protocol.UndeleteTopicRequest, seen exchange.CatalogView) {
+	if r.KeepAs != "" && !r.Replace {
+		c.reject(protocol.NewError(protocol.CodeInvalidRequest, "UndeleteTopic: keep_as needs replace"))
+		return
+	}
+	s.resolveDeleted(c, seen, r.Topic, r.TopicID, func(broker exchange.Undeleter, d *catalog.DeletedTopic) {
+		u := &undeletion{session: s, call: c, request: r, broker: broker}
+		if err := u.plan(s.broker.Catalog(), d); err != nil {
+			u.fail(err)
+			return
+		}
+		u.consumers.Find(s.broker, u.names, u.propose)
+	})
+}
+
+func (u *undeletion) fail(err error) {
+	u.call.reject(u.session.clientError(subject(u.request.Topic), err))
+}
+
+// plan sets the command and the names that it hands over, and checks it.
+func (u *undeletion) plan(state *catalog.State, d *catalog.DeletedTopic) error {
+	r, limits := u.request, &u.session.limits
+	name := cmp.Or(id.Topic(r.NewName), d.Topic.Name)
+	u.command = catalog.UndeleteTopic{Topic: d.Topic.ID, Name: name, AllowNewReaders: r.AllowNewReaders}
+	if reused := state.NameReused(d, name); reused || name != d.Topic.Name {
+		u.names = append(u.names, handover.Name{Name: name, To: d.Topic.ID, Reused: reused})
+	}
+	if other := state.Topic(name); other != nil && r.Replace {
+		u.command.Replace, u.command.KeepAs = other.ID, cmp.Or(id.Topic(r.KeepAs), replacedName(other))
+		u.names = append(u.names, handover.Name{
+			Name: u.command.KeepAs, To: other.ID, Reused: state.NameReused(d, u.command.KeepAs),
+		})
+	}
+	return cmp.Or(u.command.Check(state), state.Room(int32(len(d.Topic.Partitions)), limits.Topics, limits.Partitions))
+}
+
+// replacedName returns a name that the same prefixed ACLs cover, and that no client has used.
+func replacedName(t *catalog.Topic) id.Topic {
+	suffix := id.Topic("-replaced-" + t.ID.String())
+	return t.Name[:min(len(t.Name), catalog.MaxNameBytes-len(suffix))] + suffix
+}
+
+// propose goes on unless consumers are in the way. searchErr says why some may be missing.
+func (u *undeletion) propose(searchErr error) {
+	switch consumers := u.consumers.String(); {
+	case u.request.AllowSkips || consumers == "" && searchErr == nil:
+		u.broker.UndeleteTopic(u.command, u.applied)
+	case consumers != "":
+		u.call.reject(protocol.NewError(protocol.CodeTopicHasConsumers, "another topic has had the name, so these "+
+			"consumers could continue at their positions in it, and skip records: %s", consumers))
+	default:
+		u.call.reject(protocol.NewError(protocol.CodeNotReady,
+			"cannot check whether consumers would skip records: %v", searchErr))
+	}
+}
+
+func (u *undeletion) applied(t *catalog.Topic, err error) {
+	s, r := u.session, u.request
+	exchange.AuditChange(s.identity, err, "topic undeleted", "topic", string(u.command.Name),
+		"id", u.command.Topic.String(), "before", r.Topic, "allow_new_readers", r.AllowNewReaders,
+		"allow_skips", r.AllowSkips, "replaced", string(u.command.KeepAs))
+	if r.Replace && errors.Is(err, catalog.ErrTopicExists) { // a retry replaces it
+		err = fmt.Errorf("another topic has just taken the name: %w", partitions.ErrNotReady)
+	}
+	if err != nil {
+		u.fail(err)
+		return
+	}
+	resp := &protocol.UndeleteTopicResponse{
+		Topic: string(t.Name), TopicID: t.ID, Catalog: s.broker.Catalog().Version, Replaced: string(u.command.KeepAs),
+	}
+	if len(u.names) == 0 {
+		u.call.reply(resp)
+		return
+	}
+	handover.AwaitBrokers(s.broker, resp.Catalog, func(unconfirmed int) {
+		u.consumers.Find(s.broker, u.names, func(error) { // the change is made, so an error must not cause a retry
+			resp.Consumers, resp.Unconfirmed = u.consumers.String(), int32(unconfirmed)
+			u.call.reply(resp)
+		})
+	})
+}
