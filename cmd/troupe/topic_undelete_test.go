@@ -23,7 +23,7 @@ func TestTopicUndelete(t *testing.T) {
 		code int
 		want string
 	}{
-		{"topic list --deleted", cli.ExitOK, "EXPIRES orders t17 1 1 "},
+		{"topic list --deleted", cli.ExitOK, "EXPIRES USER orders t17 1 1 "},
 		{"topic list --deleted --output json", cli.ExitOK, `"records": 2`},
 		{"topic delete orders --purge --if-exists", cli.ExitFailed, "`troupe topic purge orders`"},
 		{"cluster settings --set deleted.topic.retention.ms=7 --dry-run", cli.ExitOK, "2 records in deleted topic orders"},
@@ -51,6 +51,25 @@ func TestTopicUndelete(t *testing.T) {
 	} {
 		c.run("", step.line, step.code, step.want)
 	}
+}
+
+func TestTopicUndeleteReplaces(t *testing.T) {
+	testenv.Long(t)
+	t.Parallel()
+	c := transactionTest{t, startBroker(t).Gateway}
+	c.run("", "topic create orders --partitions 1", cli.ExitOK)
+	c.run("old\n", "produce orders", cli.ExitOK)
+	c.run("", "topic delete orders", cli.ExitOK)
+	c.run("", "topic create orders --partitions 1", cli.ExitOK)
+	c.run("new\n", "produce orders", cli.ExitOK)
+	c.run("", "topic undelete orders", cli.ExitFailed, "with --replace")
+	c.run("", "topic undelete orders --replace --as other", cli.ExitUsage, "exclude each other")
+	c.run("", "topic undelete orders --keep-as other", cli.ExitUsage, "needs --replace")
+	c.run("", "topic undelete orders --replace --keep-as orders", cli.ExitFailed, "a free name with --keep-as")
+	c.run("", "topic undelete orders --replace", cli.ExitOK,
+		"troupe consume orders-replaced-t17 --until end --format json", "| troupe produce orders --format json")
+	c.prints("consume orders --until end", "old\n")
+	c.prints("consume orders-replaced-t17 --until end", "new\n")
 }
 
 // Neither cluster has set the period: a new broker keeps deleted topics, and a temporary one does not.

@@ -5,6 +5,7 @@ import (
 	"slices"
 	"strconv"
 
+	"troupe/cmd/troupe/internal/loss"
 	"troupe/gateway/protocol"
 	"troupe/partitions/catalog"
 	"troupe/partitions/id"
@@ -22,8 +23,18 @@ type deletedTopicRow struct {
 	protocol.DeletedTopic
 	Purges bool   // the user may purge it
 	Name   string // in the form that undeletes it
-	// Failed is set if that form was rejected, and GainsReaders if that was the reason.
-	Failed, GainsReaders bool
+	Taken  bool   // a live topic has its name
+	// Rejected is what that form has requested in vain, or nil. GainsReaders and HasConsumers are set if
+	// the form needs that acceptance.
+	Rejected                   *protocol.UndeleteTopicRequest
+	GainsReaders, HasConsumers bool
+}
+
+// undeletedPage has the next steps after an undeletion.
+type undeletedPage struct {
+	*protocol.UndeleteTopicResponse
+	Path, ReplacedPath, CopyCommand string
+	Caveats, Warnings               []string
 }
 
 func (v *visit) deletedTopics() error { return v.listDeletedTopics(nil, nil) }
@@ -42,9 +53,11 @@ func (v *visit) listDeletedTopics(rejected *protocol.UndeleteTopicRequest, reaso
 	}
 	for _, t := range slices.Backward(listed.Topics) {
 		row := deletedTopicRow{DeletedTopic: t, Name: t.Topic, Purges: v.rightsOn(catalog.ResourceTopic, t.Topic).Delete}
+		row.Taken = v.broker.Catalog().Topic(id.Topic(t.Topic)) != nil
 		if rejected != nil && rejected.TopicID == t.TopicID {
-			row.Name, row.Failed = rejected.NewName, true
-			row.GainsReaders = errors.Is(reason, protocol.CodeTopicGainsReaders)
+			row.Name, row.Rejected = rejected.NewName, rejected
+			row.GainsReaders = rejected.AllowNewReaders || errors.Is(reason, protocol.CodeTopicGainsReaders)
+			row.HasConsumers = rejected.AllowSkips || errors.Is(reason, protocol.CodeTopicHasConsumers)
 		}
 		p.Rows = append(p.Rows, row)
 	}
@@ -60,14 +73,23 @@ func (v *visit) changeDeletedTopic() error {
 	if v.form("action") == "purge" {
 		return v.purgeDeletedTopic(v.form("topic"), id.TopicID(n))
 	}
+	// A box counts only for the name that it was shown for.
+	ticked := func(box string) bool { return v.form("name") != "" && v.form(box) == v.form("name") }
 	req, resp := &protocol.UndeleteTopicRequest{
 		Topic: v.form("topic"), TopicID: id.TopicID(n), NewName: v.form("name"),
-		AllowNewReaders: v.form("name") != "" && v.form("accept-readers-of") == v.form("name"),
+		AllowNewReaders: ticked("accept-readers-of"), AllowSkips: ticked("accept-skips-in"), Replace: ticked("replace"),
 	}, new(protocol.UndeleteTopicResponse)
 	if err := v.request(v.r.Context(), req, resp); err != nil {
 		return v.redisplay(err, func() error { return v.listDeletedTopics(req, err) })
 	}
-	return v.redirect(topicPath(resp.Topic) + "?done=undeleted")
+	p := &undeletedPage{UndeleteTopicResponse: resp, Path: topicPath(resp.Topic), Warnings: loss.UndeleteWarnings(resp)}
+	if resp.Replaced == "" && len(p.Warnings) == 0 {
+		return v.redirect(p.Path + "?done=undeleted")
+	}
+	t := v.broker.Catalog().Topics.At(resp.TopicID)
+	p.ReplacedPath, p.Caveats = topicPath(resp.Replaced), loss.CopyCaveats(t == nil || t.Compacted())
+	p.CopyCommand = loss.CopyCommand(resp.Replaced, resp.Topic, v.brokerFlag())
+	return v.show("undeleted", &pageData{Title: "Topic undeleted", Section: "topics", Data: p})
 }
 
 func (v *visit) purgeDeletedTopic(name string, topic id.TopicID) error {

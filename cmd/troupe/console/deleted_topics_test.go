@@ -5,6 +5,8 @@ import (
 	"strings"
 	"testing"
 
+	"github.com/twmb/franz-go/pkg/kgo"
+
 	"troupe/gateway/client"
 	"troupe/gateway/protocol"
 	"troupe/gateway/troupetest"
@@ -45,6 +47,37 @@ func TestUndeleteAndPurge(t *testing.T) {
 		status, body, resp := request(t, method, s.URL+step.path, step.form)
 		if got := resp.Header.Get("Location") + body; status != step.status || !strings.Contains(got, step.want) {
 			t.Fatalf("%s %s: %d, want %d with %q\n%s", step.path, step.form, status, step.status, step.want, got)
+		}
+	}
+}
+
+func TestUndeleteReplacesATopic(t *testing.T) {
+	t.Parallel()
+	b := troupetest.Start(t, troupetest.WithTopic("pets", 1))
+	c, s, ctx := b.Client(t), serveConsole(t, b), t.Context()
+	_, err := c.ClusterSettings(ctx, map[string]string{catalog.DeletedTopicRetention: "1d"}, nil)
+	must(t, err)
+	must(t, c.ProduceSync(ctx, &client.Record{Topic: "pets"}))
+	must(t, c.DeleteTopic(ctx, "pets"))
+	_, err = c.CreateTopic(ctx, "pets", 1, nil)
+	must(t, err)
+	must(t, c.ProduceSync(ctx, &client.Record{Topic: "pets"}))
+	reader, err := kgo.NewClient(kgo.SeedBrokers(b.KafkaAddr()), kgo.ClientID("<b>"), kgo.ConsumeTopics("pets"))
+	must(t, err)
+	defer reader.Close()
+	must(t, reader.PollFetches(ctx).Err())
+	form := "topic=pets&topic-id=16&name=pets"
+	for _, step := range [][]string{
+		{"", "Take the name back"},
+		{"&replace=pets", "&lt;b&gt;", `value="pets" checked`, "Accept that running consumers"},
+		{"&accept-skips-in=pets", "&lt;b&gt;", "troupe consume pets-replaced-t17"},
+	} {
+		form += step[0]
+		_, body, _ := request(t, http.MethodPost, s.URL+"/deleted-topics", form)
+		for _, want := range step[1:] {
+			if !strings.Contains(body, want) {
+				t.Fatalf("%s: the page lacks %q\n%s", form, want, body)
+			}
 		}
 	}
 }

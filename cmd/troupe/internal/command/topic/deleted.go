@@ -1,6 +1,7 @@
 package topic
 
 import (
+	"cmp"
 	"context"
 	"errors"
 	"fmt"
@@ -42,26 +43,29 @@ func listDeleted(ctx context.Context, s *cli.Session, broker *client.Client) err
 		Bytes      *int64 `json:"bytes"`
 		Deleted    string `json:"deleted"`
 		Expires    string `json:"expires"`
+		DeletedBy  string `json:"deleted_by"`
 	}
 	listed := []listedTopic{}
 	var rows [][]string
 	for _, t := range slices.Backward(resp.Topics) {
 		one := listedTopic{
 			Topic: t.Topic, ID: t.TopicID.String(), Partitions: t.Partitions,
-			Deleted: terminal.TimeText(t.Deleted), Expires: terminal.TimeText(t.Expires),
+			Deleted: terminal.TimeText(t.Deleted), Expires: terminal.TimeText(t.Expires), DeletedBy: t.DeletedBy,
 		}
 		records, size := "-", "-"
 		if t.Uncounted == 0 {
 			one.Records, one.Bytes, records, size = &t.Records, &t.Bytes, fmt.Sprint(t.Records), terminal.BytesText(t.Bytes)
 		}
 		listed = append(listed, one)
-		rows = append(rows, []string{t.Topic, one.ID, fmt.Sprint(t.Partitions), records, size, one.Deleted, one.Expires})
+		rows = append(rows, []string{
+			t.Topic, one.ID, fmt.Sprint(t.Partitions), records, size, one.Deleted, one.Expires, cmp.Or(t.DeletedBy, "-"),
+		})
 	}
 	switch {
 	case s.Output == "json":
 		return s.JSON(listed)
 	case len(rows) > 0:
-		titles := []string{"TOPIC", "ID", "PARTITIONS", "RECORDS", "SIZE", "DELETED", "EXPIRES"}
+		titles := []string{"TOPIC", "ID", "PARTITIONS", "RECORDS", "SIZE", "DELETED", "EXPIRES", "USER"}
 		return terminal.WriteList(s.Out, titles, rows, s.Rows(), "topic")
 	case resp.UndeleteMillis == 0:
 		_, err = fmt.Fprintf(s.Problems, "This cluster erases deleted topics at once. To keep them for a day, run "+
