@@ -138,6 +138,7 @@ func (c *comparing) surveyed(all []partitions.Status) {
 		a.End = c.req.End
 	}
 	a.Through = a.End
+	emptied := !slices.ContainsFunc(statuses, func(s partitions.Status) bool { return s.HighWatermark != start })
 	switch {
 	case len(statuses) < 2:
 		c.excludeAll("there is no other replica to compare it with")
@@ -150,8 +151,8 @@ func (c *comparing) surveyed(all []partitions.Status) {
 		}
 		compacted.probe()
 		return
-	case (a.CompactedEnd > 0 || tiered) && a.From > a.End && a.End <= applied:
-		c.end(make([]bool, len(c.compared))) // compaction or tiering has removed these entries from a log
+	case (a.CompactedEnd > 0 || tiered || emptied) && a.From > a.End && a.End <= applied:
+		c.end(make([]bool, len(c.compared))) // compaction, tiering or a trim has removed these entries from a log
 		return
 	case first > applied:
 		c.excludeAll(fmt.Sprintf("the replicas have no entry in common: one log starts at entry %d, and another ends "+

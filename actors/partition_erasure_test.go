@@ -129,3 +129,23 @@ func TestCostOfFrequentDeletions(t *testing.T) {
 		})
 	}
 }
+
+func TestEmptiedLogsCompareEqualAndServe(t *testing.T) {
+	c := newCompactingCluster(t, "cleanup.policy=delete")
+	absent := c.followers()[0]
+	c.put(0, 1, "private")
+	absent.kill()
+	c.trimAll()
+	c.pass(time.Minute)
+	absent.start()
+	c.within(time.Minute, "erased", func() bool { return c.copies("private") == 0 })
+	c.pass(time.Second)
+	if got, _ := absent.compare(c.p, partitions.Compare{}); verdicts(got) != "1 equal 2 equal 3 equal" {
+		t.Errorf("got %+v", got)
+	}
+	c.leader(c.p).kill()
+	c.put(0, 1, "later")
+	if got := c.offsets(1); len(got) != 1 {
+		t.Errorf("the new leader serves the offsets %v", got)
+	}
+}
