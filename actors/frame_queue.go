@@ -19,7 +19,7 @@ import (
 //
 //	           term | acked u8 | list of error | lock | lock duration: nanoseconds | ready u32 |
 //	           list of { span | count u16 } | list of { length u32, batch } | list of span: redriven |
-//	           0 u8, or 1 u8 and a status
+//	           0 u8, or 1 u8 and a status | from level 26 on, and only for a suspect record: 1 u8
 //
 //	span       first | next
 //	ack        span | type u8 | lock | delay: nanoseconds | reason: text
@@ -112,6 +112,9 @@ func (q peerRequest) queued(a queues.Answer) []byte {
 		}
 		b = appendSpans(appendBytes(appendBytes(b, s.Limit), s.Problem), s.Unfinished)
 	}
+	if a.Suspect {
+		b = appendBool(b, true)
+	}
 	return b
 }
 
@@ -142,6 +145,10 @@ func (r *frameReader) queued(acks int) (queues.Answer, error) {
 		}
 		s.Limit, s.Problem = string(r.bytes()), string(r.bytes())
 		s.Unfinished, a.Status = readList(r, spanBytes, r.resultSpan), s
+	}
+	if len(r.rest) > 0 && len(a.Acquired) == 1 {
+		a.Suspect = r.bool()
+		r.short = r.short || !a.Suspect
 	}
 	return a, r.end("queue response")
 }

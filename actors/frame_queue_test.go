@@ -117,3 +117,13 @@ func TestQueueFramesAreBounded(t *testing.T) {
 		}
 	}
 }
+
+func TestQueueFrameOfASuspect(t *testing.T) {
+	sent := queues.Answer{Acquired: []queues.Acquired{{Span: span(4, 5), Count: 5}}}
+	plain := queueHead.queued(sent)
+	sent.Suspect = true
+	frame := queueHead.queued(sent)
+	if got, err := decodeQueued(frame, 0); err != nil || !got.Suspect || string(frame[len(plain):]) != "\x01" {
+		t.Errorf("got %+v and %v from %x", got, err, frame)
+	}
+}

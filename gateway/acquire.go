@@ -212,6 +212,7 @@ func (s *Session) deliveries(a *exchange.Acquisition, seen exchange.CatalogView)
 			continue
 		}
 		d.QueueID, d.Lock, d.LockMillis = uint64(p.Queue), uint64(p.Lock), p.LockDuration.Milliseconds()
+		d.Suspect = p.Suspect
 		d.Batches = s.shared.Excerpts.Cut(p.Partition, p.Batches, p.Acquired)
 		d.Acquired = make([]protocol.AcquiredRecords, len(p.Acquired))
 		for i, r := range p.Acquired {

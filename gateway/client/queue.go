@@ -40,8 +40,9 @@ type Delivery struct {
 	// LockDuration is how long the lock lasts from the delivery, unless it is renewed.
 	LockDuration time.Duration
 
-	lock  deliveryLock
-	lease lease
+	lock    deliveryLock
+	lease   lease
+	suspect bool // see protocol.Delivery
 }
 
 // A deliveryLock names a lock in an acknowledgement.
@@ -224,7 +225,7 @@ func appendDeliveries(dst []*Delivery, p *protocol.Delivery, l lease) ([]*Delive
 					Topic: p.Topic, Partition: p.Partition, Offset: r.Offset,
 					Timestamp: time.UnixMilli(int64(r.Timestamp)), Key: r.Key, Value: r.Value, Headers: r.Headers,
 				},
-				Count: int(acquired[0].Deliveries), LockDuration: l.duration, lease: l,
+				Count: int(acquired[0].Deliveries), LockDuration: l.duration, lease: l, suspect: p.Suspect,
 				lock: deliveryLock{topicPartition{p.Topic, p.Partition}, p.QueueID, p.Lock, r.Offset},
 			})
 		}

@@ -61,6 +61,9 @@ func WorkUntilDrained() WorkOption { return func(s *workSettings) { s.untilDrain
 // acknowledges each one according to its handler's result. A handler that panics releases its
 // record with a [*PanicError], and Work continues.
 //
+// A record whose locks keep expiring may be crashing the process. Work runs its last deliveries
+// alone, so that it does not use up those of other records.
+//
 // Work retries through lost connections and leader changes. Locks belong to the partition rather
 // than to a connection or broker, so a restart of a broker repeats no record, unless the partition
 // is unavailable for so long that a lock expires.
@@ -130,10 +133,7 @@ func (w *worker) take(ctx context.Context) error {
 		}
 		sent := time.Now()
 		deliveries, err := w.acquire(ctx, int(min(int64(free), w.limit)), maxWait)
-		w.limit -= int64(len(deliveries))
-		for _, d := range deliveries {
-			w.start(d, ctx.Err() == nil)
-		}
+		w.startAll(ctx, deliveries)
 		empty++
 		if len(deliveries) > 0 || !idle {
 			empty = 0
@@ -226,8 +226,20 @@ func (w *worker) add(busy, unreported int) {
 	w.busy += busy
 	w.unreported += unreported
 	w.mu.Unlock()
-	if busy < 0 {
+	if busy < 0 || unreported < 0 {
 		wakeUp(w.changed)
+	}
+}
+
+// startAll starts the handlers for the deliveries of one response.
+func (w *worker) startAll(ctx context.Context, deliveries []*Delivery) {
+	if i := slices.IndexFunc(deliveries, func(d *Delivery) bool { return d.suspect }); i >= 0 {
+		w.runAlone(ctx, deliveries[i], slices.Concat(deliveries[:i], deliveries[i+1:]))
+		return
+	}
+	w.limit -= int64(len(deliveries))
+	for _, d := range deliveries {
+		w.start(d, ctx.Err() == nil)
 	}
 }
 

@@ -76,6 +76,7 @@ type QueuePart struct {
 	Batches      [][]byte
 	Lock         queues.Lock
 	LockDuration time.Duration
+	Suspect      bool
 
 	partState
 }

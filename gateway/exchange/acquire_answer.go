@@ -44,7 +44,7 @@ func (a *Acquisition) onResponse(c *queueCall, resp *queues.Answer) {
 	case resp.Err != nil:
 		a.fail(c, resp.Err)
 	case len(resp.Acquired) > 0:
-		p.Err = nil
+		p.Err, p.Suspect = nil, resp.Suspect
 		a.take(p, resp)
 	case r.Op == queues.OpAcquire || r.Op == queues.OpAwait:
 		p.Err, p.responded, p.ready = nil, true, 0

@@ -92,6 +92,9 @@ type Delivery struct {
 	// Batches are RecordBatch v2 in ascending order, with a record for every acquired offset. They may
 	// hold other records too, which the client must skip.
 	Batches [][]byte
+	// Suspect is set for a record that may have killed earlier workers, and has few deliveries left.
+	// The worker should hold no other record while it runs this one.
+	Suspect bool
 }
 
 // AcquiredRecords is Count consecutive records that were delivered equally often.
@@ -294,7 +297,7 @@ func (a *AckResult) decode(r *reader) {
 }
 
 func (d *Delivery) encode(w *writer) {
-	w.fields(9)
+	w.fields(10)
 	w.putPartitionKeys(d.Topic, d.TopicID, d.Partition)
 	w.putError(d.Err)
 	w.putUint("queue_id", d.QueueID)
@@ -305,6 +308,7 @@ func (d *Delivery) encode(w *writer) {
 	for _, b := range d.Batches {
 		w.bin(b)
 	}
+	w.putBool("suspect", d.Suspect)
 }
 
 func (d *Delivery) decode(r *reader) {
@@ -318,6 +322,8 @@ func (d *Delivery) decode(r *reader) {
 			d.Lock = r.uint(math.MaxUint64)
 		case "lock_ms":
 			d.LockMillis = r.int(0, maxInt64)
+		case "suspect":
+			d.Suspect = r.bool()
 		case "acquired":
 			d.Acquired = listOf[AcquiredRecords](r, MaxAcquireRecords)
 		case "batches":

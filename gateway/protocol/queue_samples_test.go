@@ -20,6 +20,7 @@ func queueSamples() []sample {
 		{"AcquireResponse", &AcquireResponse{Acks: results, Err: sampleLeader(), Deliveries: []Delivery{{
 			Topic: "jobs", TopicID: 17, Partition: 3, Err: sampleLeader(), QueueID: 5, Lock: 9, LockMillis: 30_000,
 			Acquired: []AcquiredRecords{{Offset: 43, Count: 2, Deliveries: 4}}, Batches: [][]byte{[]byte("batch")},
+			Suspect: true,
 		}}}},
 		{"AcknowledgeRequest", &AcknowledgeRequest{Queue: "mail", Acks: acks}},
 		{"AcknowledgeResponse", &AcknowledgeResponse{Acks: results}},

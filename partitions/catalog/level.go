@@ -184,9 +184,9 @@ func (c Raise) apply(next *State) (Result, error) {
 		// The majority that an earlier epoch lost may have reached this level and assigned IDs.
 		next.LastQueue = queues.ID(next.Epoch.Number()) * InheritedIDs
 	}
-	if from < QueueKeys && c.Level >= QueueKeys {
+	if from < QueueKeys && c.Level >= QueueKeys || from < SafeDeletion && c.Level >= SafeDeletion {
 		for name := range next.Queues.Keys() {
-			next.reconfigureQueue(name) // for queues.Config.StoreKeys
+			next.reconfigureQueue(name) // for queues.Config.StoreKeys and IsolateSuspects
 		}
 	}
 	if from < SafeDeletion && c.Level >= SafeDeletion {

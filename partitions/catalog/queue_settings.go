@@ -111,6 +111,7 @@ func (s *State) QueueSettings(name string) queues.Config {
 		ReadCommitted:   stored[QueueIsolationLevel] == "read_committed",
 		KeyOrder:        stored[QueueOrder] == "key",
 		StoreKeys:       s.Level >= QueueKeys,
+		IsolateSuspects: s.Level >= SafeDeletion,
 		Internal:        internal,
 		Backoff:         stored.duration(QueueBackoff),
 		MaxBackoff:      max(stored.duration(QueueBackoff), stored.duration(QueueMaxBackoff)),

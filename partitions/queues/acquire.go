@@ -182,7 +182,7 @@ func (d *delivery) capacity(c *chunk) int {
 
 // addRecords adds records of one batch, and reports whether all of them fit.
 func (d *delivery) addRecords(c *chunk, s Span, count int16) bool {
-	if limit, suspect := d.suspectLimit(c, count); suspect && len(d.acquired) == 0 {
+	if limit, suspect := d.suspectLimit(c, s, count); suspect && len(d.acquired) == 0 {
 		d.remaining, d.extra, d.suspect = min(limit, d.capacity(c)), 0, true
 	} else if suspect != d.suspect || suspect && count != d.acquired[0].Count-1 {
 		return false
@@ -225,10 +225,13 @@ func (d *delivery) setLocked(c *chunk, r Range) {
 // suspectLimit reports whether a member's records have used half of their deliveries, and returns
 // how many of them it gets at once. A consumer that crashes on one record fails all that it holds.
 // As in Kafka, the number is halved with each delivery, and the last delivery has a single record.
-func (d *delivery) suspectLimit(c *chunk, count int16) (limit int, suspect bool) {
+// For native workers, see suspects.
+func (d *delivery) suspectLimit(c *chunk, s Span, count int16) (limit int, suspect bool) {
 	excess := int(count) - max(2, (d.config.DeliveryLimit+1)/2)
 	switch {
-	case d.call.Holder.Member == 0 || excess < 0:
+	case d.call.Holder.Member == 0:
+		return 1, d.isSuspect(s, count)
+	case excess < 0:
 		return 0, false
 	case int(count) >= d.config.DeliveryLimit-1:
 		return 1, true
@@ -251,5 +254,6 @@ func (d *delivery) finish() error {
 	a := &d.call.resp
 	a.Acquired, a.Batches, a.Lock = d.acquired, d.batches, d.lock.Lock
 	a.LockDuration, a.Ready = d.config.LockDuration, d.ready()
+	a.Suspect = d.suspect && d.call.Holder.Member == 0
 	return nil
 }

@@ -60,6 +60,9 @@ type Config struct {
 	DeadLetterTopic id.Topic
 	// CopyRecords puts a record's key, value and headers into its dead letter.
 	CopyRecords bool
+
+	// IsolateSuspects allows Answer.Suspect, which needs feature level 26. It is not a setting.
+	IsolateSuspects bool
 }
 
 // StartPolicy selects where a queue starts in a partition that it has not read yet.

@@ -29,6 +29,8 @@ type queue struct {
 	member uint64
 	shared bool
 
+	suspects suspects
+
 	window  window
 	reading *Read     // at most one runs at a time
 	keys    *keyIndex // only with Config.KeyOrder

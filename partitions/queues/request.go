@@ -156,6 +156,10 @@ type Answer struct {
 	Redriven []Span
 	// Status is set for OpDescribe, OpStart, OpReset and OpRedrive.
 	Status *Status
+
+	// Suspect is set if Acquired is one record that may have killed earlier workers. The worker should
+	// hold no other record while it runs this one. It is never set for a member.
+	Suspect bool
 }
 
 // Acquired is a span of locked records with the same delivery count, which is 1 for a first delivery.

@@ -33,6 +33,7 @@ func (l *Leader) inherit(s *State) *queue {
 	q := newQueue(l, *s)
 	q.Ranges = slices.Clone(s.Ranges)
 	q.resumeTimers()
+	q.inheritSuspects()
 	return q
 }
 
@@ -81,6 +82,9 @@ func (q *queue) expire() error {
 			next = min(next, r.deadline)
 		case r.Phase == Locked:
 			u.Totals.Expired += int64(r.Len())
+			if q.config.fewDeliveriesLeft(r.Count) && !slices.Contains(q.suspects, r.Span) {
+				q.suspects = append(q.suspects, r.Span)
+			}
 			q.retry(r, q.config.backoff(r.Count), "the lock expired", &u)
 		default:
 			u.set(Range{Span: r.Span, Phase: Available, Count: r.Count})
@@ -90,6 +94,9 @@ func (q *queue) expire() error {
 	err := q.commitRanges(&u, nil)
 	if err != nil {
 		q.expiry = now
+	}
+	if u.Totals.Expired > 0 {
+		q.dropFinishedSuspects()
 	}
 	return err
 }
