@@ -95,7 +95,7 @@ func (q *queue) settle(a *Ack, u *Update) {
 			u.Totals.Released += n
 			delay := q.config.backoff(r.Count)
 			if a.Delay > 0 {
-				delay = min(a.Delay, MaxDelay)
+				delay = min(q.config.distinctDelay(a.Delay, r.Count), MaxDelay)
 			}
 			q.retry(r, delay, a.Reason, u)
 		case AckReject:

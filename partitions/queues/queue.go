@@ -1,6 +1,7 @@
 package queues
 
 import (
+	"cmp"
 	"fmt"
 	"slices"
 	"time"
@@ -12,6 +13,8 @@ type queue struct {
 	State
 	leader *Leader
 	config *Config // nil until the broker's catalog lists the queue
+	// delayedUnder has the back-off of the delayed records. It follows config in applyBackoff.
+	delayedUnder *Config
 
 	// expiry is at most the earliest deadline in Ranges.
 	expiry time.Duration
@@ -50,7 +53,7 @@ func (q *queue) configure(c *Config) {
 	if old := q.config; old != nil && (old.KeyOrder != c.KeyOrder || old.ReadCommitted != c.ReadCommitted) {
 		q.window, q.keys, q.ahead = window{}, nil, lookahead{}
 	}
-	q.config = c
+	q.config, q.delayedUnder = c, cmp.Or(q.delayedUnder, c)
 }
 
 func (r *Request) validate() error {
@@ -77,6 +80,9 @@ func (r *Request) validate() error {
 // handle responds to a call or makes it wait, unless it returns an error.
 func (q *queue) handle(c *call) (err error) {
 	c.resp.LockDuration = q.config.LockDuration
+	if err := q.applyBackoff(); err != nil {
+		return err
+	}
 	if err := q.acknowledge(c); err != nil {
 		return err
 	}
@@ -143,7 +149,10 @@ func (q *queue) commitRanges(u *Update, c *call) error {
 // serve does what is due, and returns when to call it again at the latest.
 func (q *queue) serve() time.Duration {
 	now := q.leader.view.Now
-	err := q.expire()
+	err := q.applyBackoff()
+	if err == nil {
+		err = q.expire()
+	}
 	if err == nil {
 		err = q.trim()
 	}
