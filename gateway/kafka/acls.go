@@ -80,7 +80,8 @@ func (s *Session) describeACLs(c *call, r *kmsg.DescribeACLsRequest) {
 			}
 			of := &resp.Resources[len(resp.Resources)-1]
 			of.ACLs = append(of.ACLs, kmsg.DescribeACLsResponseResourceACL{
-				Principal: rule.Principal, Host: rule.Host, Operation: kmsg.ACLOperation(rule.Operation), PermissionType: kmsg.ACLPermissionType(rule.Permission),
+				Principal: rule.Principal, Host: cmp.Or(rule.Spelling, rule.Host),
+				Operation: kmsg.ACLOperation(rule.Operation), PermissionType: kmsg.ACLPermissionType(rule.Permission),
 			})
 		}
 		c.reply(resp)
@@ -111,6 +112,9 @@ func (s *Session) createACLs(c *call, r *kmsg.CreateACLsRequest) {
 			Resource: catalog.ResourceType(one.ResourceType), Pattern: catalog.PatternType(one.ResourcePatternType), Name: one.ResourceName,
 			Principal: one.Principal, Host: exchange.RuleHost(one.Host), Operation: catalog.Operation(one.Operation),
 			Permission: catalog.Permission(one.PermissionType),
+		}
+		if one.Host != rule.Host && s.cfg.Broker.Catalog().Level >= catalog.SafeDeletion {
+			rule.Spelling = one.Host
 		}
 		if err := cmp.Or(denied, checkKafkaResource(rule), rule.Validate()); err != nil {
 			resp.Results[i].ErrorCode, resp.Results[i].ErrorMessage = c.securityError(err)
@@ -196,7 +200,7 @@ func (s *Session) deleteACLs(c *call, r *kmsg.DeleteACLsRequest) {
 func matching(r catalog.Rule) kmsg.DeleteACLsResponseResultMatchingACL {
 	acl := kmsg.NewDeleteACLsResponseResultMatchingACL()
 	acl.ResourceType, acl.ResourcePatternType, acl.ResourceName = kmsg.ACLResourceType(r.Resource), kmsg.ACLResourcePatternType(r.Pattern), r.Name
-	acl.Principal, acl.Host = r.Principal, r.Host
+	acl.Principal, acl.Host = r.Principal, cmp.Or(r.Spelling, r.Host)
 	acl.Operation, acl.PermissionType = kmsg.ACLOperation(r.Operation), kmsg.ACLPermissionType(r.Permission)
 	return acl
 }

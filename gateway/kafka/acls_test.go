@@ -141,3 +141,21 @@ func TestScramUsers(t *testing.T) {
 		t.Errorf("asked for two: %+v", result.Results)
 	}
 }
+
+func TestACLHostReadsBackAsGiven(t *testing.T) {
+	const given = "0:0:0:0:0:0:0:1"
+	for level, want := range map[id.Level]string{catalog.SafeDeletion - 1: "::1", catalog.SafeDeletion: given} {
+		b := newAdministered(t, level)
+		sendOnce[*kmsg.CreateACLsResponse](t, b, &kmsg.CreateACLsRequest{
+			Version:   3,
+			Creations: []kmsg.CreateACLsRequestCreation{aclCreation(func(c *kmsg.CreateACLsRequestCreation) { c.Host = given })},
+		})
+		got := sendOnce[*kmsg.DescribeACLsResponse](t, b, &kmsg.DescribeACLsRequest{
+			Version: 3, ResourceType: kmsg.ACLResourceTypeAny, ResourcePatternType: kmsg.ACLResourcePatternTypeAny,
+			Host: new("::01"), Operation: kmsg.ACLOperationAny, PermissionType: kmsg.ACLPermissionTypeAny,
+		}).Resources
+		if len(got) != 1 || got[0].ACLs[0].Host != want {
+			t.Errorf("level %d: got %+v, want host %s", level, got, want)
+		}
+	}
+}

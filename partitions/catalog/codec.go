@@ -76,6 +76,7 @@ import (
 //	setup      addressing u8 | machine string | uvarint n, n × (name string | listener), names ascending
 //	credentials uvarint n, n × (mechanism u8 | salt string | stored key string | server key string | iterations uvarint)
 //	rules      uvarint n, n × (resource u8 | pattern u8 | name string | principal string | host string | operation u8 | permission u8)
+//	           from level 26 on, a permission with the bit 0x80 is followed by: spelling string
 //	revocations uvarint n, n × (serial string | issuer string | subject string | expires varint
 //	           | user string | issued before varint | at varint)
 //	quota      user string | default user bool | client id string | default client id bool

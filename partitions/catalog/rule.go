@@ -21,6 +21,9 @@ type Rule struct {
 	Host       string // the client's address or subnet, as CanonicalHost returns it; "*" matches any
 	Operation  Operation
 	Permission Permission
+	// Spelling is Host as a Kafka client wrote it, if that differs, from feature level SafeDeletion on.
+	// It is only shown to such clients: it affects neither matching nor Compare.
+	Spelling string
 }
 
 // ResourceType is the kind of resource that a rule applies to.
@@ -177,11 +180,13 @@ func (r Rule) Validate() error {
 		return invalid("invalid ACL principal %q: %v", r.Principal, r.checkPrincipal())
 	case !validHost(r.Host):
 		return invalid("invalid ACL host %q: must be an IP address, a subnet such as 10.0.0.0/8, or \"*\"", r.Host)
+	case r.Spelling != "" && (len(r.Spelling) > maxAddressBytes || CanonicalHost(r.Spelling) != r.Host):
+		return invalid("invalid ACL host %q: must be a spelling of %s", r.Spelling, r.Host)
 	}
 	return nil
 }
 
-// PutRules is the command that adds ACLs. Existing ones are kept.
+// PutRules is the command that adds ACLs. Existing ones are kept, and get the new Spelling.
 type PutRules struct{ Rules []Rule }
 
 // DeleteRules is the command that deletes ACLs. It ignores those that do not exist.
@@ -223,11 +228,11 @@ func sampleRules(all []Rule) string {
 
 func (c PutRules) change(s *Security, _ id.Offset) (*Security, error) {
 	next := *s
-	next.Rules = append(slices.Clone(s.Rules), c.Rules...)
-	slices.SortFunc(next.Rules, Rule.Compare)
-	next.Rules = slices.Compact(next.Rules)
+	next.Rules = slices.Concat(c.Rules, s.Rules)
+	slices.SortStableFunc(next.Rules, Rule.Compare)
+	next.Rules = slices.CompactFunc(next.Rules, func(a, b Rule) bool { return a.Compare(b) == 0 })
 	switch {
-	case len(next.Rules) == len(s.Rules):
+	case slices.Equal(next.Rules, s.Rules):
 		return s, nil
 	case len(next.Rules) > MaxRules:
 		return nil, fmt.Errorf("the number of ACLs would grow from %d to %d, above the limit of %d; "+
@@ -265,6 +270,9 @@ func RulesLevel(c SecurityCommand) id.Level {
 	default:
 		return 0
 	}
+	if slices.ContainsFunc(rules, func(r Rule) bool { return r.Spelling != "" }) {
+		return SafeDeletion
+	}
 	if slices.ContainsFunc(rules, func(r Rule) bool { return isSubnet(r.Host) }) {
 		return CoordinatorSettings
 	}
@@ -286,6 +294,8 @@ func applyRules(c SecurityCommand, next *State) (Result, error) {
 		what = "an ACL for Group:NAME"
 	case CoordinatorSettings:
 		what = "an ACL for a subnet"
+	case SafeDeletion:
+		what = "the spelling of an ACL's host"
 	}
 	if err := next.requireLevel(level, what); err != nil {
 		return Result{}, err
@@ -302,21 +312,35 @@ func (DeleteRules) kind() commandKind { return kindDeleteRules }
 func (c PutRules) encode(b []byte) []byte    { return appendRules(b, c.Rules) }
 func (c DeleteRules) encode(b []byte) []byte { return appendRules(b, c.Rules) }
 
+// ruleHasSpelling is a flag in the permission byte of an encoded rule. The spelling follows as a string.
+const ruleHasSpelling = 0x80
+
 func appendRules(b []byte, all []Rule) []byte {
 	b = binary.AppendUvarint(b, uint64(len(all)))
 	for _, r := range all {
 		b = appendString(append(b, byte(r.Resource), byte(r.Pattern)), r.Name)
 		b = appendString(appendString(b, r.Principal), r.Host)
 		b = append(b, byte(r.Operation), byte(r.Permission))
+		if r.Spelling != "" {
+			b[len(b)-1] |= ruleHasSpelling
+			b = appendString(b, r.Spelling)
+		}
 	}
 	return b
 }
 
 func (r *reader) rules() []Rule {
 	return list(r, 7, func() Rule {
-		return Rule{
+		rule := Rule{
 			Resource: ResourceType(r.byte()), Pattern: PatternType(r.byte()), Name: r.string(), Principal: r.string(), Host: r.string(),
 			Operation: Operation(r.byte()), Permission: Permission(r.byte()),
 		}
+		if rule.Permission&ruleHasSpelling != 0 {
+			rule.Permission &^= ruleHasSpelling
+			if rule.Spelling = r.string(); rule.Spelling == "" {
+				r.fail()
+			}
+		}
+		return rule
 	})
 }

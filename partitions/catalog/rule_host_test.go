@@ -7,7 +7,7 @@ import (
 
 func TestSubnetRules(t *testing.T) {
 	rules := func(host string) []Rule {
-		return []Rule{{ResourceTopic, PatternLiteral, "t", "User:*", CanonicalHost(host), OperationRead, PermissionDeny}}
+		return []Rule{{ResourceTopic, PatternLiteral, "t", "User:*", CanonicalHost(host), OperationRead, PermissionDeny, ""}}
 	}
 	s := booted(t)
 	s.want(Raise{Level: CoordinatorSettings - 1}, nil)
@@ -47,5 +47,28 @@ func TestHostCovers(t *testing.T) {
 		if slices.Sort(found); !slices.Equal(got, want) || !slices.Equal(found, want) {
 			t.Errorf("%q is covered by %q, and the index finds %q; want %q", other, got, found, want)
 		}
+	}
+}
+
+func TestHostSpelling(t *testing.T) {
+	rules := func(spelling string) []Rule {
+		return []Rule{{ResourceTopic, PatternLiteral, "t", "User:*", "::1", OperationRead, PermissionDeny, spelling}}
+	}
+	if got := string(appendRules(nil, rules("::01"))); got != "\x01\x02\x03\x01t\x06User:*\x03::1\x03\x82\x04::01" {
+		t.Errorf("encoded as %q", got)
+	}
+	s := booted(t)
+	s.want(Raise{Level: SafeDeletion - 1}, nil)
+	s.want(PutRules{rules("")}, nil)
+	s.want(PutRules{rules("::01")}, ErrLevel)
+	s.want(Raise{Level: SafeDeletion}, nil)
+	s.want(PutRules{rules("::02")}, ErrInvalidRule)
+	s.want(PutRules{rules("::01")}, nil)
+	if got := restored(t, s.machine).Security.Rules; !slices.Equal(got, rules("::01")) {
+		t.Errorf("got %#v", got)
+	}
+	s.want(DeleteRules{rules("")}, nil)
+	if got := s.machine.State().Security.Rules; got != nil {
+		t.Errorf("%v is left", got)
 	}
 }
