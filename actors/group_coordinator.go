@@ -88,6 +88,9 @@ type groupCoordinator struct {
 
 func (c *groupCoordinator) flush(host coordinatorHost[groups.Request, groups.Answer]) bool {
 	out := c.Outbox()
+	for i := range out.Expiring {
+		auditExpiry(host.c.log, host.c.router.Catalog(), &out.Expiring[i])
+	}
 	for _, proposal := range out.Proposals {
 		host.propose(proposal.Number, proposal.Batch, proposal.Reserve)
 	}

@@ -62,6 +62,9 @@ func (s *Session) describeGroup(c call, r *protocol.DescribeGroupRequest, seen e
 	coordinate(s, c, r.Group, &groups.Describe{Group: r.Group}, func(a *groups.Described) {
 		g, state := &a.Group, s.broker.Catalog()
 		resp := &protocol.DescribeGroupResponse{Kind: g.Kind.String(), State: a.State.String(), Epoch: g.Epoch, Protocol: g.Protocol}
+		if len(g.Members) == 0 {
+			resp.IdleSince = max(g.Emptied, 0)
+		}
 		for i := range g.Members {
 			m := &g.Members[i]
 			member := protocol.GroupMember{Member: m.ID, Instance: m.Instance, Client: m.Client, Host: m.Host, Epoch: m.Epoch, Pattern: m.Pattern}

@@ -91,3 +91,17 @@ func TestOnlyTypedCommandsAsk(t *testing.T) {
 		}
 	}
 }
+
+func TestLowerOffsetsRetentionAsks(t *testing.T) {
+	testenv.Long(t)
+	broker := strings.TrimPrefix(startBilling(t), "--broker=")
+	for _, c := range []struct {
+		minutes string
+		asks    bool
+	}{{"1", true}, {"60", false}, {"1 --yes", false}} {
+		shown, code := inTerminal(t, broker, "$T cluster settings --set offsets.retention.minutes="+c.minutes, "n\n")
+		if (code == cli.ExitFailed) != c.asks || strings.Contains(shown, "1 idle group: billing") == (c.minutes == "60") {
+			t.Errorf("%s: exit %d\n%s", c.minutes, code, shown)
+		}
+	}
+}

@@ -123,6 +123,8 @@ type DescribeGroupResponse struct {
 	Epoch    int32
 	Protocol string // assignment strategy
 	Members  []GroupMember
+	// IdleSince is when the retention of the group's offsets began. It is 0 if the group has members.
+	IdleSince id.Timestamp
 }
 
 // GroupMember describes a member of a consumer group.

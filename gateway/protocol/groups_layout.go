@@ -179,6 +179,7 @@ func (m *DescribeGroupResponse) layout() []field {
 		intField("epoch", &m.Epoch, 0),
 		textField("protocol", &m.Protocol),
 		listField("members", &m.Members, maxResponseItems),
+		intField("idle_since", &m.IdleSince, 0),
 	}
 }
 

@@ -195,7 +195,7 @@ func samples() []sample {
 		{"GroupOffsetsRequest", &GroupOffsetsRequest{Group: "billing", Partitions: sampleGroupPartitions(), IgnorePending: true}},
 		{"GroupOffsetsResponse", &GroupOffsetsResponse{Offsets: sampleGroupOffsets()}},
 		{"DescribeGroupRequest", &DescribeGroupRequest{Group: "billing"}},
-		{"DescribeGroupResponse", &DescribeGroupResponse{Kind: "heartbeat", State: "stable", Epoch: 5, Protocol: "sticky", Members: []GroupMember{
+		{"DescribeGroupResponse", &DescribeGroupResponse{Kind: "heartbeat", State: "stable", Epoch: 5, Protocol: "sticky", IdleSince: 1431857103000, Members: []GroupMember{
 			{Member: "m1", Instance: "host-7", Client: "troupe-go", Host: "127.0.0.1", Epoch: 5, Topics: []string{"orders"}, Pattern: "eu-.*", Partitions: sampleGroupPartitions()}}}},
 		{"ListGroupsRequest", &ListGroupsRequest{}},
 		{"ListGroupsResponse", &ListGroupsResponse{Groups: []ListedGroup{{Group: "billing", Kind: "heartbeat", State: "stable", Members: 3}}}},

@@ -101,6 +101,8 @@ type Outbox struct {
 	Answers  []Answered
 	// Purges are deleted topics whose committed offsets take room that live groups need.
 	Purges []id.TopicID
+	// Expiring has the names and commits of the groups whose expiry is among Proposals, for the audit log.
+	Expiring []Group
 }
 
 // Proposal is a record batch to append with AcksQuorum. The owner reports the outcome to Coordinator.Concluded.

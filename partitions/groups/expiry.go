@@ -21,6 +21,7 @@ type sweep struct {
 	// clockSuspect is set while the wall clock may be wrong, so that no group expires.
 	clockSuspect bool
 	purges       []id.TopicID // for the next Outbox
+	expiring     []Group      // likewise
 }
 
 // DoubtClock sets whether the local wall clock may be wrong. While it may be, no group expires.
@@ -57,6 +58,7 @@ func (c *Coordinator) expireGroups() {
 		case emptyFor(g, vacantFor) && c.discardable(g):
 			c.proposeRemoval(name, &discard{Group: name})
 		case emptyFor(g, c.limits.Kept) && c.isUnused(g) && c.machine.pending.offsets[name] == nil && !c.tracksMirror(g):
+			c.sweep.expiring = append(c.sweep.expiring, Group{Name: name, Commits: slices.Clone(g.Commits)})
 			c.proposeRemoval(name, &expire{Group: name, Emptied: g.Emptied})
 		}
 	}

@@ -10,6 +10,8 @@ import (
 
 // host runs a coordinator, with a clock and a log that accepts everything.
 type host struct {
+	expiring []Group
+
 	t       testing.TB
 	limits  Limits
 	machine *StateMachine
@@ -62,6 +64,7 @@ func (h *host) run() {
 	h.t.Helper()
 	for {
 		out := h.c.Outbox()
+		h.expiring = append(h.expiring, out.Expiring...)
 		if len(out.Answers)+len(out.Proposals) > 0 {
 			h.c.Check()
 		}

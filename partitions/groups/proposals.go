@@ -70,6 +70,7 @@ func (c *Coordinator) Concluded(proposal uint64, a partitions.ProduceAnswer, now
 // Outbox returns and clears the work that has accumulated.
 func (c *Coordinator) Outbox() Outbox {
 	var out Outbox
+	out.Expiring, c.sweep.expiring = c.sweep.expiring, nil
 	out.Purges, c.sweep.purges = c.sweep.purges, nil
 	for len(c.gathered) > 0 {
 		// A proposal holds only commands that agree on whether they may use the reserve.

@@ -67,6 +67,9 @@ func TestOffsetsRetentionSetting(t *testing.T) {
 	h.configureCluster(nil)
 	h.pass(sweepInterval)
 	h.expectGroups()
+	if e := h.expiring; len(e) != 1 || e[0].Name != "monthly" || e[0].Commits[0].Offset != 5 {
+		t.Errorf("reported %+v for the audit log", e)
+	}
 }
 
 func TestSessionTimeoutBoundsSettings(t *testing.T) {

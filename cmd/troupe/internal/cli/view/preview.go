@@ -33,6 +33,31 @@ type Preview struct {
 	Losses      []loss.Loss
 	Recoverable bool // the records can be brought back
 	DryRun      bool
+	Groups      ExpiringGroups
+}
+
+// ExpiringGroups are the groups whose committed offsets a command deletes.
+type ExpiringGroups struct {
+	Names      []string `json:"names"`
+	Incomplete bool     `json:"incomplete"` // some groups could not be checked
+}
+
+// previewGroups limits the expiring groups in a preview's text.
+const previewGroups = 20
+
+func (g ExpiringGroups) text() (text string) {
+	var names []string
+	for _, name := range g.Names {
+		names = append(names, Printable(name))
+	}
+	if len(names) > 0 {
+		text = fmt.Sprintf("this deletes the committed offsets of %s: %s\n",
+			terminal.Plural(int64(len(names)), "idle group"), FirstNames(names, previewGroups))
+	}
+	if g.Incomplete {
+		text += "this may delete the committed offsets of idle groups that could not be checked\n"
+	}
+	return text
 }
 
 // Run prints the preview and calls act, unless a person is asked and declines. act also runs in a dry
@@ -55,7 +80,7 @@ func (p *Preview) Run(ctx context.Context, s *cli.Session, broker *client.Client
 			return err
 		}
 		return s.Printf("\n%s", text)
-	case len(p.Losses) > 0 && !p.Recoverable && s.Asks():
+	case (len(p.Losses) > 0 && !p.Recoverable || p.Groups.text() != "") && s.Asks():
 		if err := s.Confirm(ctx, text+"Continue?"); err != nil {
 			return err
 		}
@@ -105,7 +130,7 @@ func (p *Preview) text() string {
 	if n := len(p.Losses) - previewItems; n > 0 {
 		fmt.Fprintf(&b, "and about %s in %s\n", terminal.Plural(others, "record"), terminal.Plural(int64(n), "more topic"))
 	}
-	return b.String()
+	return b.String() + p.Groups.text()
 }
 
 // usesOf describes a topic's recent clients, and the groups and queues that have a position in it.

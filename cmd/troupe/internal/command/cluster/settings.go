@@ -25,8 +25,8 @@ func clusterSettingsCommand(s *cli.Session) *cobra.Command {
 		Short: "Show or change cluster-wide defaults, such as num.partitions",
 		Long: `Show the cluster-wide settings, or change them with --set and --unset. A change applies immediately
 to new and existing topics, unless a topic overrides the setting. The retention and cleanup policy
-settings apply only to topics that were created by a Kafka client. If a change deletes stored records, the
-command says how many. If you typed it in a terminal, it asks first.
+settings apply only to topics that were created by a Kafka client. If a change deletes stored records or the
+offsets of idle groups, the command says how many. If you typed it in a terminal, it asks first.
 
 The names are the same as in Kafka. You can also change these settings with
 kafka-configs --entity-type brokers --entity-default.
@@ -93,6 +93,7 @@ func changeSettings(ctx context.Context, s *cli.Session, broker *client.Client, 
 		return err
 	}
 	preview.Losses = append(preview.Losses, purged...)
+	preview.Groups = expiredBy(ctx, broker, set, unset)
 	return preview.Run(ctx, s, broker, func() error {
 		stored, err := storeSettings(ctx, broker, set, unset, dryRun)
 		if err != nil {
@@ -105,7 +106,9 @@ func changeSettings(ctx context.Context, s *cli.Session, broker *client.Client, 
 			}
 		}
 		if s.Output == "json" {
-			return s.JSON(map[string]any{"settings": view.JSONSettingsOf(values), "losses": preview.Losses})
+			return s.JSON(map[string]any{
+				"settings": view.JSONSettingsOf(values), "losses": preview.Losses, "expiring_groups": preview.Groups,
+			})
 		}
 		if dryRun {
 			fmt.Fprint(s.Out, "nothing changed; the settings would be\n\n")
@@ -121,6 +124,11 @@ func storeSettings(ctx context.Context, broker *client.Client, set map[string]st
 		return broker.ClusterSettings(ctx, set, unset)
 	}
 	before, err := broker.ClusterSettings(ctx, nil, nil)
+	return changedSettings(before, set, unset), err
+}
+
+// changedSettings returns a copy of stored settings, with a valid change applied.
+func changedSettings(before, set map[string]string, unset []string) map[string]string {
 	after := map[string]string{}
 	maps.Copy(after, before)
 	for _, setting := range catalog.ScopeCluster.Settings() {
@@ -130,5 +138,5 @@ func storeSettings(ctx context.Context, broker *client.Client, set map[string]st
 			delete(after, setting.Name)
 		}
 	}
-	return after, err
+	return after
 }
