@@ -1,6 +1,8 @@
 package main
 
 import (
+	"os"
+	"path/filepath"
 	"strings"
 	"testing"
 
@@ -77,5 +79,18 @@ func TestRestoreOneGroup(t *testing.T) {
 		{"group delete billing", cli.ExitOK, ""},
 		{restore, cli.ExitOK, ""},
 		restored,
+	})
+}
+
+func TestSuggestedCommandsKeepTheLogin(t *testing.T) {
+	file := filepath.Join(t.TempDir(), "staging.yaml")
+	if err := os.WriteFile(file, []byte("broker: "+strings.TrimPrefix(startBilling(t), "--broker=")), 0o600); err != nil {
+		t.Fatal(err)
+	}
+	flag := " --login " + cli.ShellWord(file)
+	runCases(t, "--login="+file, []commandCase{
+		{"group delete billing", cli.ExitOK, "refunds:0=1" + flag},
+		{"group list", cli.ExitOK, "--group NAME" + flag},
+		{"queue describe q", cli.ExitFailed, "troupe queue list" + flag},
 	})
 }

@@ -70,7 +70,7 @@ func TestRecoverAllAfterLosingEveryJournal(t *testing.T) {
 	})
 	status := troupe(t, "", "cluster", "status", "--broker", at).out
 	if strings.Count(status, "quarantined") != 1 || strings.Contains(status, "automatic") ||
-		!strings.Contains(status, "`troupe partition recover --all --accept-loss`") {
+		!strings.Contains(status, "`troupe partition recover --all --accept-loss --") {
 		t.Errorf("status:\n%s", status)
 	}
 	plan := must(t, "", "partition", "recover", "--all", "--dry-run", "--broker", at)

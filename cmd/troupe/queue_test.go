@@ -38,7 +38,7 @@ func TestQueueCommands(t *testing.T) {
 		want string // part of the output
 	}{
 		{"queue list", cli.ExitOK, "no queues found"},
-		{"queue describe q", cli.ExitFailed, "list queues with `troupe queue list`"},
+		{"queue describe q", cli.ExitFailed, "list queues with `troupe queue list --"},
 		{"queue work q -- true", cli.ExitFailed, "add --topic to create it"},
 		{"queue work q true", cli.ExitUsage, "then -- and a command"},
 		{"queue work q --parallel 0 -- true", cli.ExitUsage, "--parallel"},
@@ -71,9 +71,9 @@ func TestQueueCommands(t *testing.T) {
 		{"queue describe q", cli.ExitOK, "topics jobs, more: 1 waiting, 0 in flight, 1 delayed"},
 		{"topic describe jobs", cli.ExitOK, "IN FLIGHT"},
 		{"group list", cli.ExitOK, "IN FLIGHT"},
-		{"group describe q", cli.ExitFailed, "use `troupe queue describe`"},
-		{"group reset q --to end --topic jobs", cli.ExitFailed, "use `troupe queue reset`"},
-		{"group delete q", cli.ExitFailed, "use `troupe queue delete`"},
+		{"group describe q", cli.ExitFailed, "use `troupe queue describe --"},
+		{"group reset q --to end --topic jobs", cli.ExitFailed, "use `troupe queue reset --"},
+		{"group delete q", cli.ExitFailed, "use `troupe queue delete --"},
 		{"queue delete q --topic=", cli.ExitUsage, "--topic is empty"},
 		{"queue delete q --topic absent", cli.ExitFailed, "does not read topic absent"},
 		{"queue delete q --topic more", cli.ExitOK, "deleted queue q in topic more with 0 unfinished records"},

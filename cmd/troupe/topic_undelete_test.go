@@ -16,7 +16,7 @@ func TestTopicUndelete(t *testing.T) {
 	for _, records := range []string{"a\nb\n", "c\n"} {
 		c.run("", "topic create orders --partitions 1", cli.ExitOK)
 		c.run(records, "produce orders", cli.ExitOK)
-		c.run("", "topic delete orders", cli.ExitOK, "this deletes", "`troupe topic undelete orders`")
+		c.run("", "topic delete orders", cli.ExitOK, "this deletes", "`troupe topic undelete orders --")
 	}
 	for _, step := range []struct {
 		line string
@@ -25,7 +25,7 @@ func TestTopicUndelete(t *testing.T) {
 	}{
 		{"topic list --deleted", cli.ExitOK, "EXPIRES USER orders t17 1 1 "},
 		{"topic list --deleted --output json", cli.ExitOK, `"records": 2`},
-		{"topic delete orders --purge --if-exists", cli.ExitFailed, "`troupe topic purge orders`"},
+		{"topic delete orders --purge --if-exists", cli.ExitFailed, "`troupe topic purge orders --"},
 		{"cluster settings --set deleted.topic.retention.ms=7 --dry-run", cli.ExitOK, "2 records in deleted topic orders"},
 		{"topic create orders", cli.ExitOK, ""},
 		{"topic undelete other", cli.ExitFailed, "is not among the deleted topics"},

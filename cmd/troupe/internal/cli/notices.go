@@ -108,7 +108,7 @@ const maxBlockedWarnings = 3
 // WarnBlocked warns that open transactions kept a command from reading a topic to its end.
 func (s *Session) WarnBlocked(effect, topic string, blocked []client.BlockedPartition) {
 	for _, b := range blocked[:min(len(blocked), maxBlockedWarnings)] {
-		fmt.Fprintf(s.Problems, "warning: %s: %v; see `troupe topic describe %s`\n", effect, b, topic)
+		fmt.Fprintf(s.Hints(s.Problems), "warning: %s: %v; see `troupe topic describe %s`\n", effect, b, topic)
 	}
 	if more := len(blocked) - maxBlockedWarnings; more > 0 {
 		fmt.Fprintf(s.Problems, "warning: open transactions also hold back %s\n",

@@ -128,7 +128,7 @@ func noteReplicas(ctx context.Context, s *cli.Session, broker *client.Client, cl
 		fmt.Fprintf(s.Problems, "Cannot check whether %s/%d will keep %s (%s).\n",
 			topic, number, terminal.Plural(int64(given), "replica"), view.SettingsHiddenText(topic))
 	} else if want := keptReplicas(described, cluster, given); want != given {
-		fmt.Fprintf(s.Problems, "Topic %s is configured for %s per partition, but you assigned %s to "+
+		fmt.Fprintf(s.Hints(s.Problems), "Topic %s is configured for %s per partition, but you assigned %s to "+
 			"%s/%d. The cluster will soon restore the configured number. To change the replication factor, "+
 			"run `troupe topic alter %s --set replicas=%d`.\n",
 			topic, terminal.Plural(int64(want), "replica"), terminal.Plural(int64(given), "replica"), topic, number, topic, given)

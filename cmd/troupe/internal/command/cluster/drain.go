@@ -51,7 +51,7 @@ The drain is rejected if too few brokers would remain for a topic's replication 
 					return err
 				}
 				if plan, err := broker.PlanMoves(c.Context()); err == nil && deletedOn(plan, node) > 0 {
-					fmt.Fprintln(s.Problems, "deleted topics have yet to move; to keep them, leave the broker running "+
+					fmt.Fprintln(s.Hints(s.Problems), "deleted topics have yet to move; to keep them, leave the broker running "+
 						"until `troupe cluster decommission` has finished")
 				}
 				return view.PrintNode(s, "broker %v is drained: it has no replicas", node)

@@ -134,7 +134,7 @@ func recoverOne(ctx context.Context, s *cli.Session, broker *client.Client, req 
 	case p.Fuller != 0 && req.From == 0:
 		return protocol.NewError(protocol.CodeNotRecoverable, "%s", p.choice())
 	}
-	if err := printLosses(s.Problems, []*plannedRecovery{&p}); err != nil {
+	if err := printLosses(s.Hints(s.Problems), []*plannedRecovery{&p}); err != nil {
 		return err
 	}
 	req.From = p.Node

@@ -28,9 +28,9 @@ func recoverAll(ctx context.Context, s *cli.Session, broker *client.Client, flag
 	chosen := slices.DeleteFunc(slices.Clone(offline), func(p *plannedRecovery) bool { return p.skipped() != "" })
 	switch {
 	case !flags.dryRun:
-		err = printLosses(s.Problems, chosen)
+		err = printLosses(s.Hints(s.Problems), chosen)
 	case s.Output != "json":
-		err = printLosses(s.Out, chosen)
+		err = printLosses(s.Hints(s.Out), chosen)
 	}
 	if err != nil {
 		return err
@@ -172,7 +172,7 @@ func printRecovered(s *cli.Session, offline []*plannedRecovery, flags recoverFla
 	if s.Output == "json" {
 		err = s.JSON(map[string]any{"dry_run": flags.dryRun, "partitions": results})
 	} else {
-		_, err = fmt.Fprint(s.Out, text.String())
+		_, err = fmt.Fprint(s.Hints(s.Out), text.String())
 	}
 	if err == nil && left > 0 {
 		err = fmt.Errorf("%d of %s skipped or not recovered", left, terminal.Plural(int64(len(offline)), "offline partition"))

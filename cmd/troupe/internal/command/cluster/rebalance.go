@@ -107,7 +107,7 @@ func showPlan(s *cli.Session, plan *protocol.PlanMovesResponse, cluster *protoco
 		})
 	}
 	if plan.BalancingOff {
-		fmt.Fprintf(s.Problems, "automatic balancing is off (%s=false); `troupe cluster rebalance` starts the held "+
+		fmt.Fprintf(s.Hints(s.Problems), "automatic balancing is off (%s=false); `troupe cluster rebalance` starts the held "+
 			"reassignments\n", catalog.AutoBalanceEnable)
 	}
 	if len(plan.Away) > 0 {
@@ -274,7 +274,7 @@ func (r *Rebalancing) summary() error {
 		return r.JSON(map[string]any{"ordered": r.moved, "settled": len(r.Started) == 0})
 	}
 	if len(r.Started) > 0 {
-		_, err := fmt.Fprintf(r.Out, "started %s; run `troupe cluster rebalance --dry-run` to check progress\n",
+		_, err := fmt.Fprintf(r.Hints(r.Out), "started %s; run `troupe cluster rebalance --dry-run` to check progress\n",
 			terminal.Plural(int64(r.moved), "reassignment"))
 		return err
 	}

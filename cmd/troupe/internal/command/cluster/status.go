@@ -25,7 +25,7 @@ func clusterStatus(s *cli.Session, out io.Writer, cluster *protocol.DescribeClus
 	if s.Output == "json" {
 		err = terminal.WriteJSON(out, h)
 	} else {
-		err = h.Print(out, s.Rows())
+		err = h.Print(s.Hints(out), s.Rows())
 	}
 	if err == nil && !h.Healthy {
 		text := "the cluster is not healthy: " + terminal.Plural(int64(len(h.Problems)), "problem")

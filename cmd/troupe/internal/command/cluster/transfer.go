@@ -96,7 +96,7 @@ func awaitLeader(ctx context.Context, s *cli.Session, broker *client.Client, top
 		}
 		if late && !hinted && demoted == "" {
 			hinted = true
-			fmt.Fprintf(s.Problems, "broker %v is not the leader of %s/%d yet: it may be down or out of sync, or its "+
+			fmt.Fprintf(s.Hints(s.Problems), "broker %v is not the leader of %s/%d yet: it may be down or out of sync, or its "+
 				"disk may have been full in the last 10 minutes; run `troupe cluster status` to check the broker\n",
 				node, topic, number)
 		}

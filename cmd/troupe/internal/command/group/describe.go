@@ -102,7 +102,7 @@ func describeGroup(ctx context.Context, s *cli.Session, broker *client.Client, g
 		table = append(table, []string{r.Topic, strconv.Itoa(int(r.Partition)), offset(r.Committed), offset(r.End),
 			view.LagText(r.Unread), behind, view.Printable(r.Member)})
 	}
-	fmt.Fprintf(s.Out, "group %s is %s, with %s; total lag is %s%s\n%s", view.Printable(group), described.State,
+	fmt.Fprintf(s.Hints(s.Out), "group %s is %s, with %s; total lag is %s%s\n%s", view.Printable(group), described.State,
 		terminal.Plural(int64(len(described.Members)), "member"), total.Bound(), terminal.Plural(lag.Lag, "record"),
 		total.Notes())
 	if len(rows) == 0 {

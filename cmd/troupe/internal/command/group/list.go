@@ -85,7 +85,7 @@ func printGroups(s *cli.Session, listed []protocol.ListedGroup, lags map[string]
 		return view.QueueTable(s, queues)
 	}
 	if len(listed) == 0 {
-		fmt.Fprintln(s.Out, "no groups found; create one with `troupe consume TOPIC --group NAME`")
+		fmt.Fprintln(s.Hints(s.Out), "no groups found; create one with `troupe consume TOPIC --group NAME`")
 		return nil
 	}
 	if err := s.Table([]string{"GROUP", "STATE", "MEMBERS", "KIND", "LAG", "NO COMMIT"}, rows); err != nil {

@@ -124,7 +124,7 @@ func showCutover(s *cli.Session, topics []migrate.CutoverTopic, err error) error
 		fmt.Fprintf(s.Out, "%s %s (%s)\n", verb, t.Topic, terminal.Plural(int64(len(t.Ends)), "partition"))
 	}
 	if opened {
-		fmt.Fprintln(s.Out, "Restart the clients with this cluster's address. Retention is suspended until you run "+
+		fmt.Fprintln(s.Hints(s.Out), "Restart the clients with this cluster's address. Retention is suspended until you run "+
 			"`troupe restore confirm`.")
 	}
 	return err

@@ -142,7 +142,7 @@ func (f *migrateFlags) withTarget(c *cobra.Command, s *cli.Session, use func(*mi
 	if topics := f.selection.Topics; c.Flags().Changed("topic") && (len(topics) == 0 || slices.Contains(topics, "")) {
 		return terminal.Usagef("--topic is empty; omit the flag to select all topics")
 	}
-	f.line.out = s.Problems
+	f.line.out = s.Hints(s.Problems)
 	defer f.line.show("")
 	err := s.WithClient(c.Context(), func(target *client.Client) error {
 		warn := func(message string) { f.line.print("warning: " + message) }

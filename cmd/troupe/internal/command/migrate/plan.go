@@ -87,12 +87,12 @@ func showMigrationPlan(s *cli.Session, plan *migrate.Plan) error {
 		if len(section.lines) == 0 {
 			continue
 		}
-		fmt.Fprintf(s.Out, "\n%s:\n", section.title)
+		fmt.Fprintf(s.Hints(s.Out), "\n%s:\n", section.title)
 		for _, line := range section.lines[:min(len(section.lines), s.Rows())] {
 			if strings.ContainsFunc(line, unicode.IsControl) {
 				line = strconv.Quote(line)
 			}
-			fmt.Fprintf(s.Out, "  %s\n", line)
+			fmt.Fprintf(s.Hints(s.Out), "  %s\n", line)
 		}
 		if err := terminal.WriteRest(s.Out, len(section.lines), s.Rows(), "line"); err != nil {
 			return err

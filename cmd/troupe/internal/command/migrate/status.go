@@ -110,7 +110,7 @@ func showMigration(s *cli.Session, status *migrate.Status, partitions bool) erro
 	if err := terminal.WriteTable(s.Out, titles, rows); err != nil {
 		return err
 	}
-	_, err := fmt.Fprint(s.Out, notes.String())
+	_, err := fmt.Fprint(s.Hints(s.Out), notes.String())
 	return err
 }
 

@@ -65,7 +65,7 @@ func describeQueue(ctx context.Context, s *cli.Session, broker *client.Client, n
 	fmt.Fprintf(s.Out, "totals: %s accepted, %s released, %s expired, %s rejected, %s exhausted, %s redriven\n",
 		n(c.Accepted), n(c.Released), n(c.Expired), n(c.Rejected), n(c.Exhausted), n(c.Redriven))
 	for _, note := range queueNotes(q, c) {
-		fmt.Fprintln(s.Out, note)
+		fmt.Fprintln(s.Hints(s.Out), note)
 	}
 	fmt.Fprintln(s.Out)
 	if err := queuePartitionTable(s, q.Partitions); err != nil {

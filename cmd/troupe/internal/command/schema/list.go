@@ -30,7 +30,7 @@ func schemaListCommand(s *cli.Session) *cobra.Command {
 					return err
 				}
 				if len(all) == 0 && s.Output != "json" {
-					fmt.Fprintln(s.Problems, "No subjects found. Add one with `troupe schema register SUBJECT FILE`.")
+					fmt.Fprintln(s.Hints(s.Problems), "No subjects found. Add one with `troupe schema register SUBJECT FILE`.")
 					return nil
 				}
 				return printVersions(s, all, "subject")

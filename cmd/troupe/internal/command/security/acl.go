@@ -256,7 +256,7 @@ func printRules(s *cli.Session, all []client.Rule) error {
 		return s.JSON(map[string]any{"rules": ruleValues(all)})
 	}
 	if len(all) == 0 {
-		fmt.Fprintln(s.Out, "no ACLs; create one with `troupe acl allow`")
+		fmt.Fprintln(s.Hints(s.Out), "no ACLs; create one with `troupe acl allow`")
 		return nil
 	}
 	var rows [][]string

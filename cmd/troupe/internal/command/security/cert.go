@@ -148,7 +148,7 @@ ssl.keystore.type=PEM, and to librdkafka as both ssl.certificate.location and ss
 				return err
 			}
 			fmt.Fprintf(s.Problems, "issued a certificate for user %s, valid until %s\n"+
-				"to revoke it: troupe cert revoke --serial %s\n", arguments[0], expires, serial)
+				"to revoke it: %s\n", arguments[0], expires, s.Command("cert", "revoke", "--serial", serial))
 			return nil
 		},
 	}

@@ -99,7 +99,7 @@ func createUser(ctx context.Context, s *cli.Session, broker *client.Client, name
 		return err
 	}
 	if len(before) > 0 && !admin || slices.ContainsFunc(before, func(r client.Rule) bool { return r.Deny }) {
-		fmt.Fprintf(s.Problems, "user %s is already covered by %s; see `troupe acl list %s`\n",
+		fmt.Fprintf(s.Hints(s.Problems), "user %s is already covered by %s; see `troupe acl list %s`\n",
 			name, terminal.Plural(int64(len(before)), "existing ACL"), name)
 	}
 	if len(users) == 0 {
@@ -231,7 +231,7 @@ func printUsers(s *cli.Session, users []client.ListedUser, rules []client.Rule) 
 		return s.JSON(map[string]any{"users": all})
 	}
 	if len(users) == 0 {
-		fmt.Fprintln(s.Out,
+		fmt.Fprintln(s.Hints(s.Out),
 			"no users; create the first with `troupe user create NAME --admin`, after which all clients must log in")
 		return nil
 	}

@@ -89,7 +89,7 @@ func deleteDescribed(ctx context.Context, s *cli.Session, broker *client.Client,
 			"%s topic %s with %s\n", done, topic.Topic, recordsText(topic))
 	})
 	if err == nil && kept && s.Output != "json" {
-		fmt.Fprintf(s.Problems, "`troupe topic undelete %s` can bring it back for %s, unless the cluster needs the room\n",
+		fmt.Fprintf(s.Hints(s.Problems), "`troupe topic undelete %s` can bring it back for %s, unless the cluster needs the room\n",
 			topic.Topic, view.ShortDuration(time.Duration(topic.UndeleteMillis)*time.Millisecond))
 	}
 	return err

@@ -68,7 +68,7 @@ func listDeleted(ctx context.Context, s *cli.Session, broker *client.Client) err
 		titles := []string{"TOPIC", "ID", "PARTITIONS", "RECORDS", "SIZE", "DELETED", "EXPIRES", "USER"}
 		return terminal.WriteList(s.Out, titles, rows, s.Rows(), "topic")
 	case resp.UndeleteMillis == 0:
-		_, err = fmt.Fprintf(s.Problems, "This cluster erases deleted topics at once. To keep them for a day, run "+
+		_, err = fmt.Fprintf(s.Hints(s.Problems), "This cluster erases deleted topics at once. To keep them for a day, run "+
 			"`troupe cluster settings --set %s=1d`.\n", catalog.DeletedTopicRetention)
 	default:
 		_, err = fmt.Fprintln(s.Problems, "No deleted topics found.")

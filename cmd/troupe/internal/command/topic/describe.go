@@ -125,7 +125,7 @@ func describeTopic(s *cli.Session, topic *protocol.DescribeTopicResponse, d view
 		if i == 0 {
 			fmt.Fprintln(s.Out)
 		}
-		fmt.Fprintln(s.Out, line)
+		fmt.Fprintln(s.Hints(s.Out), line)
 	}
 	if err := describeOpenTransactions(s, j.Partitions); err != nil {
 		return err
@@ -246,7 +246,7 @@ func describeTiering(s *cli.Session, topic *JSONTopic) error {
 // describeCompaction prints the state of compaction, if the topic has any.
 func describeCompaction(s *cli.Session, topic *protocol.DescribeTopicResponse) error {
 	if policy := settingsOf(topic).KafkaSettings()[catalog.CleanupPolicy]; topic.LegacyPolicy {
-		fmt.Fprintf(s.Out, "\nnot compacted: the cleanup policy was set before feature level 4; to turn compaction on, "+
+		fmt.Fprintf(s.Hints(s.Out), "\nnot compacted: the cleanup policy was set before feature level 4; to turn compaction on, "+
 			"run `troupe topic alter %s --set cleanup.policy=%s`\n", topic.Topic, policy)
 	}
 	var rows [][]string

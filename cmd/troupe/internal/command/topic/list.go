@@ -131,7 +131,7 @@ func listTopics(s *cli.Session, topics []protocol.MetadataTopic, sizes map[strin
 			message = fmt.Sprintf("No topics are visible to user %[1]s. Create one with `troupe topic create NAME`, "+
 				"or grant access with `troupe acl allow %[1]s describe topic:NAME`.", view.Printable(s.User.User))
 		}
-		_, err := fmt.Fprintln(s.Problems, message)
+		_, err := fmt.Fprintln(s.Hints(s.Problems), message)
 		return err
 	}
 	titles := addMirrorColumn([]string{"TOPIC", "ID", "PARTITIONS", "REPLICAS", "SIZE"}, rows, mirrors)

@@ -129,7 +129,7 @@ func printTransactions(s *cli.Session, listed []protocol.Transaction, open bool)
 		fmt.Fprintln(s.Out, "no open transactions")
 		return nil
 	case len(all) == 0:
-		fmt.Fprintln(s.Out, "no transactional ids found; create one with `troupe produce TOPIC --transaction ID`")
+		fmt.Fprintln(s.Hints(s.Out), "no transactional ids found; create one with `troupe produce TOPIC --transaction ID`")
 		return nil
 	}
 	titles := []string{"TRANSACTIONAL ID", "STATE", "OPEN FOR", "TIMEOUT", "ENDED BY", "PRODUCER", "EPOCH"}
