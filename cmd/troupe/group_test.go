@@ -40,7 +40,7 @@ func TestGroupLife(t *testing.T) {
 		{"a reset to nowhere", "group reset vets", cli.ExitUsage, "", "specify either --to"},
 		{"a reset to two places", "group reset vets --to end --shift 1", cli.ExitUsage, "", "specify either --to"},
 		{"a reset of a partition of what", "group reset vets --to end --partition 1", cli.ExitUsage, "", "--topic"},
-		{"a rehearsed reset", "group reset vets --to start --dry-run", cli.ExitOK, "would reset group vets in 1 partition", ""},
+		{"a rehearsed reset", "group reset vets --to start --dry-run", cli.ExitOK, "would reset group vets in 2 partitions", ""},
 		{"changes nothing", "group describe vets", cli.ExitOK, "total lag is 1 record", ""},
 		{"a reset", "group reset vets --to -1h --topic pets", cli.ExitOK, "reset group vets in 2 partitions", ""},
 		{"goes back", "consume pets --group vets -n 3", cli.ExitOK, "cat\ndog\nowl\n", ""},

@@ -21,7 +21,7 @@ func startBilling(t *testing.T) string {
 
 // billingIsAt checks all offsets of the group billing.
 func billingIsAt(offsets string) commandCase {
-	return commandCase{"group reset billing --to end --dry-run --output json", cli.ExitOK, `"before": "` + offsets + `"`}
+	return commandCase{"group delete billing --dry-run --output json", cli.ExitOK, `"before": "` + offsets + `"`}
 }
 
 func TestGroupChangesCanBeUndone(t *testing.T) {

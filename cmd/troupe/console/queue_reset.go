@@ -74,8 +74,12 @@ func (v *visit) planQueueReset(queue string, form resetForm) (*queueReset, error
 		states[key{p.Topic, p.Partition}] = p
 	}
 	reset := &queueReset{Partitions: resp.Partitions}
+	to := position.Position{Kind: position.Offset, Offset: req.Offset}
 	for i := range reset.Partitions {
 		p := &reset.Partitions[i]
+		if err := to.CheckClamped(p.Offset, time.Now()); err != nil {
+			return nil, &formError{err.Error()}
+		}
 		state := states[key{p.Topic, p.Partition}]
 		log := position.Range{LogStart: state.LogStart, HighWatermark: state.HighWatermark}
 		reset.targets = append(reset.targets, resetTarget{state.TopicID, p.Partition, p.Before, log, &p.Offset, state.Delivered})

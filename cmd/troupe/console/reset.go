@@ -96,6 +96,9 @@ func (v *visit) targets(group string, form resetForm) ([]*lagRow, error) {
 			return nil, found[0].Err
 		}
 		r.To = found[0].Offset
+		if err := to.CheckClamped(r.To, time.Now()); err != nil {
+			return nil, &formError{err.Error()}
+		}
 	}
 	return rows, nil
 }

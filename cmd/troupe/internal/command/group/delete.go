@@ -18,6 +18,7 @@ import (
 
 func groupDeleteCommand(s *cli.Session) *cobra.Command {
 	var topics []string
+	var dryRun bool
 	command := &cobra.Command{
 		Use:   "delete GROUP",
 		Short: "Delete a consumer group and its committed offsets",
@@ -38,6 +39,9 @@ members, as long as none of them subscribes to the topic.`,
 				if err := view.RejectQueue(c.Context(), broker, arguments[0], "delete"); err != nil {
 					return err
 				}
+				if dryRun {
+					return previewDeletion(c.Context(), s, broker, arguments[0], topics)
+				}
 				if len(topics) > 0 {
 					return deleteGroupOffsets(c.Context(), s, broker, arguments[0], topics)
 				}
@@ -46,6 +50,7 @@ members, as long as none of them subscribes to the topic.`,
 		},
 	}
 	command.Flags().StringSliceVar(&topics, "topic", nil, "delete only the offsets in this topic (repeatable)")
+	command.Flags().BoolVar(&dryRun, "dry-run", false, "show what would be deleted without deleting it")
 	s.CompleteTopicFlag(command, "topic")
 	return command
 }
@@ -72,17 +77,9 @@ func deleteGroupOffsets(ctx context.Context, s *cli.Session, broker *client.Clie
 	if err != nil {
 		return err
 	}
-	partitions := map[string][]int32{}
-	for _, o := range committed {
-		if slices.Contains(topics, o.Topic) {
-			partitions[o.Topic] = append(partitions[o.Topic], o.Partition)
-		}
-	}
-	for _, topic := range topics {
-		if partitions[topic] == nil {
-			return fmt.Errorf("group %s has no offsets in topic %s; see `troupe group describe`", view.Printable(group),
-				view.Printable(topic))
-		}
+	partitions, err := committedIn(group, committed, topics)
+	if err != nil {
+		return err
 	}
 	results, err := broker.DeleteGroupOffsets(ctx, group, partitions)
 	if err != nil {
@@ -110,6 +107,23 @@ func deleteGroupOffsets(ctx context.Context, s *cli.Session, broker *client.Clie
 	}
 	printUndo(s, group, old)
 	return err
+}
+
+// committedIn returns the partitions of the topics that have an offset. Each topic must have one.
+func committedIn(group string, committed []protocol.GroupOffset, topics []string) (map[string][]int32, error) {
+	partitions := map[string][]int32{}
+	for _, o := range committed {
+		if slices.Contains(topics, o.Topic) {
+			partitions[o.Topic] = append(partitions[o.Topic], o.Partition)
+		}
+	}
+	for _, topic := range topics {
+		if partitions[topic] == nil {
+			return nil, fmt.Errorf("group %s has no offsets in topic %s; see `troupe group describe`", view.Printable(group),
+				view.Printable(topic))
+		}
+	}
+	return partitions, nil
 }
 
 // explainGroupInUse adds the next step to the error for a group that has members.

@@ -1,6 +1,7 @@
 package group
 
 import (
+	"cmp"
 	"context"
 	"errors"
 	"fmt"
@@ -37,8 +38,11 @@ func groupResetCommand(s *cli.Session) *cobra.Command {
 		Short: "Reset a consumer group's offsets",
 		Long: `Reset a consumer group's committed offsets. The group must have no members.
 
-By default, every partition with a committed offset is reset. Use --topic and --partition to select partitions.
-If the new offset is outside a partition's range, the partition's start or end offset is used instead.
+By default, --to resets all partitions of the topics in which the group has offsets, and --shift those with an offset.
+Use --topic and --partition to select partitions.
+
+If the new offset is outside a partition's range, the partition's start or end offset is used instead. An offset beyond
+the end that looks like a Unix time is refused.
 
 To undo a reset or a deletion, pass the old offsets to --offsets. Both commands print them, and the broker's audit log
 has them as "before". An offset of "none" is deleted, and one beyond the partition's end is an error.`,
@@ -100,7 +104,11 @@ func resetGroup(ctx context.Context, s *cli.Session, broker *client.Client, grou
 			was[o.Topic] = map[int32]id.Offset{}
 		}
 		was[o.Topic][o.Partition] = o.Offset
-		topics[o.Topic] = append(topics[o.Topic], o.Partition)
+		if r.to == "" {
+			topics[o.Topic] = append(topics[o.Topic], o.Partition)
+		} else {
+			topics[o.Topic] = nil // also its partitions without a commit
+		}
 	}
 	switch {
 	case r.topic != "" && r.partition >= 0:
@@ -127,6 +135,9 @@ func resetGroup(ctx context.Context, s *cli.Session, broker *client.Client, grou
 			switch {
 			case r.to != "":
 				to = valid.Resolve(at, p.Offset)
+				if err := at.CheckClamped(to, time.Now()); err != nil {
+					return err
+				}
 			case committed:
 				to = valid.Shift(before, r.shift)
 			default:
@@ -136,10 +147,13 @@ func resetGroup(ctx context.Context, s *cli.Session, broker *client.Client, grou
 			rows = append(rows, view.ResetRow{Topic: topic, Partition: p.Partition, Was: before, Is: to})
 		}
 	}
-	if !r.dryRun {
-		if err := setOffsets(ctx, broker, group, offsets); err != nil {
-			return err
-		}
+	if r.dryRun {
+		err = checkUnused(ctx, broker, group, nil)
+	} else {
+		err = setOffsets(ctx, broker, group, offsets)
+	}
+	if err != nil {
+		return err
 	}
 	return printReset(s, group, rows, r.dryRun)
 }
@@ -147,7 +161,9 @@ func resetGroup(ctx context.Context, s *cli.Session, broker *client.Client, grou
 // setOffsets commits the offsets, and returns the errors of all partitions.
 func setOffsets(ctx context.Context, broker *client.Client, group string, offsets map[string]map[int32]id.Offset) error {
 	results, err := broker.SetGroupOffsets(ctx, group, offsets)
-	if err != nil {
+	if errors.Is(err, protocol.CodeUnknownMember) { // the broker took this for a member's commit
+		return cmp.Or(checkUnused(ctx, broker, group, nil), err)
+	} else if err != nil {
 		return explainGroupInUse(err)
 	}
 	var errs []error

@@ -34,10 +34,13 @@ func resetToList(ctx context.Context, s *cli.Session, group string, r groupReset
 			}
 			rows = append(rows, planned...)
 		}
-		if !r.dryRun {
-			if err := applyRows(ctx, broker, group, rows); err != nil {
-				return err
-			}
+		if r.dryRun {
+			err = checkRows(ctx, broker, group, rows)
+		} else {
+			err = applyRows(ctx, broker, group, rows)
+		}
+		if err != nil {
+			return err
 		}
 		return printReset(s, group, rows, r.dryRun)
 	})

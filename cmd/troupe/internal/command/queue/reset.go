@@ -1,6 +1,7 @@
 package queue
 
 import (
+	"cmp"
 	"context"
 	"fmt"
 	"time"
@@ -9,6 +10,7 @@ import (
 
 	"troupe/cmd/troupe/internal/cli"
 	"troupe/cmd/troupe/internal/cli/view"
+	"troupe/cmd/troupe/internal/position"
 	"troupe/cmd/troupe/terminal"
 	"troupe/gateway/client"
 )
@@ -27,7 +29,8 @@ from that position on are delivered again, even if they were accepted, and their
 consumers of the topics are not affected.
 
 Stop the workers first: a reset is refused while records are in flight or the queue has Kafka members.
-An offset outside a partition's range is replaced by the partition's start or end offset.`,
+An offset outside a partition's range is replaced by the partition's start or end offset. One beyond the end that
+looks like a Unix time is refused.`,
 		Example: `  troupe queue reset mail --to end --dry-run   # preview skipping the backlog
   troupe queue reset mail --to -1h             # repeat the last hour
   troupe queue reset mail --to 42 --topic jobs --partition 0`,
@@ -74,7 +77,27 @@ func parseResetPosition(req *client.ResetQueueRequest, text string, now time.Tim
 	return nil
 }
 
+// rejectUnixTime fails if the request's offset is a time by mistake.
+func rejectUnixTime(ctx context.Context, broker *client.Client, req client.ResetQueueRequest) error {
+	at, now := position.Position{Kind: position.Offset, Offset: req.Offset}, time.Now()
+	if _, ok := at.UnixTime(now); !ok {
+		return nil
+	}
+	req.DryRun = true
+	planned, err := broker.ResetQueue(ctx, req)
+	for _, p := range planned {
+		if p.Err != nil {
+			return fmt.Errorf("nothing was reset: %s/%d: %w", p.Topic, p.Partition, p.Err)
+		}
+		err = cmp.Or(err, at.CheckClamped(p.Offset, now))
+	}
+	return err
+}
+
 func resetQueue(ctx context.Context, s *cli.Session, broker *client.Client, req client.ResetQueueRequest) error {
+	if err := rejectUnixTime(ctx, broker, req); err != nil {
+		return err
+	}
 	results, err := broker.ResetQueue(ctx, req)
 	if err != nil {
 		return err

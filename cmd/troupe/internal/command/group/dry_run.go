@@ -1,0 +1,80 @@
+package group
+
+import (
+	"context"
+	"errors"
+	"slices"
+
+	"troupe/cmd/troupe/internal/cli"
+	"troupe/cmd/troupe/internal/cli/view"
+	"troupe/cmd/troupe/terminal"
+	"troupe/gateway/client"
+	"troupe/gateway/protocol"
+)
+
+// checkUnused returns an error if members would make the broker reject a change of the group's offsets.
+// With topics, only members that read one of them count.
+func checkUnused(ctx context.Context, broker *client.Client, group string, topics []string) error {
+	g, err := broker.DescribeGroup(ctx, group)
+	if errors.Is(err, protocol.CodeUnknownGroup) { // a reset creates it
+		return nil
+	} else if err != nil {
+		return err
+	}
+	return checkMembers(group, g.Members, topics)
+}
+
+func checkMembers(group string, members []protocol.GroupMember, topics []string) error {
+	if len(topics) == 0 && len(members) > 0 {
+		return explainGroupInUse(protocol.NewError(protocol.CodeGroupInUse, "group %q has %s; stop its consumers first",
+			group, terminal.Plural(int64(len(members)), "member")))
+	}
+	for _, topic := range topics {
+		assigned := func(p protocol.GroupPartitions) bool { return p.Topic == topic }
+		for _, m := range members {
+			if slices.Contains(m.Topics, topic) || slices.ContainsFunc(m.Partitions, assigned) {
+				return explainGroupInUse(protocol.NewError(protocol.CodeTopicSubscribed,
+					"a member of group %q subscribes to topic %q", group, topic))
+			}
+		}
+	}
+	return nil
+}
+
+// checkRows is the dry run of applyRows.
+func checkRows(ctx context.Context, broker *client.Client, group string, rows []view.ResetRow) error {
+	var topics []string
+	for _, r := range rows {
+		if r.Is != cli.NoOffset {
+			return checkUnused(ctx, broker, group, nil)
+		}
+		topics = append(topics, r.Topic)
+	}
+	return checkUnused(ctx, broker, group, slices.Compact(topics))
+}
+
+// previewDeletion is the dry run of group delete.
+func previewDeletion(ctx context.Context, s *cli.Session, broker *client.Client, group string, topics []string) error {
+	g, err := broker.DescribeGroup(ctx, group)
+	if err != nil {
+		return err
+	}
+	if err := checkMembers(group, g.Members, topics); err != nil {
+		return err
+	}
+	committed, err := broker.GroupOffsetsNoWait(ctx, group)
+	if err != nil {
+		return err
+	}
+	old, what := commitsOf(committed), "group "+view.Printable(group)
+	if len(topics) > 0 {
+		if _, err := committedIn(group, committed, topics); err != nil {
+			return err
+		}
+		old = slices.DeleteFunc(old, func(o protocol.OffsetCommit) bool { return !slices.Contains(topics, o.Topic) })
+		what = "the offsets of " + what + " in " + view.TopicsText(topics)
+	}
+	before := protocol.FormatOffsets(old)
+	return s.Resultf(map[string]any{"group": group, "deleted": false, "before": before},
+		"would delete %s\noffsets: %s\n", what, view.Printable(before))
+}
