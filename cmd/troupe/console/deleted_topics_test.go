@@ -29,6 +29,8 @@ func TestUndeleteAndPurge(t *testing.T) {
 	}{
 		{"/topics/pets", "", 200, "can undelete the topic"},
 		{"/topics/pets/delete", "typed=pets", 303, "done=deleted"},
+		{"/topics/pets", "", 404, "troupe topic undelete pets"},
+		{"/topics/pets/records", "", 404, "troupe topic undelete pets"},
 		{list, "", 200, "pets <small>t16</small>"},
 		{list, "topic=pets&topic-id=x", 400, "invalid topic ID"},
 		{list, pets + "name=vets", 400, "already exists"},

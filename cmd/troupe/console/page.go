@@ -187,7 +187,7 @@ func (v *visit) showError(err error) {
 	var brokerErr *protocol.Error
 	if errors.As(err, &brokerErr) {
 		status, title = statusOf(brokerErr)
-		err = errors.New(brokerErr.Message)
+		err = errors.New(brokerErr.Message + v.undeleteAdvice(brokerErr))
 	}
 	if registryErr, ok := errors.AsType[*schemaclient.Error](err); ok {
 		status, title = registryStatus(registryErr)

@@ -140,6 +140,12 @@ func explainBrokerError(err error, brokerErr *protocol.Error) error {
 		(!errors.Is(err, client.ErrLogin) || errors.Is(err, client.ErrTokenLogin)) {
 		return err // a revoked certificate or a token: no password is involved, and the message has the next step
 	}
+	if deleted, ok := errors.AsType[deletedTopicError](err); ok {
+		return fmt.Errorf("%w; it was deleted, and `troupe topic undelete %s` brings it back", err, deleted.topic)
+	}
+	if brokerErr.Code == protocol.CodeBatchTooLarge && strings.Contains(brokerErr.Message, " headers, ") {
+		return fmt.Errorf("%w; send fewer headers, or move their data into the value", err)
+	}
 	if brokerErr.Details.ObjectStore {
 		return fmt.Errorf("%w; test the store with `troupe tier check`", err)
 	}

@@ -101,7 +101,7 @@ func (s *Session) WithClient(ctx context.Context, use func(*client.Client) error
 		_, err = broker.Ping(ctx) // That broker has just failed, but another one may respond.
 	}
 	if err == nil {
-		err = use(broker)
+		err = markDeletedTopic(ctx, broker, use(broker))
 	}
 	rejected := errors.Is(err, client.ErrTLS) || errors.Is(err, client.ErrLogin) || errors.Is(err, client.CodeLoginRequired)
 	if rejected && user.Hint != "" {

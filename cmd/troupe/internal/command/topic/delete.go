@@ -29,7 +29,9 @@ func topicDeleteCommand(s *cli.Session) *cobra.Command {
 		Long: `Delete a topic and all its records. Its name is free at once.
 
 Without --purge, the cluster keeps the topic for "troupe topic undelete" until the cluster setting
-deleted.topic.retention.ms has passed, or until it needs the room.`,
+deleted.topic.retention.ms has passed, or until it needs the room.
+
+--purge erases only the live topic. It lists earlier deleted topics of that name, for "troupe topic purge".`,
 		Example:           "  troupe topic delete hello --dry-run   # preview the deletion",
 		Args:              cli.OneTopic,
 		ValidArgsFunction: cli.TopicNames(s),
@@ -53,10 +55,9 @@ func deleteTopic(ctx context.Context, s *cli.Session, broker *client.Client, nam
 		return err
 	}
 	if f.purge {
-		kept, err := broker.ListDeletedTopics(ctx, name)
-		if err != nil && !errors.Is(err, protocol.CodeUnknownAPI) {
+		if kept, err := deletedIDs(ctx, broker, name); err != nil {
 			return err
-		} else if err == nil && len(kept.Topics) > 0 {
+		} else if len(kept) > 0 {
 			return cli.Exitf(cli.ExitFailed, "topic %[1]s is deleted already, but not erased; run `troupe topic purge %[1]s`", name)
 		}
 	}
@@ -72,8 +73,13 @@ func deleteDescribed(ctx context.Context, s *cli.Session, broker *client.Client,
 		return err
 	}
 	remove, lost := broker.DeleteTopic, loss.OfTopic(topic)
+	earlier := []string{}
 	if f.purge {
 		remove = broker.PurgeTopic
+		var err error
+		if earlier, err = deletedIDs(ctx, broker, topic.Topic); err != nil {
+			return err
+		}
 	}
 	kept := !f.purge && topic.UndeleteMillis > 0 && !lost.None()
 	preview := &view.Preview{Losses: []loss.Loss{lost}, Recoverable: kept, DryRun: f.dryRun}
@@ -85,14 +91,38 @@ func deleteDescribed(ctx context.Context, s *cli.Session, broker *client.Client,
 			}
 			done = "deleted"
 		}
-		return s.Resultf(map[string]any{"topic": topic.Topic, "deleted": !f.dryRun, "kept": kept, "losses": preview.Losses},
-			"%s topic %s with %s\n", done, topic.Topic, recordsText(topic))
+		result := map[string]any{"topic": topic.Topic, "deleted": !f.dryRun, "kept": kept, "losses": preview.Losses}
+		if f.purge {
+			result["still_kept"] = earlier
+		}
+		return s.Resultf(result, "%s topic %s with %s\n", done, topic.Topic, recordsText(topic))
 	})
+	if err == nil {
+		for _, id := range earlier {
+			s.Statusf("an earlier deleted topic named %[1]s still has its records; to erase it too, run "+
+				"`troupe topic purge %[1]s --id %[2]s`", topic.Topic, id)
+		}
+	}
 	if err == nil && kept && s.Output != "json" {
 		fmt.Fprintf(s.Hints(s.Problems), "`troupe topic undelete %s` can bring it back for %s, unless the cluster needs the room\n",
 			topic.Topic, view.ShortDuration(time.Duration(topic.UndeleteMillis)*time.Millisecond))
 	}
 	return err
+}
+
+// deletedIDs returns the IDs of the deleted topics that are kept under a name.
+func deletedIDs(ctx context.Context, broker *client.Client, name string) ([]string, error) {
+	ids := []string{}
+	listed, err := broker.ListDeletedTopics(ctx, name)
+	if errors.Is(err, protocol.CodeUnknownAPI) {
+		return ids, nil
+	} else if err != nil {
+		return nil, err
+	}
+	for _, t := range listed.Topics {
+		ids = append(ids, t.TopicID.String())
+	}
+	return ids, nil
 }
 
 // checkDeletable fails a dry run, and avoids a question, if the broker is known to reject the deletion.
