@@ -77,7 +77,7 @@ func (v *visit) sendFetched(s *search, at int, p *protocol.FetchedPartition) (in
 		}
 		return 0, nil
 	}
-	noted := s.decoder.undecoded.Count > 0
+	noted, warned := s.decoder.undecoded.Count > 0, s.filter.Warning() != ""
 	rows, left, err := s.unpack(v.r.Context(), one, p)
 	if err != nil {
 		return 0, fmt.Errorf("partition %d: %w", one.Partition, err)
@@ -88,6 +88,9 @@ func (v *visit) sendFetched(s *search, at int, p *protocol.FetchedPartition) (in
 	}
 	if left > 0 {
 		err = v.sendFragment("omitted", omission{one.Partition, left})
+	}
+	if err == nil && !warned && s.filter.Warning() != "" {
+		err = v.sendFragment("tail-warning", s.filter.Warning())
 	}
 	if err == nil && !noted && s.decoder.undecoded.Count > 0 && s.filter != nil { // a filter may hide them
 		err = v.sendFragment("tail-undecoded", s.decoder.undecoded)

@@ -47,6 +47,7 @@ type searchFooter struct {
 	Sparse     bool     // Read and Left count offsets, of which some have no record
 	Errors     []string // partitions that could not be read
 	Undecoded  tally
+	Warning    string // about the filter
 }
 
 // Limits of one page of records.
@@ -236,7 +237,7 @@ func (v *visit) find(s *search, failures []string) error {
 		why, err = "time", nil
 	}
 	end := &searchFooter{Found: found, Read: s.read, Left: s.total(), Searched: s.filter != nil, Why: why, Newest: s.newest, Sparse: s.sparse, Errors: slices.Concat(failures, s.damaged)}
-	end.Undecoded = s.decoder.undecoded
+	end.Undecoded, end.Warning = s.decoder.undecoded, s.filter.Warning()
 	if err != nil {
 		end.Errors = append(end.Errors, err.Error())
 	}

@@ -2,6 +2,7 @@ package recordfilter
 
 import (
 	"bytes"
+	"fmt"
 	"strings"
 
 	"troupe/cmd/troupe/internal/jsontext"
@@ -27,7 +28,33 @@ func (c *comparison) holds(f *Filter) bool {
 			return false
 		}
 	}
-	v := f.read(&c.field)
+	return c.holdsFor(f, f.read(&c.field)) || c.field.header && c.holdsForRepeated(f)
+}
+
+// holdsForRepeated tests the headers of the field's name after the first. For header.NAME, a match
+// only causes a warning.
+func (c *comparison) holdsForRepeated(f *Filter) bool {
+	if !c.field.every && f.warning != "" {
+		return false
+	}
+	seen := 0
+	for _, h := range f.headers {
+		if h.Key != c.field.path {
+			continue
+		}
+		if seen++; seen == 1 || !c.holdsFor(f, headerValue(h.Value)) {
+			continue
+		}
+		if !c.field.every {
+			f.warning = fmt.Sprintf("%s compares only the first header of that name, but a record has a later one "+
+				"with another result; %s compares them all", QuoteField("header."+h.Key), QuoteField("headers."+h.Key))
+		}
+		return c.field.every
+	}
+	return false
+}
+
+func (c *comparison) holdsFor(f *Filter, v value) bool {
 	switch {
 	case !f.spend(1+len(v.text)) || v.kind == kindMissing:
 		return false

@@ -52,6 +52,7 @@ type field struct {
 	part   schemaclient.Part // otherwise
 	nested bool              // path leads into the part
 	path   string
+	every  bool // with header: any header of that name may match, not only the first
 }
 
 // content is a key or value. It is converted on first use.
@@ -97,10 +98,8 @@ func (f *Filter) read(at *field) value {
 	switch {
 	case at.header:
 		for _, h := range f.headers {
-			if h.Key == at.path && h.Value == nil {
-				return value{kind: kindNull}
-			} else if h.Key == at.path {
-				return value{kindText, h.Value}
+			if h.Key == at.path {
+				return headerValue(h.Value)
 			}
 		}
 	case !at.nested:
@@ -111,4 +110,11 @@ func (f *Filter) read(at *field) value {
 		}
 	}
 	return value{}
+}
+
+func headerValue(data []byte) value {
+	if data == nil {
+		return value{kind: kindNull}
+	}
+	return value{kindText, data}
 }

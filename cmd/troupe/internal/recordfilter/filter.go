@@ -11,9 +11,10 @@ type Filter struct {
 	// Match.
 	Pause func() error
 
-	text string
-	root predicate
-	work int // steps since the last pause
+	text    string
+	root    predicate
+	work    int // steps since the last pause
+	warning string
 
 	// The state of one call of Match.
 	decoder Decoder
@@ -37,6 +38,14 @@ const pauseSteps = 64 << 10
 
 // String returns the text that was parsed.
 func (f *Filter) String() string { return f.text }
+
+// Warning says why the filter may have misjudged a record so far, or is empty. It is empty for nil.
+func (f *Filter) Warning() string {
+	if f == nil {
+		return ""
+	}
+	return f.warning
+}
 
 // Match reports whether a record matches. It decodes only the parts that it compares, each at most
 // once. It fails only if Pause does.

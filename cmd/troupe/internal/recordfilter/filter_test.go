@@ -36,6 +36,9 @@ func mustParse(t testing.TB, text string) *Filter {
 const request = `{"id":100000,"user":{"id":31337,"name":"user77"},"path":"/images/77.png","tags":["a"],"ok":true}`
 
 var examples = map[string]bool{
+	`value.path > "-1h" and value.path != -1h`:  true,
+	`key = "“a”" or key = O’Neil`:               false,
+	`key = headers.txt`:                         false,
 	`value contains absent`:                     false,
 	`value.user.name=absent`:                    false,
 	`value.user.id==31337`:                      true,
@@ -70,6 +73,9 @@ var refusals = [][2]string{
 	{`key = "a\"b\""`, "write it twice"},
 	{"(key = a", `")"`},
 	{"key = a) or (key = b", `found ")"`},
+	{"key = “Ann”", "typographic"},
+	{"value.‘a’ exists", "typographic"},
+	{"value.at > -1h", "no relative times"},
 	{"key starts a", `"with"`},
 	{"key > null", "neither less nor greater"},
 	{"key = NULL", "lower case"},
@@ -152,5 +158,18 @@ func BenchmarkMatch(b *testing.B) {
 				_, _ = r.match(f)
 			}
 		})
+	}
+}
+
+func TestRepeatedHeaders(t *testing.T) {
+	r := &record{headers: []batch.RecordHeader{{Key: "n", Value: []byte("1")}, {Key: "n", Value: []byte("2")}}}
+	for text, want := range map[string]struct{ matches, warns bool }{
+		"header.n = 1": {true, false}, "header.n = 2": {false, true}, "header.n = 3": {}, "header.n != 2": {true, true},
+		"headers.n = 1": {true, false}, "headers.n = 2": {true, false}, "headers.n != 2": {}, "headers.m exists": {},
+	} {
+		f := mustParse(t, text)
+		if got, _ := r.match(f); got != want.matches || (f.Warning() != "") != want.warns {
+			t.Errorf("%s is %v, with the warning %q", text, got, f.Warning())
+		}
 	}
 }

@@ -2,6 +2,7 @@ package recordfilter
 
 import (
 	"fmt"
+	"regexp"
 	"slices"
 	"strings"
 	"unicode/utf8"
@@ -180,20 +181,25 @@ func parseField(text string) (f field, ok bool) {
 		return field{part: schemaclient.Key, nested: hasPath, path: path}, true
 	case "value":
 		return field{part: schemaclient.Value, nested: hasPath, path: path}, true
+	case "headers":
+		return field{header: true, every: true, path: path}, hasPath
 	}
 	return field{header: true, path: path}, root == "header" && hasPath
 }
+
+// relativeTime matches words such as -1h and now-7d, which would be ordered as text.
+var relativeTime = regexp.MustCompile(`^(now)?[-−+]([\d.]+(ms|[smhdw]))+$`)
 
 // literal parses the right side of c. Only = can get a literal that is null or a boolean.
 func (p *parser) literal(c *comparison) {
 	t := p.token
 	c.literal = value{kindText, []byte(t.text)}
 	number, isNumber := parseDecimal(c.literal.text)
-	_, isField := parseField(t.text)
+	other, isField := parseField(t.text)
 	switch {
 	case !t.word || t.is("and") || t.is("or") || t.is("not"):
 		p.expected("a number, true, false, null or text in quotes")
-	case isField && !t.quoted:
+	case isField && !t.quoted && !other.every: // earlier releases read headers.NAME as text
 		p.failf("two fields cannot be compared; if %.40q is text, put it in quotes", t.text)
 	case c.operator == "matches":
 		var err error
@@ -203,6 +209,9 @@ func (p *parser) literal(c *comparison) {
 	case t.quoted || c.operator == "contains" || c.operator == "starts":
 	case isNumber:
 		c.literal.kind, c.number = kindNumber, number
+	case c.operator != "=" && relativeTime.MatchString(t.text):
+		p.failf(`a filter has no relative times such as %.40s: write the time as the field has it, such as `+
+			`"2015-05-17T10:05", or put text in quotes`, t.text)
 	case !t.is("null") && !t.is("true") && !t.is("false"):
 	case c.operator != "=":
 		p.failf("%s is neither less nor greater than anything: use = or !=", t.text)

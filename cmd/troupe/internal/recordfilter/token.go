@@ -3,6 +3,7 @@ package recordfilter
 import (
 	"errors"
 	"strings"
+	"unicode/utf8"
 )
 
 // These characters end a word. The reserved ones have a meaning in other languages, so as part of a
@@ -14,6 +15,14 @@ const (
 	reserved   = "[]{}&|,;*~`\\"
 	delimiters = spaces + quotes + signs + reserved + "()"
 )
+
+// typographicQuotes come from text that was pasted from a document or a chat.
+const typographicQuotes = "“”„‘’‚«»"
+
+func startsWithTypographicQuote(text string) bool {
+	r, _ := utf8.DecodeRuneInString(text)
+	return strings.ContainsRune(typographicQuotes, r)
+}
 
 // token is a word, a run of signs, or one other character. The zero value is the end of the filter.
 type token struct {
@@ -41,6 +50,8 @@ func cutToken(text string) (t token, rest string, err error) {
 			quote, t.quoted = c, true
 		case quote == 0 && strings.IndexByte(delimiters, c) >= 0:
 			return token{string(word), true, t.quoted}, rest, nil
+		case quote == 0 && (len(word) == 0 || word[len(word)-1] == '.') && startsWithTypographicQuote(rest):
+			return token{}, "", errors.New(`typographic quotes do not enclose text: use " or '`)
 		case quote == 0 || c != quote:
 			word = append(word, c)
 		case len(rest) > 1 && rest[1] == quote:
@@ -62,7 +73,7 @@ func Quote(text string) string { return `"` + strings.ReplaceAll(text, `"`, `""`
 
 // QuoteField returns a field such as value.user.id as it is written in a filter.
 func QuoteField(name string) string {
-	if strings.ContainsAny(name, delimiters) {
+	if strings.ContainsAny(name, delimiters+typographicQuotes) {
 		return Quote(name)
 	}
 	return name

@@ -78,7 +78,12 @@ func (p *recordPrinter) connect(ctx context.Context, broker *client.Client, flag
 func (p *recordPrinter) selects(r *client.Record) bool {
 	p.current = decodedRecord{Record: r}
 	if p.filter != nil {
-		if matched, _ := p.filter.Match(r.Key, r.Value, r.Headers, p); !matched { // it has no Pause that could fail
+		warned := p.filter.Warning() != ""
+		matched, _ := p.filter.Match(r.Key, r.Value, r.Headers, p) // it has no Pause that could fail
+		if !warned && p.filter.Warning() != "" {
+			fmt.Fprintln(p.problems, "warning:", p.filter.Warning())
+		}
+		if !matched {
 			return false
 		}
 	}
