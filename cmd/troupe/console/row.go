@@ -12,13 +12,14 @@ import (
 // row is a record prepared for display. It holds truncated copies, because a record may be 64 MiB
 // and its batch belongs to the broker.
 type row struct {
-	Partition  int32
-	Offset     id.Offset
-	Time       id.Timestamp
-	Key, Value part
-	Headers    []headerPart
-	Tombstone  bool // the record deletes its key from a compacted topic
-	MayWrite   bool // the user may produce to its topic
+	Partition   int32
+	Offset      id.Offset
+	Time        id.Timestamp
+	Key, Value  part
+	Headers     []headerPart
+	MoreHeaders int  // left out of Headers
+	Tombstone   bool // the record deletes its key from a compacted topic
+	MayWrite    bool // the user may produce to its topic
 }
 
 // part is a key or value.
@@ -65,14 +66,22 @@ const (
 	headersShown   = 20
 )
 
-// rowOf copies up to limit bytes of each part of a record.
+// rowOf copies up to limit bytes of each part of a record. With wholeBytes it includes all headers,
+// and shortens them if they would take more room than headersShown of that size.
 func rowOf(number int32, r *decodedRecord, limit int, compacted bool) *row {
 	shown := &row{Partition: number, Offset: r.Offset, Time: r.Timestamp}
 	shown.Value, shown.Key = r.show(schemaclient.Value, limit), r.show(schemaclient.Key, limit)
 	shown.Key.Line = oneLine(shown.Key.Line, keyCharacters)
 	shown.Tombstone = compacted && r.Key != nil && r.Value == nil
-	for _, h := range r.Headers[:min(len(r.Headers), headersShown)] {
-		shown.Headers = append(shown.Headers, headerPart{oneLine(h.Key, lineCharacters), partOf(h.Value, limit)})
+	headers, room := r.Headers, headersShown*limit
+	if limit < wholeBytes {
+		headers = headers[:min(len(headers), headersShown)]
+	}
+	shown.MoreHeaders = len(r.Headers) - len(headers)
+	for i, h := range headers {
+		share := min(limit, room/(len(headers)-i))
+		room -= min(share, len(h.Value))
+		shown.Headers = append(shown.Headers, headerPart{oneLine(h.Key, lineCharacters), partOf(h.Value, share)})
 	}
 	return shown
 }
