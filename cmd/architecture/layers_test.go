@@ -51,7 +51,7 @@ var commandImports = []string{
 	"cmd/troupe/terminal", "gateway/access", "gateway/certfile", "gateway/client", "gateway/protocol",
 	"gateway/schema", "partitions", "partitions/batch", "partitions/catalog", "partitions/groups", "partitions/id",
 	"partitions/queues", "partitions/schemas", "partitions/tier", "partitions/transactions", "wal",
-	"cmd/troupe/internal/partitioner",
+	"cmd/troupe/internal/partitioner", "cmd/troupe/internal/smallfile",
 }
 
 var commandLibraries = []string{"github.com/spf13/cobra", "github.com/spf13/pflag", "github.com/dustin/go-humanize"}
@@ -216,7 +216,7 @@ var layers = []layer{
 		libraries: []string{"github.com/KimMachineGun/automemlimit/memlimit", "go.opentelemetry.io/otel"}},
 	{folder: "cmd/troupe/certificates", imports: []string{"cmd/troupe/internal/certwatch", "actors/remote", "gateway/certfile"}},
 	{folder: "gateway/charset", banned: []string{"os", "net"}},
-	{folder: "cmd/troupe/config", imports: []string{"gateway/charset", "cmd/troupe/internal/objectstore", "cmd/troupe/internal/yamltext", "gateway", "partitions/catalog", "partitions/sizing"},
+	{folder: "cmd/troupe/config", imports: []string{"cmd/troupe/internal/smallfile", "gateway/charset", "cmd/troupe/internal/objectstore", "cmd/troupe/internal/yamltext", "gateway", "partitions/catalog", "partitions/sizing"},
 		libraries: []string{"go.yaml.in/yaml/v3", "github.com/dustin/go-humanize"}, banned: []string{"os/exec", "net/http"}},
 	{folder: "cmd/troupe/console",
 		imports: []string{"cmd/troupe/health", "cmd/troupe/internal/mirror", "cmd/troupe/internal/position", "cmd/troupe/internal/recordjson", "cmd/troupe/rules", "gateway", "gateway/access", "gateway/client", "gateway/exchange", "gateway/protocol", "partitions", "partitions/batch",
@@ -237,7 +237,9 @@ var layers = []layer{
 	{folder: "cmd/troupe/internal/mirror", imports: []string{"gateway/protocol", "partitions/catalog", "partitions/id"},
 		libraries: []string{"github.com/dustin/go-humanize"}, banned: []string{"os", "net"}},
 	{folder: "cmd/troupe/internal/certwatch", imports: []string{"gateway/certfile"}},
-	{folder: "cmd/troupe/internal/objectstore", libraries: []string{"github.com/minio/minio-go/v7"},
+	{folder: "cmd/troupe/internal/smallfile"},
+{folder: "cmd/troupe/internal/objectstore", imports: []string{"cmd/troupe/internal/smallfile"},
+libraries: []string{"github.com/minio/minio-go/v7"},
 		tests: []string{"cmd/troupe/internal/objectstore/s3test"}, banned: []string{"os/exec"}},
 	{folder: "cmd/troupe/internal/objectstore/s3test", imports: []string{"cmd/troupe/internal/objectstore", "simulation/seaweed", testEnv},
 		libraries: []string{"github.com/minio/minio-go/v7"}},
@@ -278,7 +280,7 @@ var layers = []layer{
 	{folder: "cmd/troupe/metrics",
 		imports:   []string{"actors", "gateway", "gateway/exchange", "gateway/kafka", "gateway/protocol", "membership", "partitions", "partitions/catalog", "partitions/groups", "partitions/queues", "partitions/transactions", "partitions/id"},
 		libraries: []string{"github.com/prometheus/client_golang/prometheus"}, tests: []string{"gateway/troupetest", "partitions/batch", "simulation/real", "wal"}},
-	{folder: "cmd/troupe/login", imports: []string{"partitions", "actors/remote", "gateway/charset", "cmd/troupe/internal/yamltext", "cmd/troupe/terminal", "gateway/certfile", "gateway/client"},
+	{folder: "cmd/troupe/login", imports: []string{"cmd/troupe/internal/smallfile", "partitions", "actors/remote", "gateway/charset", "cmd/troupe/internal/yamltext", "cmd/troupe/terminal", "gateway/certfile", "gateway/client"},
 		libraries: []string{"github.com/spf13/pflag", "go.yaml.in/yaml/v3", "golang.org/x/term"}, banned: []string{"os/exec", "net/http"},
 		exempt: []string{"cmd/troupe/login/token.go"}},
 	{folder: "cmd/troupe/rules", imports: []string{"gateway/protocol"}, banned: []string{"os", "net"}},

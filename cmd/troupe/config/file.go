@@ -6,17 +6,17 @@ import (
 	"errors"
 	"fmt"
 	"io"
-	"os"
 
 	"go.yaml.in/yaml/v3"
 
+	"troupe/cmd/troupe/internal/smallfile"
 	"troupe/cmd/troupe/internal/yamltext"
 	"troupe/gateway/charset"
 )
 
 // readFile reads the settings of a YAML file: sections that hold keys, or dotted names.
 func readFile(name string) ([]Assignment, error) {
-	saved, err := os.ReadFile(name)
+	saved, err := smallfile.Read(name)
 	if err != nil {
 		return nil, fmt.Errorf("cannot read the configuration file: %w; check --config and TROUPE_CONFIG", err)
 	}

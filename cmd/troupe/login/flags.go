@@ -9,6 +9,7 @@ import (
 
 	"github.com/spf13/pflag"
 
+	"troupe/cmd/troupe/internal/smallfile"
 	"troupe/cmd/troupe/terminal"
 	"troupe/gateway/charset"
 )
@@ -112,7 +113,7 @@ func (f *Flags) findPassword(ctx context.Context, l *Login, prompt Prompt) (err 
 
 // read reads a text file in whatever encoding it was saved.
 func read(flag, name string) ([]byte, error) {
-	saved, err := os.ReadFile(name)
+	saved, err := smallfile.Read(name)
 	if err != nil {
 		return nil, terminal.Usagef("%s: %v", flag, err)
 	}

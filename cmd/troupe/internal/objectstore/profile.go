@@ -6,9 +6,10 @@ import (
 	"fmt"
 	"io/fs"
 	"maps"
-	"os"
 	"path/filepath"
 	"strings"
+
+	"troupe/cmd/troupe/internal/smallfile"
 )
 
 // profile is one named section of the AWS CLI's config and credentials files.
@@ -34,7 +35,7 @@ func loadProfile(o Options) (profile, error) {
 			path = filepath.Join(home, ".aws", file.name)
 		}
 		searched = append(searched, cmp.Or(path, "~/.aws/"+file.name))
-		text, err := os.ReadFile(path)
+		text, err := smallfile.Read(path)
 		// A service account often cannot read the home directory that it inherited.
 		if errors.Is(err, fs.ErrNotExist) || errors.Is(err, fs.ErrPermission) && !explicit && named == "" {
 			continue

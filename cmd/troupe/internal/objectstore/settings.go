@@ -14,6 +14,8 @@ import (
 
 	"github.com/minio/minio-go/v7"
 	"github.com/minio/minio-go/v7/pkg/s3utils"
+
+	"troupe/cmd/troupe/internal/smallfile"
 )
 
 // Options configures a Store. What it leaves empty comes from the AWS CLI's environment variables,
@@ -122,7 +124,7 @@ func amazonEndpoint(region string) string {
 }
 
 func (o Options) readRoots(bundle setting) (*x509.CertPool, error) {
-	text, err := os.ReadFile(bundle.value)
+	text, err := smallfile.Read(bundle.value)
 	if err != nil {
 		return nil, fmt.Errorf("cannot read the CA bundle named in %s: %v", bundle.source, err)
 	}

@@ -3,7 +3,6 @@ package security
 import (
 	"encoding/pem"
 	"fmt"
-	"os"
 	"time"
 
 	"github.com/spf13/cobra"
@@ -11,6 +10,7 @@ import (
 	"troupe/actors/remote"
 	"troupe/cmd/troupe/config"
 	"troupe/cmd/troupe/internal/cli"
+	"troupe/cmd/troupe/internal/smallfile"
 	"troupe/cmd/troupe/terminal"
 	"troupe/gateway/access"
 	"troupe/gateway/charset"
@@ -36,7 +36,7 @@ func readSecrets(name string) ([]remote.Secret, error) {
 		return nil, terminal.Usagef("--secret-file is required: certificates are derived from the cluster secret; a " +
 			"broker started without --secret-file generates a secret in DATA_DIR/secret")
 	}
-	text, err := os.ReadFile(name)
+	text, err := smallfile.Read(name)
 	if err == nil {
 		text, err = charset.Decode(text)
 	}

@@ -1,0 +1,3 @@
+// Package smallfile reads files of settings and credentials, and refuses a large file that was named by
+// mistake.
+package smallfile
