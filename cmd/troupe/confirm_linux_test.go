@@ -105,3 +105,23 @@ func TestLowerOffsetsRetentionAsks(t *testing.T) {
 		}
 	}
 }
+
+func TestRecordsCannotControlTheTerminal(t *testing.T) {
+	testenv.Long(t)
+	const value, escaped = "é\x1b]0;x\a\u009b", `é\x1b]0;x\x07\u009b`
+	broker := troupetest.Start(t, troupetest.WithTopic("t", 1)).Addr()
+	must(t, "k:"+value+"\n", "produce", "t", "--key-delimiter=:", "--broker="+broker)
+	for line, want := range map[string]string{
+		"consume t -n 1":                        escaped,
+		"consume t -n 1 | cat":                  value,
+		"consume t -n 1 --format '\x1b[1m%v'":   "\x1b[1m" + escaped,
+		"consume t -n 1 --format json --decode": `\u0007\u009b`,
+		"topic get t k":                         escaped,
+		"topic describe '" + value + "'":        escaped,
+		"group describe '" + value + "'":        escaped,
+	} {
+		if shown, _ := inTerminal(t, broker, "$T "+line, ""); !strings.Contains(shown, want) {
+			t.Errorf("%q shows %q, want %q", line, shown, want)
+		}
+	}
+}

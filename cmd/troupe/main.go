@@ -58,7 +58,7 @@ func run(ctx context.Context, arguments []string, in io.Reader, out, problems io
 	root.SetErr(problems)
 	rejectUnknownShells(root)
 	command, err := root.ExecuteContextC(ctx)
-	problems = s.Hints(problems)
+	problems = s.Hints(cli.Escaping(problems))
 	var usage *terminal.UsageError
 	var exit *cli.ExitError
 	switch {

@@ -73,16 +73,17 @@ func (s *Session) Hint(message string) string {
 }
 
 // Hints returns a writer that applies Hint to each write. It is for messages, never for records or JSON.
-func (s *Session) Hints(w io.Writer) io.Writer { return hintWriter{s, w} }
+func (s *Session) Hints(w io.Writer) io.Writer { return rewriter{w, s.Hint} }
 
-type hintWriter struct {
-	session *Session
+// rewriter changes the text of each write.
+type rewriter struct {
 	out     io.Writer
+	rewrite func(string) string
 }
 
 // Write implements io.Writer.
-func (w hintWriter) Write(p []byte) (int, error) {
-	if _, err := io.WriteString(w.out, w.session.Hint(string(p))); err != nil {
+func (w rewriter) Write(p []byte) (int, error) {
+	if _, err := io.WriteString(w.out, w.rewrite(string(p))); err != nil {
 		return 0, err
 	}
 	return len(p), nil

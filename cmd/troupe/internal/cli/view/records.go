@@ -1,9 +1,12 @@
 package view
 
 import (
+	"io"
+	"os"
 	"strconv"
 	"strings"
 
+	"troupe/cmd/troupe/internal/cli"
 	"troupe/cmd/troupe/internal/recordjson"
 	"troupe/cmd/troupe/terminal"
 	"troupe/gateway/client"
@@ -17,10 +20,10 @@ const FormatHelp = `record format: json, or a template with %k (key), %v (value)
 	`%p (partition), %t (time), %h (headers) and the escapes %% \n \t \\`
 
 // ParseFormat compiles the text of --format. A template prints null for a null value; the json
-// format uses JSON's null.
-func ParseFormat(text, null string) (Format, error) {
+// format uses JSON's null. If out is a terminal, the record's control characters are escaped.
+func ParseFormat(text, null string, out io.Writer) (Format, error) {
 	if strings.EqualFold(text, "json") {
-		return recordjson.Append, nil
+		return EscapedFor(out, recordjson.Append), nil
 	}
 	var parts []Format
 	var literal []byte
@@ -47,7 +50,7 @@ func ParseFormat(text, null string) (Format, error) {
 		if text[i] == 'v' && null != "" {
 			field = valueOr(null)
 		}
-		parts = append(parts, constant(literal), field)
+		parts = append(parts, constant(literal), EscapedFor(out, field))
 		literal = nil
 	}
 	parts = append(parts, constant(literal))
@@ -57,6 +60,30 @@ func ParseFormat(text, null string) (Format, error) {
 		}
 		return dst
 	}, nil
+}
+
+// EscapedFor returns format, changed so that a record cannot control out if that is a terminal. The
+// result is not safe for concurrent use.
+func EscapedFor(out io.Writer, format Format) Format {
+	if !terminal.IsTerminal(out) || isNullDevice(out) {
+		return format
+	}
+	var raw []byte
+	return func(dst []byte, r *client.Record) []byte {
+		raw = format(raw[:0], r)
+		return cli.AppendEscaped(dst, raw)
+	}
+}
+
+// isNullDevice reports whether out is /dev/null, where escaping would only slow a measurement down.
+func isNullDevice(out io.Writer) bool {
+	file, ok := out.(*os.File)
+	if !ok {
+		return false
+	}
+	own, err := file.Stat()
+	null, nullErr := os.Stat(os.DevNull)
+	return err == nil && nullErr == nil && os.SameFile(own, null)
 }
 
 // escapes are the characters after a backslash, and the percent sign after another.

@@ -63,7 +63,12 @@ func newRecordPrinter(s *cli.Session, flags consumeFlags) (*recordPrinter, error
 			return nil, terminal.Usagef("invalid --filter: %v", err)
 		}
 	}
-	p.format, err = view.ParseFormat(flags.format, flags.null)
+	p.format, err = view.ParseFormat(flags.format, flags.null, s.Out)
+	if p.json && p.decodes {
+		p.format = view.EscapedFor(s.Out, func(dst []byte, r *client.Record) []byte {
+			return recordjson.AppendDecoded(dst, r, p.current.parts[schemaclient.Key], p.current.parts[schemaclient.Value])
+		})
+	}
 	return p, err
 }
 
@@ -113,13 +118,10 @@ func (p *recordPrinter) JSON(part schemaclient.Part) []byte {
 
 // append appends the record that was last selected.
 func (p *recordPrinter) append(dst []byte, r *client.Record) []byte {
-	if !p.decodes {
+	if !p.decodes || p.json {
 		return p.format(dst, r)
 	}
 	key, value := p.current.parts[schemaclient.Key], p.current.parts[schemaclient.Value]
-	if p.json {
-		return recordjson.AppendDecoded(dst, r, key, value)
-	}
 	shown := *r
 	if key != nil {
 		shown.Key = key.JSON

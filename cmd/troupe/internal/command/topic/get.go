@@ -108,7 +108,7 @@ func getKey(ctx context.Context, s *cli.Session, topic, keyText string, flags ge
 	if err != nil {
 		return err
 	}
-	print, err := view.ParseFormat(flags.format, "")
+	print, err := view.ParseFormat(flags.format, "", s.Out)
 	if err != nil {
 		return err
 	}
