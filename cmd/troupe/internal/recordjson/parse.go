@@ -38,19 +38,23 @@ type input struct {
 	Value       json.RawMessage `json:"value"`
 	ValueBase64 *string         `json:"value_base64"`
 	ValueSchema *Decoded        `json:"value_schema"`
-	Headers     []struct {
-		Key         *string         `json:"key"`
-		KeyBase64   *string         `json:"key_base64"`
-		Value       json.RawMessage `json:"value"`
-		ValueBase64 *string         `json:"value_base64"`
-	} `json:"headers"`
+	Headers     []inputHeader   `json:"headers"`
+}
+
+type inputHeader struct {
+	Key         *string         `json:"key"`
+	KeyBase64   *string         `json:"key_base64"`
+	Value       json.RawMessage `json:"value"`
+	ValueBase64 *string         `json:"value_base64"`
 }
 
 // Parse parses one line. The result does not refer to it.
 func Parse(line []byte) (p Parsed, err error) {
 	j := input{Partition: -1}
 	if err := decodeLine(line, &j); err != nil {
-		return p, err
+		if j, err = decodeForeign(line, err); err != nil {
+			return p, err
+		}
 	}
 	if j.Value == nil && j.ValueBase64 == nil {
 		return p, errors.New(`the record has no "value"; for a tombstone, use "value": null`)
@@ -73,7 +77,7 @@ func Parse(line []byte) (p Parsed, err error) {
 	return p, err
 }
 
-func decodeLine(line []byte, j *input) error {
+func decodeLine(line []byte, j any) error {
 	if !utf8.Valid(line) { // encoding/json would replace the bytes
 		return errors.New("the line is not valid UTF-8; convert the file, or put binary data in value_base64")
 	}

@@ -108,3 +108,29 @@ func TestSQLTimes(t *testing.T) {
 		}
 	}
 }
+
+func TestParseKcatAndRpk(t *testing.T) {
+	const start = `{"topic":"t","partition":2,"offset":7,"key":"k",`
+	want := Parsed{
+		Key: []byte("k"), Value: []byte("v"), Time: time.UnixMilli(5), Partition: 2,
+		Headers: []client.Header{{Key: "a", Value: []byte("1")}, {Key: "a"}},
+	}
+	for _, rest := range []string{
+		`"tstype":"create","ts":5,"broker":1,"headers":["a","1","a",null],"payload":"v"}`,
+		`"value":"v","headers":[{"key":"a","value":"1"},{"key":"a"}],"timestamp":5}`,
+	} {
+		got, err := Parse([]byte(start + rest))
+		if diff := cmp.Diff(want, got); err != nil || diff != "" {
+			t.Errorf("%s: %v (-want +got):\n%s", rest, err, diff)
+		}
+	}
+	for _, line := range []string{
+		`{"payload":"v"}`, `{"value":21,"timestamp":5}`, start + `"payload":"v","value":"w"}`,
+		start + `"payload":"v","headers":["a"]}`, start + `"payload":null,"payload_error":"no schema"}`,
+		start + `"timestamp":5}`, start + `"timestamp":5,"value":"\ufffd"}`,
+	} {
+		if got, err := Parse([]byte(line)); err == nil {
+			t.Errorf("%s was read as %+v", line, got)
+		}
+	}
+}

@@ -58,6 +58,8 @@ With --format json, each line is an object as "troupe consume --format json" pri
   time                      an RFC 3339 or SQL time with a zone, or milliseconds since 1970; the default is now
   partition                 used only with --keep-partition; topic and offset are ignored
 
+The lines of "kcat -J" and "rpk topic consume --pretty-print=false" work too, if the records are text.
+
 With --schema, each value is a JSON document. It is encoded with a schema of the registry, as Confluent's serializers
 would, and blank lines are skipped. --key-schema does the same for keys, where a string needs no quotes. The command
 stops at the first line that does not match its schema.
