@@ -70,7 +70,8 @@ func GroupLags(ctx context.Context, s *cli.Session, broker *client.Client,
 	resp, err := broker.GroupLag(ctx, req)
 	switch {
 	case errors.Is(err, protocol.CodeUnknownAPI):
-		fmt.Fprintln(s.Hints(s.Problems), "warning: this broker is too old to list consumer lag; use `troupe group describe GROUP`")
+		fmt.Fprintln(s.Hints(s.Problems),
+			"warning: this broker is too old to list consumer lag; use `troupe group describe GROUP`")
 		return nil, false
 	case err != nil:
 		fmt.Fprintf(s.Problems, "warning: %v\n", err)

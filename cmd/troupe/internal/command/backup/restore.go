@@ -141,7 +141,8 @@ func showRestore(s *cli.Session, m *backup.Manifest, r *backup.Restored, written
 		fmt.Fprintf(s.Out, "%s topic %s as %s\n", verb, o.Topics[0], o.As)
 	}
 	if !dryRun && len(r.Topics) > 0 {
-		fmt.Fprintf(s.Hints(s.Out), "wrote %v\nRetention and compaction are suspended. Check the records, then run `troupe restore confirm`.\n", written)
+		fmt.Fprintf(s.Hints(s.Out),
+			"wrote %v\nRetention and compaction are suspended. Check the records, then run `troupe restore confirm`.\n", written)
 	}
 	return nil
 }

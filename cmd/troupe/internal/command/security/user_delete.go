@@ -76,8 +76,9 @@ func deleteUser(ctx context.Context, s *cli.Session, broker *client.Client, name
 	fmt.Fprintf(s.Hints(s.Problems), "Client certificates for %[1]s, if any, remain valid. Revoke them with "+
 		"`troupe cert revoke --name %[1]s`.\n", name)
 	if !passwordOnly && mayAcceptTokens(ctx, s, broker) {
-		fmt.Fprintf(s.Hints(s.Problems), "OIDC tokens for %[1]s, if any, have lost the user's ACLs (--password-only keeps them), "+
-			"but not those of their groups. Lock them out with `troupe acl deny %[1]s all`.\n", name)
+		fmt.Fprintf(s.Hints(s.Problems),
+			"OIDC tokens for %[1]s, if any, have lost the user's ACLs (--password-only keeps them), "+
+				"but not those of their groups. Lock them out with `troupe acl deny %[1]s all`.\n", name)
 	}
 	if len(users) == 1 {
 		fmt.Fprintln(s.Problems, "That was the last user. Clients must still log in; use --secret-file to create "+

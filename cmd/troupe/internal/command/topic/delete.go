@@ -104,7 +104,8 @@ func deleteDescribed(ctx context.Context, s *cli.Session, broker *client.Client,
 		}
 	}
 	if err == nil && kept && s.Output != "json" {
-		fmt.Fprintf(s.Hints(s.Problems), "`troupe topic undelete %s` can bring it back for %s, unless the cluster needs the room\n",
+		fmt.Fprintf(s.Hints(s.Problems),
+			"`troupe topic undelete %s` can bring it back for %s, unless the cluster needs the room\n",
 			topic.Topic, view.ShortDuration(time.Duration(topic.UndeleteMillis)*time.Millisecond))
 	}
 	return err

@@ -246,8 +246,9 @@ func describeTiering(s *cli.Session, topic *JSONTopic) error {
 // describeCompaction prints the state of compaction, if the topic has any.
 func describeCompaction(s *cli.Session, topic *protocol.DescribeTopicResponse) error {
 	if policy := settingsOf(topic).KafkaSettings()[catalog.CleanupPolicy]; topic.LegacyPolicy {
-		fmt.Fprintf(s.Hints(s.Out), "\nnot compacted: the cleanup policy was set before feature level 4; to turn compaction on, "+
-			"run `troupe topic alter %s --set cleanup.policy=%s`\n", topic.Topic, policy)
+		fmt.Fprintf(s.Hints(s.Out),
+			"\nnot compacted: the cleanup policy was set before feature level 4; to turn compaction on, "+
+				"run `troupe topic alter %s --set cleanup.policy=%s`\n", topic.Topic, policy)
 	}
 	var rows [][]string
 	for i := range topic.Partitions {
