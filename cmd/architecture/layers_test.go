@@ -51,7 +51,7 @@ var commandImports = []string{
 	"cmd/troupe/terminal", "gateway/access", "gateway/certfile", "gateway/client", "gateway/protocol",
 	"gateway/schema", "partitions", "partitions/batch", "partitions/catalog", "partitions/groups", "partitions/id",
 	"partitions/queues", "partitions/schemas", "partitions/tier", "partitions/transactions", "wal",
-	"cmd/troupe/internal/partitioner", "cmd/troupe/internal/smallfile",
+	"cmd/troupe/internal/partitioner", "cmd/troupe/internal/smallfile", "cmd/troupe/internal/hint",
 }
 
 var commandLibraries = []string{"github.com/spf13/cobra", "github.com/spf13/pflag", "github.com/dustin/go-humanize"}
@@ -219,7 +219,7 @@ var layers = []layer{
 	{folder: "cmd/troupe/config", imports: []string{"cmd/troupe/internal/smallfile", "gateway/charset", "cmd/troupe/internal/objectstore", "cmd/troupe/internal/yamltext", "gateway", "partitions/catalog", "partitions/sizing"},
 		libraries: []string{"go.yaml.in/yaml/v3", "github.com/dustin/go-humanize"}, banned: []string{"os/exec", "net/http"}},
 	{folder: "cmd/troupe/console",
-		imports: []string{"cmd/troupe/health", "cmd/troupe/internal/mirror", "cmd/troupe/internal/position", "cmd/troupe/internal/recordjson", "cmd/troupe/rules", "gateway", "gateway/access", "gateway/client", "gateway/exchange", "gateway/protocol", "partitions", "partitions/batch",
+		imports: []string{"cmd/troupe/health", "cmd/troupe/internal/hint", "cmd/troupe/internal/mirror", "cmd/troupe/internal/position", "cmd/troupe/internal/recordjson", "cmd/troupe/rules", "gateway", "gateway/access", "gateway/client", "gateway/exchange", "gateway/protocol", "partitions", "partitions/batch",
 			"partitions/catalog", "partitions/id", "partitions/schemas", "partitions/transactions",
 			"cmd/troupe/internal/partitioner",
 			"cmd/troupe/internal/jsontext", "cmd/troupe/internal/recordfilter", "cmd/troupe/internal/loss",
@@ -238,6 +238,7 @@ var layers = []layer{
 		libraries: []string{"github.com/dustin/go-humanize"}, banned: []string{"os", "net"}},
 	{folder: "cmd/troupe/internal/certwatch", imports: []string{"gateway/certfile"}},
 	{folder: "cmd/troupe/internal/smallfile"},
+{folder: "cmd/troupe/internal/hint"},
 {folder: "cmd/troupe/internal/objectstore", imports: []string{"cmd/troupe/internal/smallfile"},
 libraries: []string{"github.com/minio/minio-go/v7"},
 		tests: []string{"cmd/troupe/internal/objectstore/s3test"}, banned: []string{"os/exec"}},

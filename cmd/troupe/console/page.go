@@ -2,7 +2,6 @@ package console
 
 import (
 	"bytes"
-	"cmp"
 	"context"
 	"embed"
 	"errors"
@@ -12,6 +11,7 @@ import (
 
 	"troupe/cmd/internal/task"
 	"troupe/cmd/troupe/health"
+	"troupe/cmd/troupe/internal/hint"
 	"troupe/cmd/troupe/internal/schemaclient"
 	"troupe/gateway/access"
 	"troupe/gateway/exchange"
@@ -56,6 +56,16 @@ type pageData struct {
 	Known     bool // the user may see pages
 	Describes bool // the user may also see the cluster's pages, including its users
 	Quotas    bool // the user may list client quotas
+
+	brokerFlag func() string
+}
+
+// Hint points the commands in a message at this broker.
+func (s *pageData) Hint(message string) string {
+	if s.brokerFlag == nil {
+		return message
+	}
+	return hint.Message(message, s.brokerFlag())
 }
 
 // clusterHead is the cluster summary at the top of every page.
@@ -222,7 +232,7 @@ func (v *visit) show(name string, s *pageData) error {
 	if _, err := v.clusterView(); err != nil {
 		return err
 	}
-	s.Problem, s.Notice = v.problem, notices[v.r.URL.Query().Get("done")]
+	s.Problem, s.Notice = hint.Message(v.problem, v.brokerFlag()), notices[v.r.URL.Query().Get("done")]
 	v.render(name, s)
 	return nil
 }
@@ -270,7 +280,7 @@ func (v *visit) render(name string, s *pageData) {
 	if s.Command != "" {
 		s.Command = "troupe " + s.Command + v.brokerFlag()
 	}
-	s.Token = v.formToken()
+	s.Token, s.brokerFlag = v.formToken(), v.brokerFlag
 	var page bytes.Buffer
 	err := templates.ExecuteTemplate(&page, name, s)
 	v.release()
@@ -286,22 +296,18 @@ func (v *visit) render(name string, s *pageData) {
 	_, _ = v.w.Write(page.Bytes()) // the browser may be gone
 }
 
-// defaultGateway is the broker address that commands use by default.
-const defaultGateway = "127.0.0.1:9642"
-
-// brokerFlag returns the --broker flag that points a command at this broker, or "" if none is
-// needed.
+// brokerFlag returns the --broker flag that points a command at this broker, or "" if its address
+// is unknown. Even the default address needs it, because a login file can name another cluster.
 func (v *visit) brokerFlag() string {
 	if v.gateway == "" && v.identity != nil { // this broker's address needs no describe permission
-		v.gateway = defaultGateway
 		view := v.broker.Cluster()
 		for _, n := range view.Nodes {
 			if n.Node == view.Self {
-				v.gateway = cmp.Or(n.Gateway, defaultGateway)
+				v.gateway = n.Gateway
 			}
 		}
 	}
-	if v.gateway == "" || v.gateway == defaultGateway {
+	if v.gateway == "" {
 		return ""
 	}
 	return " --broker " + shell(v.gateway)

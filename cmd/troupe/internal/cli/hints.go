@@ -3,11 +3,11 @@ package cli
 import (
 	"io"
 	"net/url"
-	"regexp"
-	"slices"
 	"strings"
 
 	"github.com/spf13/pflag"
+
+	"troupe/cmd/troupe/internal/hint"
 )
 
 // RememberConnection records the global flags that select the cluster and the login, so that printed
@@ -36,23 +36,7 @@ func (s *Session) Command(arguments ...string) string {
 	for _, a := range arguments {
 		line += " " + ShellWord(a)
 	}
-	return s.withConnection(line)
-}
-
-func (s *Session) withConnection(line string) string {
-	if options, operands, found := strings.Cut(line, " -- "); found {
-		return options + s.connection + " -- " + operands
-	}
-	return line + s.connection
-}
-
-// hint matches a command that a message suggests.
-var hint = regexp.MustCompile("`([^`\n]* \\| )?troupe [a-z][^`\n]*`")
-
-// offlineCommands do not connect to a broker.
-var offlineCommands = []string{
-	"serve", "dev", "demo", "init", "config", "log", "secret", "help", "manual", "cert authority", "cert client",
-	"cluster recover", "cluster adopt", "backup list", "backup verify", "backup prune",
+	return hint.Command(line, s.connection)
 }
 
 // Hint adds this run's connection flags to each `troupe ...` in a message, so that a pasted command
@@ -61,15 +45,7 @@ func (s *Session) Hint(message string) string {
 	if s.connection == "" || s.User == nil { // without a login, the flags are unused or invalid
 		return message
 	}
-	return hint.ReplaceAllStringFunc(message, func(quoted string) string {
-		line := strings.Trim(quoted, "`")
-		offline := func(name string) bool { return strings.HasPrefix(line+" ", "troupe "+name+" ") }
-		if slices.ContainsFunc(offlineCommands, offline) || strings.HasSuffix(line, " --help") ||
-			strings.Contains(line, s.connection) {
-			return quoted
-		}
-		return "`" + s.withConnection(line) + "`"
-	})
+	return hint.Message(message, s.connection)
 }
 
 // Hints returns a writer that applies Hint to each write. It is for messages, never for records or JSON.
