@@ -75,7 +75,7 @@ type requestedCompaction struct {
 // requestedCompaction returns what clients request whenever they create a topic of the given name.
 func (w *World) requestedCompaction(topic string) requestedCompaction {
 	a, drawn := w.requested[topic]
-	if !drawn && w.options.Compaction {
+	if !drawn && w.options.Compaction && !isContested(topic) {
 		a = w.drawCompaction(topic, w.streams.Named("compaction of "+topic))
 		w.requested[topic] = a
 	}

@@ -54,7 +54,7 @@ func (m Mark) expectedOf(r *Report) bool {
 	case m.transactional() && o.Transactions.Producers == 0,
 		m.queued() && o.Queues.Workers == 0,
 		m.mirrored() && !o.Mirrors,
-		m >= MarkUndeleted && m <= MarkPurgedSooner && o.KeepDeleted == 0,
+		m >= MarkUndeleted && m <= MarkTopicReplaced && o.KeepDeleted == 0,
 		m.ofSchemas() && o.Schemas.Clients == 0,
 		m.tiered() && !o.Tiering.enabled(),
 		m.journaled() && o.Journal.Bytes == 0,

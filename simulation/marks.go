@@ -173,6 +173,8 @@ const (
 	MarkUndeleted     // a topic was undeleted
 	MarkPurgedExpired // a deleted topic was purged after its period
 	MarkPurgedSooner  // or for another reason
+	MarkTopicRenamed  // a topic was undeleted under another name
+	MarkTopicReplaced // a live topic gave its name to an undeleted one
 	markKinds
 
 	firstMarkOfSeveral = MarkInstalled
@@ -209,7 +211,7 @@ var markNames = [markKinds]string{
 	"demoted-slow", "promoted", "link-broken",
 	"diverged",
 	"moved-for-space",
-	"undeleted", "purged-expired", "purged-sooner",
+	"undeleted", "purged-expired", "purged-sooner", "topic-renamed", "topic-replaced",
 }
 
 // String returns the mark's name.

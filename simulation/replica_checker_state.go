@@ -11,12 +11,13 @@ import (
 	"troupe/simulation/oracle"
 )
 
-// written is an idempotent batch, a producer expiry or a rename that was committed.
+// written is an idempotent batch, a producer expiry, a rename or a name's reuse that was committed.
 type written struct {
 	index   id.Index
 	header  batch.Header
 	expired id.Index // ProducerExpiry.Through; 0 for a batch
 	renamed bool
+	reused  bool
 }
 
 // write records a committed batch. Entries arrive in order, except for those that were never seen
@@ -30,6 +31,13 @@ func (g *group) rename(i id.Index) {
 	clear(g.sequences)
 	clear(g.passed)
 	g.written = append(g.written, written{index: i, renamed: true})
+}
+
+// reuse records a committed EntryReuse, after which each producer may continue at any sequence.
+func (g *group) reuse(i id.Index) {
+	clear(g.sequences)
+	clear(g.passed)
+	g.written = append(g.written, written{index: i, reused: true})
 }
 
 // saved checks that a checkpoint has the newest committed batches of every producer. A replica that
@@ -65,6 +73,7 @@ type producerWindow struct {
 	epoch  int16
 	newest id.Index // of its last batch or marker
 	open   bool     // it has an open transaction
+	stale  bool     // an EntryReuse has followed its last batch
 }
 
 // windows returns each producer's newest batches up to an entry.
@@ -77,9 +86,11 @@ func (g *group) windows(through id.Index) producerWindows {
 }
 
 func (all producerWindows) apply(w *written) {
-	if w.renamed {
+	if w.renamed || w.reused {
 		for producer, p := range all { // any order: the producers are independent
-			p.count = 0
+			if p.stale = w.reused; w.renamed {
+				p.count = 0
+			}
 			all[producer] = p
 		}
 		return
@@ -99,6 +110,10 @@ func (all producerWindows) apply(w *written) {
 		p.count, p.epoch = 0, h.Epoch
 	}
 	if !h.Control() {
+		if p.stale && p.count > 0 && p.last[p.count-1].Final+1 != h.FirstSequence {
+			p.count = 0
+		}
+		p.stale = false
 		if p.count == len(p.last) {
 			p.count = copy(p.last[:], p.last[1:])
 		}

@@ -31,7 +31,8 @@ func (w *World) requestedRetention(topic string) requestedRetention {
 	// The first release has no retention, and scenarios need their records to stay. A topic that
 	// switches between compact and delete has no limits, which would apply only part of the time.
 	if w.cluster.initialLevel() < catalog.Retention || w.options.TrimEvery == 0 || compaction.legacy || topic == inputTopic ||
-		topic == deadLetterTopic || w.isMirrorTopic(topic) || compaction.switched && compaction.policy == policyCompact {
+		topic == deadLetterTopic || w.isMirrorTopic(topic) || isContested(topic) ||
+		compaction.switched && compaction.policy == policyCompact {
 		return a
 	}
 	r := w.streams.Named("retention of " + topic)

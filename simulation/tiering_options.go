@@ -91,6 +91,9 @@ const (
 // mayBeTiered reports whether clients turn tiered storage on for topics of the given name. They do
 // for all that are never compacted, except the dead-letter topic, whose records have no history.
 func (w *World) mayBeTiered(topic string) bool {
+	if isContested(topic) {
+		return false
+	}
 	compaction := w.requestedCompaction(topic)
 	return w.options.Tiering.enabled() && compaction.policy == "" && !compaction.legacy && topic != deadLetterTopic
 }

@@ -30,6 +30,7 @@ func (x *undeleteWorkload) afterStep() {
 	}
 	x.catalog = s
 	for topic := range sorted.Differing(before.Topics, s.Topics) {
+		x.renamer.changed(before, s, topic)
 		if s.StoredTopic(topic) == nil && !w.deleted[id.Partition{Topic: topic}] && !x.excused() {
 			w.violate(oracle.NewViolation("purged-early", "topic %v was erased instead of being kept", topic))
 		}

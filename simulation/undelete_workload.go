@@ -28,7 +28,7 @@ var undeleteEntry = &Workload{
 			hidden: map[id.TopicID]*hiddenTopic{}, returned: map[id.TopicID]time.Duration{},
 			undeleteRequested: map[id.TopicID]bool{}, purgeRequested: map[id.TopicID]bool{},
 		}
-		w.undeleter = x
+		w.undeleter, x.renamer = x, newRenameWorkload(x, h)
 		h.start.add(x.administer)
 		h.upgraded.add(func() bool { return w.reach("undeletion", x.mistakesUndone) })
 		h.drain.add(func() bool { return w.reach("purge", func() bool { return len(x.hidden) == 0 || x.excused() }) })
@@ -38,9 +38,10 @@ var undeleteEntry = &Workload{
 // undeleteWorkload deletes topics that are in use, and undeletes them. Unless such a topic is purged, no
 // other checker counts it as deleted, so it must keep its records, transactions, objects and offsets.
 type undeleteWorkload struct {
-	world  *World
-	random *rand.Rand
-	scope  *Life // never ends
+	world   *World
+	random  *rand.Rand
+	scope   *Life // never ends
+	renamer *renameWorkload
 
 	catalog                           *catalog.State               // the newest that a broker has had
 	returned                          map[id.TopicID]time.Duration // when each topic was last undeleted
@@ -102,7 +103,9 @@ func (x *undeleteWorkload) tend(b *Broker, topic id.TopicID) {
 			}
 		})
 	}
-	switch {
+	switch t := x.catalog.StoredTopic(topic); {
+	case isContested(string(t.Name)):
+		x.renamer.bringBack(t)
 	case !w.deleted[p] && chance(x.random, 40):
 		x.undeleteRequested[topic] = true
 		router.UndeleteTopic(catalog.UndeleteTopic{Topic: topic}, func(*catalog.Topic, error) {})
