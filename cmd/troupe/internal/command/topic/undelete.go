@@ -85,6 +85,10 @@ func printUndeleted(ctx context.Context, s *cli.Session, broker *client.Client, 
 	if err := s.Resultf(result, "%s\n", text); err != nil {
 		return err
 	}
+	if done.Topic != req.Topic {
+		s.Statusf("A Kafka consumer of %s that has run since the deletion can skip the first records of a new topic "+
+			"of that name. Stop it, and run `troupe group reset GROUP --topic %[1]s --to start`.", req.Topic)
+	}
 	warnings := loss.UndeleteWarnings(done)
 	if done.Consumers != "" && !req.AllowSkips {
 		return cli.Exitf(cli.ExitFailed, "the topic is back, but consumers started meanwhile; %s", strings.Join(warnings, "; "))
