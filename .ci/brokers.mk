@@ -29,6 +29,7 @@ upgrade-others: build
 	bin/troupe-sim --upgrade --from-level 3
 	bin/troupe-sim --upgrade --from-level 9
 	bin/troupe-sim --upgrade --from-level 15
+	bin/troupe-sim --upgrade --from-level 19
 
 upgrade-last: build
 	bin/troupe-sim --upgrade --from-last

@@ -5,7 +5,7 @@
 //     the oldest release's source. `make upgrade` replaces released brokers with current ones under
 //     load, and `make check-packages` does so with installed packages.
 //   - platform_test.go continues releases' tiered topics, schemas, quotas and mirrors, and
-//     standby_test.go the last release's standby cluster.
+//     standby_test.go their standby clusters.
 //   - directories/ holds data directories that releases wrote, and a listing of their contents.
 //     kafkaview/ adds what Kafka clients see.
 //   - surface/ lists the public surface: names, commands, settings, metrics, JSON and the protocol.

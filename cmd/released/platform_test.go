@@ -146,9 +146,11 @@ func TestReleasedPlatform(t *testing.T) {
 		t.Fatalf("%v: %s", err, out)
 	}
 	p := platform{store, current}
-	t.Run("standby", func(t *testing.T) { continueStandby(t, p) })
-	t.Run("trim", func(t *testing.T) { continueTrimming(t, p) })
-	t.Run("last", func(t *testing.T) { continuePlatform(t, p, Last, int(catalog.Demotions)) })
+	for level, release := range map[int]Release{int(catalog.Demotions): Level19, int(catalog.Renames): Last} {
+		t.Run(fmt.Sprint("standby ", level), func(t *testing.T) { continueStandby(t, p, release, level) })
+		t.Run(fmt.Sprint("trim ", level), func(t *testing.T) { continueTrimming(t, p, release, level) })
+		t.Run(fmt.Sprint("level ", level), func(t *testing.T) { continuePlatform(t, p, release, level) })
+	}
 	t.Run("level 15", func(t *testing.T) { continuePlatform(t, p, Level15, int(catalog.Tiering)) })
 }
 

@@ -9,10 +9,10 @@ import (
 	"troupe/partitions/id"
 )
 
-// continueStandby lets the last release copy a queue and a group's offset, and delete a topic after its
+// continueStandby lets a release copy a queue and a group's offset, and delete a topic after its
 // cut-over. This version must keep following the source, and take over from it.
-func continueStandby(t *testing.T, p platform) {
-	released, data := newReleasedCLI(t, Last), filepath.Join(t.TempDir(), "data")
+func continueStandby(t *testing.T, p platform, release Release, level int) {
+	released, data := newReleasedCLI(t, release), filepath.Join(t.TempDir(), "data")
 	source := &brokerProcess{t: t, program: p.current, address: released.broker.Addr()}
 	setOffset := func(offset id.Offset) {
 		t.Helper()
@@ -29,7 +29,7 @@ func continueStandby(t *testing.T, p platform) {
 	setOffset(2)
 	from := " --from " + released.broker.KafkaAddr()
 
-	b := startBroker(t, released.program, data, 3, int(catalog.Demotions), p.store)
+	b := startBroker(t, released.program, data, 3, level, p.store)
 	b.run("", "migrate run --until-caught-up"+from)
 	b.run("", "migrate cutover --producers-stopped --topic retired"+from)
 	b.run("", "topic delete retired")

@@ -15,12 +15,12 @@ import (
 	"troupe/partitions/catalog"
 )
 
-// continueTrimming lets the last release write several segments behind a half-finished queue and an open
+// continueTrimming lets a release write several segments behind a half-finished queue and an open
 // transaction. This version trims first those segments and then its own. Each time it restarts from the
 // base checkpoint alone, which must have the state of both.
-func continueTrimming(t *testing.T, p platform) {
+func continueTrimming(t *testing.T, p platform, release Release, level int) {
 	data := filepath.Join(t.TempDir(), "data")
-	b := startBroker(t, newReleasedCLI(t, Last).program, data, 1, int(catalog.Demotions), p.store)
+	b := startBroker(t, newReleasedCLI(t, release).program, data, 1, level, p.store)
 	fill := func() {
 		b.run(strings.Repeat(strings.Repeat("x", 100_000)+"\n", 80), "produce jobs --compression none")
 	}

@@ -21,7 +21,7 @@ var releasedFlags = []string{
 	"scenario -seed", "disk real", "compaction never", "transactions never", "queues never", "trace", "check-determinism",
 	"fail-fast", "json", "jobs 1", "study failover", "real 2", "growth", "upgrade", "released", "from-last",
 	"troupe --json", "loopback", "worker", "from-level 9", "mirrors never", "schemas never", "tiering never",
-	"save failure.txt", "html run.html", "verbose", "power-cuts 3", "file-system xfs",
+	"save failure.txt", "html run.html", "verbose", "power-cuts 3", "file-system xfs", "undelete never",
 }
 
 func TestReleasedFlags(t *testing.T) {

@@ -17,11 +17,12 @@ import (
 	"troupe/simulation/timeline"
 )
 
-const lastReleaseLevel = 19
+const lastReleaseLevel = 25
 
 // releases has the releases by their feature levels.
 var releases = map[int]released.Release{
-	1: released.Oldest, 3: released.Level3, 9: released.Level9, 15: released.Level15, lastReleaseLevel: released.Last,
+	1: released.Oldest, 3: released.Level3, 9: released.Level9, 15: released.Level15, 19: released.Level19,
+	lastReleaseLevel: released.Last,
 }
 
 // torture runs real brokers under faults, and prints the report.

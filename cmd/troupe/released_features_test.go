@@ -16,12 +16,13 @@ import (
 	"troupe/simulation/testenv"
 )
 
-// TestReleasedFeatures starts brokers on what feature levels 9 and 19 left after kill -9: a journal, a
+// TestReleasedFeatures starts brokers on what feature levels 9, 19 and 25 left after kill -9: a journal, a
 // compacted topic, transactions and a queue.
 func TestReleasedFeatures(t *testing.T) {
 	testenv.Long(t)
 	t.Parallel()
-	for name, count := range map[string]int{"features-one": 1, "features-three": 3, "history-three": 3} {
+	sizes := map[string]int{"features-one": 1, "features-three": 3, "history-three": 3, "deletions-three": 3}
+	for name, count := range sizes {
 		t.Run(name, func(t *testing.T) {
 			t.Parallel()
 			directory, archives := t.TempDir(), filepath.Join("..", "released", "directories")
@@ -50,8 +51,11 @@ func TestReleasedFeatures(t *testing.T) {
 				t.Fatalf("(-then +now):\n%s", diff)
 			}
 			continueReleasedFeatures(t, at)
-			if name == "history-three" {
+			switch name {
+			case "history-three":
 				continueReleasedHistory(t, at)
+			case "deletions-three":
+				continueReleasedDeletions(t, at)
 			}
 		})
 	}
@@ -85,6 +89,21 @@ func continueReleasedHistory(t *testing.T, at []string) {
 	} {
 		if got := must(t, "", slices.Concat(strings.Fields(c.line), at)...); !regexp.MustCompile(c.want).MatchString(got) {
 			t.Errorf("troupe %s does not print %s:\n%s", c.line, c.want, got)
+		}
+	}
+}
+
+// continueReleasedDeletions undeletes what feature level 25 has deleted, and writes to what it has renamed.
+func continueReleasedDeletions(t *testing.T, at []string) {
+	t.Helper()
+	run := func(in, line string) string { return must(t, in, slices.Concat(strings.Fields(line), at)...) }
+	for _, suffix := range []string{"-1", "-2"} {
+		run("", "topic undelete orders"+suffix)
+		for topic, want := range map[string]string{"renamed": "first\nnew\n", "orders": "second\nnew\n"} {
+			run("new\n", "produce "+topic+suffix)
+			if got := run("", "consume "+topic+suffix+" --until end"); got != want {
+				t.Errorf("%s has %q, want %q", topic+suffix, got, want)
+			}
 		}
 	}
 }

@@ -9,6 +9,7 @@
 // cleanup.policy. features-one.tar.gz and features-three.tar.gz are at feature level 9, killed
 // with SIGKILL, with a compacted topic, transactions, a queue and a backup. history-three.tar.gz has
 // the same at feature level 19, with a trimmed catalog, compacted registers and a demoted broker.
+// deletions-three.tar.gz has it at feature level 25, with deleted, renamed and protected topics.
 //
 // Each archive has a listing of its contents, and MADE.txt records the commands that created it.
 // Tests in cmd/troupe start current brokers on the archives. The command creates only missing

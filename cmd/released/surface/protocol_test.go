@@ -20,6 +20,7 @@ func TestProtocolSurface(t *testing.T) {
 		holdProtocol(t, "-3")
 		holdProtocol(t, "-9")
 		holdProtocol(t, "-15")
+		holdProtocol(t, "-19")
 	}
 }
 
