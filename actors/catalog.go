@@ -233,7 +233,9 @@ func (c *catalogActor) hostCatalog(replica id.Replica, founders []partitions.Pla
 }
 
 func (c *catalogActor) newStateMachine() *catalog.StateMachine {
-	return catalog.NewStateMachineAtLevel(c.maxLevel)
+	machine := catalog.NewStateMachineAtLevel(c.maxLevel)
+	machine.ObservePurges(c.logPurge)
+	return machine
 }
 
 // serve starts the requests in the queue.

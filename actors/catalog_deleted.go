@@ -4,7 +4,6 @@ import (
 	"slices"
 	"time"
 
-	"troupe/actors/planner"
 	"troupe/partitions"
 	"troupe/partitions/catalog"
 	"troupe/partitions/id"
@@ -20,15 +19,21 @@ const (
 	erasureWait = 10
 )
 
-// deletedTopics is the catalog actor's state for proposing purges. The catalog's leader proposes those of
-// expired and empty topics, and each broker those that its own disk or coordinators need. A proposal names
-// one deletion, so one from an outdated state cannot erase a live topic.
+// deletedTopics is the catalog actor's state for proposing purges. The catalog's leader proposes
+// those of expired, empty and surplus topics and those that a plan needs, and each broker those that
+// its own disk or coordinators need. A proposal names one deletion, so one from an outdated state
+// cannot erase a live topic.
 type deletedTopics struct {
 	watched map[id.TopicID]*deletion // has the keys of catalogActor.state.Deleted
+	recount bool                     // there may be surplus topics
 
-	lacksRoom bool // the last plan could not place a live replica on this disk
-	erasing   bool // this broker had doomed replicas at the last measurement
-	waited    int  // measurements for which a short disk has waited for that
+	free    int64 // bytes on the disk at the last measurement
+	erasing bool  // this broker had doomed replicas then
+	waited  int   // measurements for which a short disk has waited for that
+
+	// restartOwed is set if the broker was readmitted below catalog.SafeDeletion, so that the catalog
+	// has not started the periods again.
+	restartOwed, restarting bool
 }
 
 // deletion is what this broker knows about one deletion of a topic. Times are monotonic.
@@ -53,10 +58,7 @@ func (t *deletedTopics) update(c *catalogActor, topic id.TopicID, was *catalog.D
 	switch d := c.state.Deleted.At(topic); {
 	case d == nil:
 		delete(t.watched, topic)
-		if c.state.Topics.At(topic) == nil {
-			c.log.Info("deleted topic purged", "topic", string(was.Topic.Name), "id", topic.String())
-		}
-	case was == nil || was.Version != d.Version:
+	case was == nil || was.Version != d.Version || was.At != d.At:
 		w := &deletion{command: d.Purge(), seen: c.seams.Clock.Now().Elapsed, failures: map[int32]markerFailures{}}
 		t.watched[topic] = w
 		w.checkEmpty(c)
@@ -65,12 +67,18 @@ func (t *deletedTopics) update(c *catalogActor, topic id.TopicID, was *catalog.D
 
 // round runs after each measurement of the disk, which also happens in a broker without peers.
 func (t *deletedTopics) round(c *catalogActor, m diskMeasured) {
+	space, reserve := c.space.space()
+	room := diskRoom{free: space.Free, reserve: reserve, shrunk: t.free - space.Free}
+	t.free, t.restartOwed = space.Free, t.restartOwed && len(t.watched) > 0
 	if len(t.watched) == 0 || c.halting != nil || c.broken != nil || c.state != c.routing.latest.Load() {
-		t.lacksRoom = false
 		return
 	}
-	if !m.failed && c.fence.err() == nil {
-		t.freeDisk(c)
+	if t.restartOwed && !t.restarting && c.state.Level >= catalog.SafeDeletion {
+		t.restarting = true
+		c.propose(catalog.RestartDeleted{At: c.seams.Clock.Now().Time}, t)
+	}
+	if !m.failed && space.Total > 0 && c.fence.err() == nil {
+		t.freeDisk(c, room)
 	}
 	if !c.own.leading() {
 		return
@@ -79,66 +87,107 @@ func (t *deletedTopics) round(c *catalogActor, m diskMeasured) {
 	now, period := c.seams.Clock.Now(), c.state.DeletedRetention()
 	for topic, d := range c.state.Deleted.All() {
 		w := t.watched[topic]
-		if now.Elapsed-w.seen >= period || agreed && int64(now.Time-d.At) >= period.Milliseconds() {
+		if now.Elapsed-w.seen >= period || agreed && !t.restartOwed && int64(now.Time-d.At) >= period.Milliseconds() {
 			w.purge(c, catalog.DeletedTopicRetention+" has passed")
 		}
 		w.checkEmpty(c)
 	}
+	t.purgeSurplus(c)
 }
 
-// freeDisk purges the oldest topics on this disk until it is neither full nor so crowded that live replicas
-// would leave. A stalled disk is no reason.
-func (t *deletedTopics) freeDisk(c *catalogActor) {
-	outdated := t.erasing
-	t.erasing = slices.ContainsFunc(c.state.Doomed, func(d catalog.Doomed) bool { return d.Node == c.shared.node })
-	space, reserve := c.space.space()
-	var stored, kept, freed int64
-	sizes := map[id.TopicID]int64{}
-	for _, a := range c.routing.published.Load().addresses() {
-		bytes := a.logBytes.Load()
-		if stored += bytes; a.deleted.Load() {
-			sizes[a.partition.Topic], kept = sizes[a.partition.Topic]+bytes, kept+bytes
-		}
-	}
-	short := func() bool {
-		free := space.Free + freed - reserve - reserve/10 // where a full disk accepts writes again
-		disk := planner.DiskSpace{Total: stored - freed + free, Free: free}
-		return space.Total > 0 && (free <= 0 || disk.Crowded() || t.lacksRoom && 2*freed < kept)
-	}
-	if short() && (outdated || t.erasing) && t.waited < erasureWait {
-		t.waited++
-		t.lacksRoom = false
+// conclude takes the result of catalog.RestartDeleted.
+func (t *deletedTopics) conclude(c *catalogActor, _ catalog.Result, err error) {
+	t.restarting, t.restartOwed = false, err != nil
+	c.reconcile()
+}
+
+// purgeSurplus enforces the limits of deleted topics. Only those count that are known to have records.
+func (t *deletedTopics) purgeSurplus(c *catalogActor) {
+	if !t.recount || c.state.Level < catalog.SafeDeletion {
 		return
 	}
-	if short() {
-		for _, d := range c.state.DeletedOn(c.shared.node) {
-			if short() {
-				t.watched[d.Topic.ID].purge(c, "this broker's disk is short of space")
-				freed, t.erasing = freed+sizes[d.Topic.ID], true
-			}
+	t.recount = false
+	counted := slices.DeleteFunc(c.state.DeletedTopics(), func(d *catalog.DeletedTopic) bool {
+		return !t.watched[d.Topic.ID].hasRecords || t.watched[d.Topic.ID].purging
+	})
+	t.purgeAll(c, catalog.SurplusDeleted(counted), "there are too many deleted topics, and this user has the most")
+}
+
+// freeDisk purges topics before this disk is full. A stalled disk is no reason.
+func (t *deletedTopics) freeDisk(c *catalogActor, room diskRoom) {
+	outdated := t.erasing
+	t.erasing = slices.ContainsFunc(c.state.Doomed, func(d catalog.Doomed) bool { return d.Node == c.shared.node })
+	room.deleted = map[id.TopicID]int64{}
+	for _, a := range c.routing.published.Load().addresses() {
+		bytes := a.logBytes.Load()
+		if room.stored += bytes; a.deleted.Load() {
+			room.deleted[a.partition.Topic] += bytes
 		}
 	}
-	t.waited, t.lacksRoom = 0, false
+	switch need := room.need(); {
+	case need == 0:
+		t.waited = 0
+	case (outdated || t.erasing) && t.waited < erasureWait:
+		t.waited++
+	default:
+		t.waited, t.erasing = 0, true
+		t.purgeAll(c, catalog.ChoosePurges(c.state.DeletedTopics(), room.size, need),
+			"the disk of broker "+c.shared.node.String()+" is nearly full")
+	}
+}
+
+// makeRoom takes the result of planner.Planner.Obstacles.
+func (t *deletedTopics) makeRoom(c *catalogActor, n id.Node, obstacles []*catalog.DeletedTopic) {
+	if len(obstacles) == 0 || c.halting != nil || c.broken != nil || !c.own.leading() {
+		return
+	}
+	if c.capacities.current(n, c.seams.Clock.Now().Elapsed, c.limits.SpaceEvery) {
+		t.purgeAll(c, obstacles, "a live replica needs its space on broker "+n.String())
+	}
+}
+
+func (t *deletedTopics) purgeAll(c *catalogActor, all []*catalog.DeletedTopic, reason string) {
+	for _, d := range all {
+		if w := t.watched[d.Topic.ID]; w != nil && w.command == d.Purge() {
+			w.purge(c, reason)
+		}
+	}
 }
 
 func (w *deletion) purge(c *catalogActor, reason string) {
-	if !w.purging {
-		w.purging = true
-		c.propose(w.command, purgeDeletedProposal{w, reason})
+	if w.purging {
+		return
 	}
+	w.purging = true
+	command := w.command
+	if c.state.Level >= catalog.SafeDeletion {
+		command.Reason, reason = reason, ""
+	}
+	c.propose(command, purgeDeletedProposal{w, reason})
 }
 
 type purgeDeletedProposal struct {
 	deletion *deletion
-	reason   string
+	reason   string // unless the command has it
 }
 
 func (o purgeDeletedProposal) conclude(c *catalogActor, r catalog.Result, err error) {
 	o.deletion.purging = false
-	if err == nil {
+	if err != nil {
+		c.deleted.recount = true
+	} else if o.reason != "" {
 		c.log.Info("purging a deleted topic", "topic", string(r.Topic.Name), "id", r.Topic.ID.String(), "reason", o.reason)
 	}
 	c.reconcile()
+}
+
+// logPurge logs a purge that a state machine has applied at an offset, unless that replays old
+// entries. It runs on the machine's goroutine.
+func (c *catalogActor) logPurge(at id.Offset, d *catalog.DeletedTopic, reason string) {
+	if c.router.Catalog().Cluster != 0 && at >= c.routing.latest.Load().Version {
+		c.log.Info("deleted topic purged", "topic", string(d.Topic.Name), "id", d.Topic.ID.String(),
+			"reason", reason, "user", d.By)
+	}
 }
 
 // deletionEvent runs in the catalog actor, if the topic is deleted then.
@@ -163,7 +212,10 @@ func (w *deletion) checkEmpty(c *catalogActor) {
 	}
 	p, requests := id.Partition{Topic: w.command.Topic, Number: w.empty}, c.requests
 	if _, exists := c.state.Assignment(p); !exists {
-		w.purge(c, "it has no records")
+		// The bucket may have records from a history that a restore has lost.
+		if d := c.state.Deleted.At(p.Topic); !d.Topic.Tiered || !d.Restarted && !c.deleted.restartOwed {
+			w.purge(c, "it has no records")
+		}
 		return
 	}
 	w.asking = true
@@ -182,7 +234,7 @@ func (w *deletion) takeBounds(c *catalogActor, a partitions.OffsetAnswer) {
 	case a.Err != nil:
 		w.askAt = c.seams.Clock.Now().Elapsed + emptinessRetry
 	case a.LogStart < a.HighWatermark:
-		w.hasRecords = true
+		w.hasRecords, c.deleted.recount = true, true
 	default:
 		w.empty++
 		w.checkEmpty(c)

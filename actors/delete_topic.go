@@ -1,6 +1,7 @@
 package actors
 
 import (
+	"cmp"
 	"fmt"
 
 	"troupe/partitions"
@@ -49,6 +50,9 @@ func (r *Router) PurgeDeleted(c catalog.PurgeDeleted, done func(error)) {
 	if r.Catalog().Level < catalog.Undo { // an older broker would stop at the command
 		done(fmt.Errorf("topic %v: %w", c.Topic, partitions.ErrUnknownTopic))
 		return
+	}
+	if c.Reason = cmp.Or(c.Reason, "a client requested it"); r.Catalog().Level < catalog.SafeDeletion {
+		c.Reason = ""
 	}
 	r.submitToCatalog(&deleteTopicRequest{command: c, done: done})
 }

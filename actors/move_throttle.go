@@ -30,6 +30,8 @@ type moveThrottle struct {
 	limits  map[id.Partition][]*rateBucket
 	// buckets holds the buckets of limits by receiving broker; key 0 is the leader's own.
 	buckets map[id.Node]*rateBucket
+
+	precedence copyPrecedence
 }
 
 const (
@@ -177,7 +179,7 @@ func (q partitionQuota) chargeThrottle(bytes int) {
 // Allowance implements partitions.CatchUpQuota.
 func (q partitionQuota) Allowance() int {
 	allowed := q.throttleAllowance()
-	if allowed == 0 {
+	if !q.hasTurn(allowed > 0) {
 		return 0
 	}
 	if allowed = min(allowed, q.shared.catchUp.Allowance()); allowed == 0 {

@@ -102,7 +102,7 @@ func (c *catchUpSender) read(p *backlogPart, maxBytes int) {
 	if b.Priority != partitions.ReadUrgent {
 		maxBytes, charge = min(maxBytes, throttle.throttleAllowance()), throttle.chargeThrottle
 	}
-	if !b.Readable || maxBytes == 0 {
+	if !b.Readable || b.Priority == partitions.ReadBulk && !throttle.hasTurn(maxBytes > 0) || maxBytes == 0 {
 		c.abandon(p)
 		return
 	}

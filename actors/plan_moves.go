@@ -63,6 +63,9 @@ type previewed struct {
 	plan    partitions.MovePlan
 	filling []partitions.FillingDisk
 	err     error
+	// obstacles are the deleted topics that keep a live replica off the disk of blocked.
+	obstacles []*catalog.DeletedTopic
+	blocked   id.Node
 }
 
 func (p *previews) start(c *catalogActor) {
@@ -73,6 +76,7 @@ func (p *previews) start(c *catalogActor) {
 	p.checkAt = c.seams.Clock.Now().Elapsed + fillingEvery + time.Duration(count)*fillingPause
 	p.running, p.serving, p.waiting = true, p.waiting, nil
 	s, self, settings, in, reports := c.shared, c.self, c.moves.planner, c.plannerInput(), c.capacities.reports(c.state)
+	leads := c.own.leading() // only the leader knows of lost replicas
 	s.seams.Pool.Run(WorkPlan, func() {
 		var m previewed
 		defer func() { s.send(self, m) }()
@@ -80,12 +84,15 @@ func (p *previews) start(c *catalogActor) {
 		in.Usage = reports.Usage(in.State)
 		m.plan = settings.Preview(in)
 		m.plan.SecondsLeft, m.filling = reports.SecondsLeft(m.plan, in.Usage), fillingDisks(m.plan, in.Usage.Disks)
+		if leads && len(m.plan.Crowded) > 0 {
+			m.blocked, m.obstacles = settings.Obstacles(in)
+		}
 	})
 }
 
 func (p *previews) finish(c *catalogActor, m previewed) {
 	c.capacities.filling.Store(new(m.filling))
-	c.deleted.lacksRoom = slices.Contains(m.plan.Crowded, c.shared.node)
+	c.deleted.makeRoom(c, m.blocked, m.obstacles)
 	for _, q := range p.serving {
 		c.safely(func() { q.done.call(m.plan, m.err) })
 	}

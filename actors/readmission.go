@@ -53,7 +53,7 @@ func (s *shared) afterTermSkip(p id.Partition) func() []byte {
 		if s.level() < catalog.Integrity {
 			return nil
 		}
-		return catalog.Batch(s.skipIDs(), s.seams.Clock.Now().Time)
+		return catalog.Batch(s.skipIDs(), s.seams.Clock.Now().Time, s.restartDeleted(s.level())...)
 	}
 }
 
@@ -61,6 +61,15 @@ func (s *shared) afterTermSkip(p id.Partition) func() []byte {
 // incarnation makes two restores of the same snapshots continue with different IDs.
 func (s *shared) skipIDs() catalog.Command {
 	return catalog.SkipIDs{Count: catalog.MinSkippedIDs + int64(s.incarnation%catalog.MinSkippedIDs)}
+}
+
+// restartDeleted returns the command that goes with skipIDs, if the feature level has it. The
+// forgotten history may have undeleted topics.
+func (s *shared) restartDeleted(level id.Level) []catalog.Command {
+	if level < catalog.SafeDeletion {
+		return nil
+	}
+	return []catalog.Command{catalog.RestartDeleted{At: s.seams.Clock.Now().Time}}
 }
 
 // hasOpened reports whether a broker is this one, or is up and no longer opens its logs. That can take
@@ -86,8 +95,8 @@ func (s *shared) restoreProblem() string {
 // rejoining is the catalog actor's part in bringing back a broker whose disk may belong to another history
 // than the catalog: it was readmitted, or its catalog replica has diverged. The steps are:
 //
-//  1. The catalog skips the IDs that the other history may have used. Until then, the broker proposes
-//     nothing else and has no replica replaced.
+//  1. The catalog skips the IDs that the other history may have used, and starts the periods of
+//     deleted topics again. Until then, the broker proposes nothing else and has no replica replaced.
 //  2. After ReadmittedWithAll, every replica finds a leader.
 //  3. Logs that the catalog does not list are set aside, as are those that it has removed until then.
 type rejoining struct {
@@ -95,6 +104,7 @@ type rejoining struct {
 	restart  func(error) // Options.Restart
 
 	proposing bool
+	restarts  bool        // the proposal includes catalog.RestartDeleted
 	skipped   bool        // step 1 is complete
 	finishing atomic.Bool // the job of step 3 is queued or running
 }
@@ -153,11 +163,13 @@ func (r *rejoining) propose(c *catalogActor) {
 	if c.state.Level < catalog.Integrity {
 		command = catalog.ReserveProducers{Count: catalog.MaxReserveAtOnce}
 	}
-	c.propose(command, r)
+	r.restarts = c.state.Level >= catalog.SafeDeletion
+	c.proposeAt(partitions.NoExpectation, r, command, c.restartDeleted(c.state.Level)...)
 }
 
 func (r *rejoining) conclude(c *catalogActor, _ catalog.Result, err error) {
 	r.proposing, r.skipped = false, err == nil
+	c.deleted.restartOwed = !r.restarts
 	c.reconcile()
 }
 

@@ -21,6 +21,14 @@ func (s *Site) Crowded() bool { return !s.within(-s.Leaving, crowdedPercent) }
 // Fits reports whether the site's disk has room for a required replica of the given size.
 func (s *Site) Fits(bytes int64) bool { return bytes == 0 || s.within(bytes, requiredPercent) }
 
+// Shortfall returns how many bytes the site must free before required replicas of a given size fit.
+func (s *Site) Shortfall(bytes int64) int64 {
+	if s.Fits(bytes) {
+		return 0
+	}
+	return s.Used + bytes - s.Size*requiredPercent/100
+}
+
 func (s *Site) within(more, percent int64) bool {
 	return s.Size == 0 || s.Used+more <= s.Size*percent/100
 }

@@ -12,7 +12,7 @@ type Site struct {
 
 	Size    int64 // of its disk in bytes; 0 if unknown, and then everything fits
 	Used    int64 // including what running moves have yet to copy
-	Leaving int64 // the part of Used that running moves will free
+	Leaving int64 // the part of Used that running moves will free, or that can be purged
 }
 
 // Assignment is one partition: how many replicas it should have, and where they are. The first node is the preferred leader.

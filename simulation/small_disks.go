@@ -37,12 +37,15 @@ func (c *Cluster) shrinkDisks() {
 }
 
 // Space implements actors.Disk. A small disk keeps an eighth of its logs' size free, so that the
-// load continues if no replica can move.
+// load continues if no replica can move. It keeps less while there are deleted topics to purge.
 func (d *logRecorder) Space() (partitions.Space, error) {
 	space, err := d.brokerDisk.Space()
 	if size := d.broker.cluster.smallDisks[d.broker.number]; size > 0 && d.broker.world.injecting {
 		stored := d.storedBytes()
 		room := max(size-stored, stored/8)
+		if d.broker.node != nil && d.broker.node.Router().Catalog().Deleted.Len() > 0 {
+			room = max(size-stored, stored/24)
+		}
 		total := (stored + room) * 20 / 19 // with the default reserve
 		if space.Free >= partitions.DefaultReserve(space.Total) {
 			space.Free, space.Total = total-stored, total

@@ -68,6 +68,7 @@ func TestDeletedTopics(t *testing.T) {
 	for name, test := range map[string]func(*calendar){
 		"come back whole": undeleteWhole, "end waits": deletionEndsWaits, "expire": deletedTopicsExpire,
 		"free a short disk": deletedTopicsFreeDisk, "harm nothing while offline": deletedTopicIsOffline,
+		"are bounded":             deletedTopicsAreBounded,
 		"do not count for health": deletedTopicIsNotReported, "drop no batch under a new name": renameRestartsSequences,
 	} {
 		t.Run(name, func(t *testing.T) { test(newCalendar(t, 0)) })
@@ -156,13 +157,38 @@ func deletedTopicsFreeDisk(c *calendar) {
 		c.produce("tiered")
 	}
 	c.produce("plain")
-	large, small := c.hide("tiered"), c.hide("plain")
+	small, large := c.hide("plain"), c.hide("tiered")
 	c.run(5 * time.Second)
 	c.wantKept("with room", small, large)
 	w := c.world
 	w.cluster.smallDisks[1], w.injecting = w.cluster.brokers[1].logs.storedBytes(), true
 	c.run(20 * time.Second)
 	c.wantKept("without room", small)
+}
+
+// Only topics with records count toward the limits.
+func deletedTopicsAreBounded(c *calendar) {
+	c.produce("plain")
+	first := c.hide("plain")
+	churn := func(times int, records bool) {
+		for range times {
+			name := c.name()
+			if c.createTopic(name, nil); records {
+				c.produce(name)
+			}
+			c.hide(name)
+		}
+		c.run(3 * time.Second)
+	}
+	const bound = catalog.MaxDeletedTopics + 3 // two generations, and the last one
+	churn(bound-1, true)
+	churn(5, false)
+	if c.catalog().Deleted.At(first) == nil {
+		c.Fatal("a topic was purged within the limit")
+	}
+	if churn(5, true); c.catalog().Deleted.Len() != bound || c.catalog().Deleted.At(first) != nil {
+		c.Errorf("%d deleted topics are left, want the newest %d", c.catalog().Deleted.Len(), bound)
+	}
 }
 
 func deletedTopicIsOffline(c *calendar) {

@@ -11,8 +11,9 @@ import (
 	"troupe/partitions/id"
 )
 
-// cancel cancels the moves whose target is down, draining or out of space, and those that delay a
-// rebuild, provided that the partition can return to its previous brokers. It is reassigned to them.
+// cancel cancels the moves whose target is down, draining or out of space, those that delay a
+// rebuild, and those that a deleted topic does not need, provided that the partition can return to
+// its previous brokers. It is reassigned to them.
 //
 // Such a move might never finish. While it lasts, the planner does not know which replicas vote, so
 // it can decide nothing else for the partition, not even a move off a draining broker.
@@ -34,6 +35,9 @@ func (p *Planner) cancel(in *Input) []Step {
 		why := cmp.Or(p.whyCancel(in, fresh, wait), p.delaysRebuild(in, a, lost))
 		if i := slices.IndexFunc(fresh, func(r partitions.Placed) bool { return overflow[r.Replica] }); i >= 0 {
 			why = fmt.Sprintf("it would fill the disk of target broker %v", fresh[i].Node)
+		}
+		if in.deleted(at.Topic) && len(stay) >= len(a.Replicas) && p.leaves(in, nodesOf(stay), lost) == 0 {
+			why = "its topic was deleted"
 		}
 		if why == "" || !p.canReturn(in, a, stay) {
 			continue
@@ -86,18 +90,25 @@ func (p *Planner) whyCancel(in *Input, fresh []partitions.Placed, wait time.Dura
 
 // overflow returns the new replicas for which a crowded disk has no room. Partitions grow while they
 // move, and an operator's move is not checked. The room goes to the most urgent moves, and among
-// those to the ones with the least left to copy.
+// those to the ones with the least left to copy. Live replicas can use the space of deleted topics,
+// which a disk purges before it is full.
 func (in *Input) overflow() map[id.Replica]bool {
 	type arrival struct {
 		partitions.Placed
 		urgency urgency
 		bytes   int64
+		room    int64
 	}
 	var all []arrival
+	kept := in.reclaimable()
 	for at, a := range in.assignments {
 		for _, r := range incoming(a) {
 			if bytes := in.toCopy(at, r.Replica); bytes > 0 && in.disk(r.Node).Crowded() && !in.full(r.Node) {
-				all = append(all, arrival{r, in.urgencyOfRunning(a), bytes})
+				one := arrival{r, routine - 1, bytes, in.disk(r.Node).Free}
+				if !in.deleted(at.Topic) {
+					one.urgency, one.room = in.urgencyOfRunning(a), one.room+kept[r.Node].total
+				}
+				all = append(all, one)
 			}
 		}
 	}
@@ -106,7 +117,7 @@ func (in *Input) overflow() map[id.Replica]bool {
 	})
 	over, taken := map[id.Replica]bool{}, map[id.Node]int64{}
 	for _, a := range all {
-		if taken[a.Node]+a.bytes > in.disk(a.Node).Free {
+		if taken[a.Node]+a.bytes > a.room {
 			over[a.Replica] = true
 		} else {
 			taken[a.Node] += a.bytes

@@ -96,3 +96,57 @@ func TestLostDeletedTopicDoesNotHoldUpAnother(t *testing.T) {
 		t.Error("the plan does not show the progress of a deleted topic")
 	}
 }
+
+func TestDeletionCancelsAReassignment(t *testing.T) {
+	w := withDeleted(t, 1, 2, 3)
+	w.create("orders", 1, nil)
+	w.bringUp(4)
+	at := id.Partition{Topic: catalog.FirstUserTopic}
+	w.must(catalog.Assign{Partition: at, Nodes: []id.Node{2, 3, 4}, If: catalog.AnyVersion, Pinned: true})
+	w.must(catalog.HideTopic{Topic: at.Topic})
+	for range 3 {
+		for _, step := range w.planner.Next(w.input()) {
+			w.must(step.Command)
+		}
+	}
+	if w.settle(); len(w.input().State.DeletedOn(4)) > 0 {
+		t.Error("the move went on")
+	}
+}
+
+// withSizes returns three brokers with a live topic, a tiny deleted one and another deleted one. The
+// first broker's disk holds 100 GiB.
+func withSizes(t *testing.T, live, deleted int64) *modelCluster {
+	w, sizes := withDeleted(t, 1, 2, 3), map[id.Partition]PartitionUsage{}
+	for i, name := range []id.Topic{"orders", "tiny", "large"} {
+		w.create(name, 1, nil)
+		at := id.Partition{Topic: catalog.FirstUserTopic + id.TopicID(i)}
+		if sizes[at] = (PartitionUsage{Bytes: []int64{live * gib, 10, deleted * gib}[i]}); i > 0 {
+			w.must(catalog.HideTopic{Topic: at.Topic})
+		}
+	}
+	w.measureWith(map[id.Node]int64{1: 100 * gib}, sizes)
+	return w
+}
+
+func TestOnlyAPurgeThatLetsARepairStartIsPlanned(t *testing.T) {
+	for _, c := range []struct {
+		name          string
+		live, deleted int64
+		purges        int
+	}{{"it fits", 5, 80, 0}, {"it would fit", 40, 20, 1}, {"it would not fit", 50, 40, 0}} {
+		w := withSizes(t, c.live, c.deleted)
+		w.lost[replaced(w.at(), []id.Node{1})[0]] = true
+		n, got := w.planner.Obstacles(w.input())
+		if len(got) != c.purges || len(got) > 0 && (n != 1 || got[0].Topic.Name != "large") {
+			t.Errorf("%s: %d topics on broker %v are in the way, want %d", c.name, len(got), n, c.purges)
+		}
+	}
+}
+
+func TestDeletedTopicsCrowdNoLiveReplicaOut(t *testing.T) {
+	w := withSizes(t, 30, 60)
+	if crowded := w.planner.Preview(w.input()).Crowded; len(crowded) > 0 {
+		t.Errorf("replicas should leave brokers %v", crowded)
+	}
+}

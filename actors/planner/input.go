@@ -33,6 +33,7 @@ type Input struct {
 	BalancingOff bool
 
 	liveOnly bool // leaves out deleted topics
+	purged   bool // counts their bytes as free
 }
 
 // available reports whether a broker can be given work now: both gossip and its link show it as up.

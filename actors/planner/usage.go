@@ -80,10 +80,16 @@ func (in *Input) targets(without []id.Node) []membership.Site {
 		}
 	}
 	sites := in.sites(func(n id.Node) bool { return !slices.Contains(without, n) })
+	kept := in.reclaimable()
 	for i := range sites {
 		s := &sites[i]
 		s.Down = !in.available(s.Node)
 		s.Full, s.Used, s.Leaving = s.Full || s.Down, s.Used+arriving[s.Node], leaving[s.Node]
+		if in.purged {
+			s.Used -= kept[s.Node].total
+		} else {
+			s.Leaving += kept[s.Node].total // no live replica moves to make room for them
+		}
 	}
 	return sites
 }

@@ -100,7 +100,8 @@ type State struct {
 
 	totals       totals // of Topics
 	queueIndex   queueIndex
-	keepsDeleted bool // KeepDeletedTopics was applied
+	keepsDeleted bool        // KeepDeletedTopics was applied
+	purges       []purgeNote // nil except while a command is applied
 	// vacated has the topics of Deleted whose name no other topic has had since their deletion. It is
 	// empty below SafeDeletion.
 	vacated sorted.Map[id.Topic, id.TopicID]

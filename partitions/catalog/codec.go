@@ -64,6 +64,8 @@ import (
 //	49 UndeleteTopic    topic uvarint | name string | allow new readers bool | at varint
 //	50 HideTopic        as kind 47 | by string, not empty
 //	51 UndeleteTopic    as kind 49 | replace uvarint, not 0 | keep as string
+//	52 PurgeDeleted     as kind 48 | reason string, not empty
+//	53 RestartDeleted   at varint
 //
 //	string     uvarint length, bytes
 //	settings   uvarint n, n × (string name, string value), names ascending
@@ -155,10 +157,12 @@ const (
 	kindPurgeDeleted      commandKind = 48
 	kindUndeleteTopic     commandKind = 49
 
-	kindHideTopicBy  commandKind = 50
-	kindReplaceTopic commandKind = 51
+	kindHideTopicBy     commandKind = 50
+	kindReplaceTopic    commandKind = 51
+	kindPurgeWithReason commandKind = 52
+	kindRestartDeleted  commandKind = 53
 
-	newestKind = kindReplaceTopic
+	newestKind = kindRestartDeleted
 )
 
 // since returns the feature level that introduced a kind of command. A release without that level
@@ -294,7 +298,7 @@ func decodeBody(kind commandKind, r *reader) Command {
 	case kindCreateTopicOld:
 		return decodeCreateTopicOld(r)
 	case kindDeleteTopic, kindKeepDeletedTopics, kindHideTopic, kindPurgeDeleted, kindUndeleteTopic,
-		kindHideTopicBy, kindReplaceTopic:
+		kindHideTopicBy, kindReplaceTopic, kindPurgeWithReason, kindRestartDeleted:
 		return decodeDeletionCommand(kind, r)
 	case kindReserveProducers:
 		return ReserveProducers{Count: r.varint()}

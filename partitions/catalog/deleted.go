@@ -27,7 +27,8 @@ var deletedSetting = long(DeletedTopicRetention, "ms", 86_400_000, 0,
 	"how long a deleted topic can be undeleted; 0 erases it at once, and is the default in temporary brokers and "+
 		"in clusters that were created below feature level 24").addedAt(Undo)
 
-// Limits of State.Deleted. Beyond them the oldest topics are purged, so they change only with a feature level.
+// Limits of State.Deleted. Below SafeDeletion, commands purge the oldest topics beyond them, so they cannot
+// change. From then on, see SurplusDeleted.
 const (
 	MaxDeletedTopics = 500
 	// MaxDeletedPartitions does not count the topic with the most partitions, so that any topic fits.
@@ -43,8 +44,11 @@ type DeletedTopic struct {
 	Version id.Offset
 	// By is the user that deleted the topic. It is empty without a login, and below SafeDeletion.
 	By string
+	// Restarted is set if the catalog may have lost records since the deletion. It needs SafeDeletion.
+	Restarted bool
 
-	readers string // the encoded readRules at the deletion; empty below SafeDeletion
+	newestTopic id.TopicID // the highest ID at the deletion; 0 below SafeDeletion
+	readers     string     // the encoded readRules at the deletion; empty below SafeDeletion
 }
 
 // KeepDeletedTopics is the command that gives a new cluster the default of DeletedTopicRetention.
@@ -64,7 +68,12 @@ type HideTopic struct {
 type PurgeDeleted struct {
 	Topic   id.TopicID
 	Version id.Offset // as DeletedTopic.Version
+	Reason  string    // for the brokers' logs; it needs SafeDeletion
 }
+
+// RestartDeleted is the command that starts the period of all deleted topics again, after a restore
+// from snapshots.
+type RestartDeleted struct{ At id.Timestamp }
 
 // Purge returns the command that erases the topic.
 func (d *DeletedTopic) Purge() PurgeDeleted {
@@ -144,6 +153,7 @@ func (c HideTopic) apply(next *State) (Result, error) {
 	d := &DeletedTopic{Topic: t, At: c.At, Version: next.Version, By: c.By}
 	if next.Level >= SafeDeletion {
 		d.readers, next.vacated = next.Security.readRules(t.Name).encode(), next.vacated.With(t.Name, t.ID)
+		d.newestTopic = next.NextTopic - 1
 	}
 	next.Deleted = next.Deleted.With(t.ID, d)
 	next.boundDeleted()
@@ -155,8 +165,13 @@ func (c PurgeDeleted) apply(next *State) (Result, error) {
 	if d == nil || d.Version != c.Version {
 		return Result{}, errNotDeleted(c.Topic)
 	}
-	next.purgeDeleted(d)
+	next.purgeDeleted(d, cmp.Or(c.Reason, "see the log of the broker that requested it"))
 	return Result{Topic: d.Topic}, nil
+}
+
+func (c RestartDeleted) apply(next *State) (Result, error) {
+	next.restartDeleted(c.At)
+	return Result{}, nil
 }
 
 func errNotDeleted(topic id.TopicID) error {
@@ -172,22 +187,38 @@ func (s *State) unlistDeleted(d *DeletedTopic) {
 	}
 }
 
-func (s *State) purgeDeleted(d *DeletedTopic) {
+// purgeNote is a purge that the command being applied has made.
+type purgeNote struct {
+	topic  *DeletedTopic
+	reason string
+}
+
+// ObservePurges makes Apply call observe for each deleted topic that the command at an offset purges.
+func (f *StateMachine) ObservePurges(observe func(at id.Offset, d *DeletedTopic, reason string)) {
+	f.observePurge = observe
+}
+
+func (s *State) purgeDeleted(d *DeletedTopic, reason string) {
+	s.purges = append(s.purges, purgeNote{d, reason})
 	s.unlistDeleted(d)
 	s.dropSuspended(func(q suspendedQueue) bool { return q.topic == d.Topic.ID })
 	s.doom(d.Topic)
 }
 
 // boundDeleted purges the oldest deleted topics until the others are within their own limits, and
-// within what the live topics leave of the cluster's.
+// within what the live topics leave of the cluster's. From SafeDeletion on, fitDeleted takes its place.
 func (s *State) boundDeleted() {
+	if s.Level >= SafeDeletion {
+		s.fitDeleted()
+		return
+	}
 	topics, partitions, largest := 0, 0, 0
 	for _, d := range slices.Backward(s.DeletedTopics()) {
 		n := len(d.Topic.Partitions)
 		topics, partitions, largest = topics+1, partitions+n, max(largest, n)
 		if topics > min(MaxDeletedTopics, MaxTopics-s.totals.topics) ||
 			partitions > min(MaxDeletedPartitions+largest, MaxPartitionsInAll-s.totals.partitions) {
-			s.purgeDeleted(d)
+			s.purgeDeleted(d, "there are too many topics or partitions")
 		}
 	}
 }
@@ -197,7 +228,7 @@ func (s *State) boundDeleted() {
 func (s *State) restartDeleted(at id.Timestamp) {
 	for topic, d := range s.Deleted.All() {
 		restarted := *d
-		restarted.At = max(at, d.At)
+		restarted.At, restarted.Restarted = max(at, d.At), s.Level >= SafeDeletion
 		s.Deleted = s.Deleted.With(topic, &restarted)
 	}
 }

@@ -9,7 +9,14 @@ import (
 )
 
 func (KeepDeletedTopics) kind() commandKind { return kindKeepDeletedTopics }
-func (PurgeDeleted) kind() commandKind      { return kindPurgeDeleted }
+func (RestartDeleted) kind() commandKind    { return kindRestartDeleted }
+
+func (c PurgeDeleted) kind() commandKind {
+	if c.Reason != "" {
+		return kindPurgeWithReason
+	}
+	return kindPurgeDeleted
+}
 
 func (c HideTopic) kind() commandKind {
 	if c.By != "" {
@@ -36,8 +43,14 @@ func (c HideTopic) encode(b []byte) []byte {
 }
 
 func (c PurgeDeleted) encode(b []byte) []byte {
-	return binary.AppendVarint(binary.AppendUvarint(b, uint64(c.Topic)), int64(c.Version))
+	b = binary.AppendVarint(binary.AppendUvarint(b, uint64(c.Topic)), int64(c.Version))
+	if c.Reason != "" {
+		b = appendString(b, c.Reason)
+	}
+	return b
 }
+
+func (c RestartDeleted) encode(b []byte) []byte { return binary.AppendVarint(b, int64(c.At)) }
 
 func (c UndeleteTopic) encode(b []byte) []byte {
 	b = appendString(binary.AppendUvarint(b, uint64(c.Topic)), string(c.Name))
@@ -49,8 +62,11 @@ func (c UndeleteTopic) encode(b []byte) []byte {
 }
 
 func decodeDeletionCommand(kind commandKind, r *reader) Command {
-	if kind == kindKeepDeletedTopics {
+	switch kind {
+	case kindKeepDeletedTopics:
 		return KeepDeletedTopics{}
+	case kindRestartDeleted:
+		return RestartDeleted{At: id.Timestamp(r.varint())}
 	}
 	topic := id.TopicID(r.uvarint())
 	switch kind {
@@ -64,6 +80,12 @@ func decodeDeletionCommand(kind commandKind, r *reader) Command {
 		return c
 	case kindPurgeDeleted:
 		return PurgeDeleted{Topic: topic, Version: id.Offset(r.varint())}
+	case kindPurgeWithReason:
+		c := PurgeDeleted{Topic: topic, Version: id.Offset(r.varint()), Reason: r.string()}
+		if c.kind() != kind {
+			r.fail()
+		}
+		return c
 	case kindUndeleteTopic, kindReplaceTopic:
 		c := UndeleteTopic{
 			Topic: topic, Name: id.Topic(r.string()), AllowNewReaders: r.bool(), At: id.Timestamp(r.varint()),
@@ -141,10 +163,12 @@ func (s *State) decodeDeleted(r *reader, format byte) {
 // encodeNames appends what level SafeDeletion records about the names of topics and their users:
 //
 //	for each of Deleted: vacated bool | by string | readers string: empty, or see readRules.encode
+//	  | restarted bool | newest topic uvarint
 //	| for each of StoredTopics: reused varint | name tag uvarint
 func (s *State) encodeNames(b []byte) []byte {
 	for topic, d := range s.Deleted.All() {
 		b = appendString(appendString(appendBool(b, s.vacated.At(d.Topic.Name) == topic), d.By), d.readers)
+		b = binary.AppendUvarint(appendBool(b, d.Restarted), uint64(d.newestTopic))
 	}
 	for t := range s.StoredTopics() {
 		b = binary.AppendUvarint(binary.AppendVarint(b, int64(t.Reused)), uint64(t.NameTag))
@@ -162,6 +186,7 @@ func (s *State) decodeNames(r *reader) {
 			s.vacated = s.vacated.With(name, topic)
 		}
 		d.By, d.readers = r.string(), r.string()
+		d.Restarted, d.newestTopic = r.bool(), id.TopicID(r.uvarint())
 	}
 	for t := range s.StoredTopics() {
 		t.Reused, t.NameTag = id.Timestamp(r.varint()), uint32(r.within(int64(r.uvarint()), math.MaxUint32))

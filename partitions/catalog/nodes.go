@@ -236,7 +236,7 @@ func (c Dismiss) apply(next *State) (Result, error) {
 			c.Node, sample(topics), ErrNodeInUse)
 	}
 	for _, d := range next.DeletedOn(c.Node) {
-		next.purgeDeleted(d)
+		next.purgeDeleted(d, "broker "+c.Node.String()+" was decommissioned")
 	}
 	now := *node
 	now.State, now.Kafka, now.Demotion = Gone, Listener{}, Demotion{}

@@ -16,6 +16,8 @@ import (
 type StateMachine struct {
 	state    *State   // never nil; replaced, never modified, once State has returned it
 	maxLevel id.Level // the highest supported feature level
+
+	observePurge func(at id.Offset, d *DeletedTopic, reason string) // may be nil
 }
 
 var _ partitions.StateMachine = (*StateMachine)(nil)
@@ -108,7 +110,12 @@ func (f *StateMachine) apply(at id.Offset, r readCommand) Result {
 		result.Err = err
 		return result
 	}
-	f.state = next
+	if f.observePurge != nil {
+		for _, p := range next.purges {
+			f.observePurge(at, p.topic, p.reason)
+		}
+	}
+	f.state, next.purges = next, nil
 	return result
 }
 
