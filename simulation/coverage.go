@@ -39,7 +39,6 @@ func (f Fault) expectedOf(o *Options) bool {
 		f.transactional() && o.Transactions.Producers == 0,
 		f.ofStore() && !o.Tiering.enabled(),
 		f >= FaultDegradedDisk && f <= FaultDemotion && o.DegradeEvery == 0,
-		(f == FaultRollback || f == FaultRestore) && o.Tiering.enabled(),
 		f == FaultJoin && o.Nodes <= 3,
 		// A disk is wiped only while no partition is new, and mirrors are created all the time.
 		f == FaultWipedDisk && o.Mirrors:

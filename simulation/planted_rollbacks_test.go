@@ -24,6 +24,12 @@ var plantedInRollbacks = []bug{
 		nodes:   "3", length: "1ms", faults: "restore",
 	},
 	{
+		name:    "a restore does not start the period of deleted topics again",
+		changes: []change{{"actors/readmission.go", "if level < catalog.SafeDeletion {", "if true {"}},
+		found:   []string{"purged-early"}, workloads: "undelete tiering",
+		nodes: "3", length: "1ms", faults: "restore",
+	},
+	{
 		name: "an uncommitted tail counts as diverged",
 		changes: []change{{"partitions/log_check.go",
 			"return max(c.writes.state.Commit, c.applied.index)", "return c.log.last"}},

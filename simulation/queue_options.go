@@ -7,7 +7,6 @@ import (
 	"time"
 
 	"troupe/partitions"
-	"troupe/partitions/catalog"
 	"troupe/simulation/oracle"
 )
 
@@ -61,9 +60,6 @@ func (o *Options) enableQueues(r *rand.Rand) {
 		// Every delivery and acknowledgement is a write, which multiplies the storage steps.
 		o.DiskCrash, o.DiskError = o.DiskCrash/3, o.DiskError/3
 		o.UpgradeEvery /= 8 // queues start after the last upgrade
-	}
-	if len(o.Earlier) > 0 && o.EarlierLevel == catalog.FirstLevel && chance(r, 50) {
-		o.EarlierLevel = catalog.Queues - 1
 	}
 }
 

@@ -16,13 +16,16 @@ import (
 //
 // The loss can fork a partition's history, and an index and a term then no longer identify an entry.
 // The checkers of the earlier phases rely on that, so this one has its own, for records
-// (rollback_load.go) and for replicas (rollback_checker.go). The disks keep all earlier topics.
+// (rollback_load.go), replicas (rollback_checker.go) and purges (rollback_deleted.go). The disks keep
+// all earlier topics.
 type rollback struct {
 	world   *World
 	random  *rand.Rand
 	brokers []*Broker // in random order; a fault of one disk hits the first
 	load    *rollbackLoad
 	logs    *forkChecker
+	deleted *rollbackDeletions
+	tiered  bool // the phase's topics are
 	// together is set if all brokers are restored as the manual says, so that the newest logs win.
 	together bool
 	// readmitted has the marker that `troupe cluster readmit` leaves in a data directory.
@@ -47,22 +50,21 @@ func (w *World) testRollback() {
 	}
 	x := &rollback{
 		world: w, random: random, brokers: w.cluster.present(), readmitted: map[*Broker]actors.Readmission{},
-		together: kind == FaultRestore && chance(random, 40),
+		together: kind == FaultRestore && chance(random, 40), tiered: w.operator.catalog().TierBucket() != "",
 	}
 	random.Shuffle(len(x.brokers), func(i, j int) { x.brokers[i], x.brokers[j] = x.brokers[j], x.brokers[i] })
-	x.load, x.logs = newRollbackLoad(x), newForkChecker(x)
+	x.load, x.logs, x.deleted = newRollbackLoad(x), newForkChecker(x), &rollbackDeletions{phase: x, world: w}
 	w.trace.event("run", "rollback", "%s", kind.Meaning())
-	if x.setUp() && x.inject(kind) && x.recover() {
+	if x.setUp() && x.inject(kind) && x.recover() && x.takeOver() {
 		x.failOver()
 	}
 }
 
-// mayRollBack reports whether the cluster has all its brokers and replicas. One with a bucket would
-// need a takeover, which is not simulated.
+// mayRollBack reports whether the cluster has all its brokers and replicas.
 func (w *World) mayRollBack() bool {
 	s := w.operator.catalog()
 	damaged := func(p id.Partition) bool { return w.damageMap.unhealthy(p) > 0 }
-	return len(w.cluster.present()) >= 3 && w.long == nil && !w.options.Tiering.enabled() &&
+	return len(w.cluster.present()) >= 3 && w.long == nil &&
 		s != nil && s.Level >= catalog.Integrity && len(w.cluster.lostNodes(s)) == 0 &&
 		w.operator.activeBrokers() == len(w.cluster.present()) && !slices.ContainsFunc(w.livePartitions(), damaged)
 }
@@ -85,7 +87,13 @@ func (x *rollback) setUp() bool {
 		x.startWithin(b, time.Millisecond)
 	}
 	x.load.setUp()
-	return x.reach("rollback setup", x.converged)
+	if !x.reach("rollback setup", x.converged) {
+		return false
+	}
+	if w.undeleter != nil {
+		x.deleted.topic, x.load.topics = x.load.topics[0].partition.Topic, x.load.topics[1:]
+	}
+	return true
 }
 
 func (x *rollback) converged() bool { return x.load.waiting() == "" && x.logs.behind() == "" }
@@ -108,6 +116,7 @@ func (x *rollback) inject(kind Fault) bool {
 	}
 	x.trouble()
 	x.load.start()
+	x.deleted.start()
 	restores := map[*Broker]func(){}
 	for _, b := range hit {
 		x.within(rollbackLoadTime-time.Millisecond, func() {
@@ -142,6 +151,7 @@ func (x *rollback) inject(kind Fault) bool {
 	for _, b := range hit {
 		x.lose(b, restores[b])
 	}
+	x.deleted.lostAt = w.scheduler.Now()
 	x.load.restart()
 	return true
 }

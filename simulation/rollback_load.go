@@ -116,10 +116,15 @@ func (l *rollbackLoad) setUp() {
 	command := catalog.AlterSettings{
 		Scope: catalog.ScopeCluster, Set: map[string]string{catalog.ProducerIDExpiration: "86400000"},
 	}
+	topics := 3
+	if l.world.undeleter != nil {
+		command.Set[catalog.DeletedTopicRetention] = fmt.Sprint(rollbackKeepDeleted.Milliseconds())
+		topics++ // for rollbackDeletions
+	}
 	l.call("change a setting in", catalog.Partition(), func(r *actors.Router, accept func(error) bool) {
 		r.AlterSettings(command, func(err error) {
 			if accept(err) {
-				for range 3 {
+				for range topics {
 					l.createTopic()
 				}
 			}
@@ -155,6 +160,7 @@ func (l *rollbackLoad) createTopic() {
 	l.names++
 	command := catalog.CreateTopic{
 		Name: id.Topic(fmt.Sprintf("restored-%d", l.names)), Partitions: 1, Placements: make([][]id.Node, 1),
+		Settings: x.tieredSettings(),
 	}
 	if l.running && !x.logs.afterLoss() {
 		l.unsure = append(l.unsure, command.Name)

@@ -7,7 +7,6 @@ import (
 	"strconv"
 	"time"
 
-	"troupe/partitions/catalog"
 	"troupe/partitions/id"
 	"troupe/simulation/oracle"
 	"troupe/simulation/timeline"
@@ -148,7 +147,7 @@ func newWorld(c Config) *World {
 	w.options.AwakeLogs = drawAwake(streams.Named("awake logs"))
 	upgrade := streams.Named("upgrade")
 	w.options.Earlier, w.options.UpgradeEvery = drawEarlier(upgrade, w.options.Nodes), time.Duration(between(upgrade, 2000, 20_000))*time.Millisecond
-	w.options.EarlierLevel = catalog.FirstLevel
+	w.options.EarlierLevel = drawRelease(upgrade)
 	w.scheduler = NewScheduler(streams.Named("scheduler"), w.trace)
 	w.trace.now, w.plan.now = w.scheduler.Now, w.scheduler.Now
 	w.options.Faults = c.Choice.Faults

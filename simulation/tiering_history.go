@@ -107,7 +107,7 @@ func (c *tieringChecker) history(p id.Partition) *keyedHistory {
 // afterStep checks the rejected fetches, and follows the catalog.
 func (c *tieringChecker) afterStep() {
 	w := c.world
-	if !w.options.Tiering.enabled() {
+	if !w.options.Tiering.enabled() || w.rollback != nil {
 		return
 	}
 	c.checkRejected()
@@ -250,6 +250,7 @@ func (c *tieringChecker) checkBase(l *recordedLog, base *partitions.Checkpoint, 
 func (c *tieringChecker) deleted(broker, key string) {
 	w, h := c.world, c.listed[key]
 	switch {
+	case w.rollback != nil: // the histories have ended, and that phase reads its records back
 	case key == c.catalog.Ownership.Last().Key(simulatedCluster):
 		w.violate(oracle.NewViolation("tiered-deleted", "%s deleted %s, the cluster's current claim", broker, key))
 	case tier.IsOwnerKey(key):

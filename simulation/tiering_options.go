@@ -72,11 +72,8 @@ func (o *Options) enableTiering(r *rand.Rand) {
 	}
 	// Uploads start only after the last upgrade.
 	o.UpgradeEvery = min(o.UpgradeEvery, time.Second)
-	switch {
-	case chance(r, 50):
+	if chance(r, 50) {
 		o.Earlier = nil
-	case o.EarlierLevel == catalog.FirstLevel && chance(r, 50):
-		o.EarlierLevel = catalog.Tiering - 1
 	}
 }
 

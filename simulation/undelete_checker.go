@@ -20,7 +20,11 @@ type hiddenTopic struct {
 
 // afterStep follows the catalog, and requires a reason for every purge. x may be nil.
 func (x *undeleteWorkload) afterStep() {
-	if x == nil || x.world.rollback != nil {
+	if x == nil {
+		return
+	}
+	if x.world.rollback != nil {
+		x.world.rollback.deleted.afterStep()
 		return
 	}
 	w, before := x.world, x.catalog

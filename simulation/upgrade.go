@@ -24,6 +24,18 @@ func drawEarlier(r *rand.Rand, nodes int) []int {
 	return earlier
 }
 
+// drawRelease draws the feature level of a release: mostly the last, from which most clusters are
+// upgraded, and often the first, from which an upgrade passes every level.
+func drawRelease(r *rand.Rand) id.Level {
+	if chance(r, 65) {
+		return catalog.Renames
+	}
+	if chance(r, 40) {
+		return catalog.FirstLevel
+	}
+	return []id.Level{catalog.Access, catalog.Queues, catalog.Tiering, catalog.Demotions}[r.IntN(4)]
+}
+
 // raiseAfter is how long all brokers must support a feature level before it is raised. It equals
 // the maximum gossip delay without faults.
 const raiseAfter = time.Second
