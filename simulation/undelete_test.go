@@ -68,7 +68,7 @@ func TestDeletedTopics(t *testing.T) {
 	for name, test := range map[string]func(*calendar){
 		"come back whole": undeleteWhole, "end waits": deletionEndsWaits, "expire": deletedTopicsExpire,
 		"free a short disk": deletedTopicsFreeDisk, "harm nothing while offline": deletedTopicIsOffline,
-		"are bounded":             deletedTopicsAreBounded,
+		"are bounded":             deletedTopicsAreBounded, "make room for a replica": deletedTopicsMakeRoom,
 		"do not count for health": deletedTopicIsNotReported, "drop no batch under a new name": renameRestartsSequences,
 	} {
 		t.Run(name, func(t *testing.T) { test(newCalendar(t, 0)) })
@@ -164,6 +164,35 @@ func deletedTopicsFreeDisk(c *calendar) {
 	w.cluster.smallDisks[1], w.injecting = w.cluster.brokers[1].logs.storedBytes(), true
 	c.run(20 * time.Second)
 	c.wantKept("without room", small)
+}
+
+func deletedTopicsMakeRoom(c *calendar) {
+	c.world.replicas.placements.explicit["single"] = true
+	c.retry("create", func(done func(error)) {
+		command := catalog.CreateTopic{
+			Name: "single", Partitions: 1, Placements: catalog.PlaceOn(1, c.steady.identity),
+			Settings: map[string]string{"replicas": "1"},
+		}
+		c.steady.node.Router().CreateTopic(command, func(_ *catalog.Topic, err error) { done(err) })
+	})
+	for range 1000 {
+		c.produce("tiered")
+		c.produce("single")
+	}
+	c.produce("plain")
+	w, small, large := c.world, c.hide("plain"), c.hide("tiered")
+	w.cluster.smallDisks[1], w.injecting = w.cluster.brokers[1].logs.storedBytes()*122/100, true
+	c.run(20 * time.Second)
+	c.wantKept("on a disk that is 82% full", small, large)
+	c.retry("add replicas", func(done func(error)) {
+		command := catalog.AlterTopic{Topic: c.catalog().Topic("single").ID, Set: map[string]string{"replicas": "3"}}
+		c.steady.node.Router().AlterTopic(command, func(_ *catalog.Topic, err error) { done(err) })
+	})
+	c.run(30 * time.Second)
+	c.wantKept("while a replica needs the room", small)
+	if a := c.catalog().Topic("single").Partitions[0]; len(a.Replicas) != 3 {
+		c.Errorf("the live topic has the replicas %v", a.Replicas)
+	}
 }
 
 // Only topics with records count toward the limits.
