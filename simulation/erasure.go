@@ -71,7 +71,11 @@ func (w *World) watchDeleted(p id.Partition, offset id.Offset) func(*partitions.
 
 // awaitErasure runs until no real file of a connected broker has records that must leave the disk.
 func (w *World) awaitErasure() {
-	for end := w.scheduler.Now() + erasureDeadline; w.realFiles && !w.over(); {
+	if !w.realFiles || w.over() {
+		return
+	}
+	w.emptyPartition()
+	for end := w.scheduler.Now() + erasureDeadline; !w.over(); {
 		left := ""
 		for _, b := range w.cluster.brokers {
 			if left == "" && b.Up() && !b.dark && !b.absent {
@@ -85,6 +89,22 @@ func (w *World) awaitErasure() {
 			w.violate(oracle.NewViolation("not-erased", "%v after the cluster has settled, %s", erasureDeadline, left))
 		}
 		w.scheduler.Run(w.scheduler.Now()+erasurePoll, w.over)
+	}
+}
+
+// emptyPartition tries to trim one partition to its end. All have just been written to, so otherwise
+// no last segment would have to go.
+func (w *World) emptyPartition() {
+	for _, t := range w.topics {
+		p := id.Partition{Topic: t.ID}
+		if b, leader := w.cluster.leads(p); leader != nil && !t.Deleted {
+			end := leader.owner.Status().HighWatermark
+			w.history.Trims = append(w.history.Trims,
+				&oracle.Trim{Partition: p, Before: end, Invoked: w.scheduler.Now(), Completed: oracle.Never})
+			b.node.Router().DeleteRecords(p, partitions.DeleteRecords{Before: end}, func(partitions.DeleteAnswer) {})
+			w.scheduler.Run(w.scheduler.Now()+erasurePoll, w.over)
+			return
+		}
 	}
 }
 
@@ -111,7 +131,8 @@ func (b *Broker) deletedOnDisk() string {
 			continue
 		}
 		if name, end := firstRecords(segments, r); end > 0 && end <= leader.owner.Status().LogStart {
-			return fmt.Sprintf("%s has segment %s of %v, whose records end at offset %d and are all deleted", b.name, name, p, end)
+			return fmt.Sprintf("%s has segment %s of %v, whose records end at offset %d and are all deleted",
+				b.name, name, p, end)
 		}
 	}
 	for _, path := range globFiles(b.tracker.path, "journal-[01]") {

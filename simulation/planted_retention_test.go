@@ -52,4 +52,9 @@ var plantedInRetention = []bug{
 		changes: []change{{"wal/journal_erase.go", "x.generation < needed &&", ""}},
 		found:   []string{"ack-before-durable", "entry-forgotten", "false-damage"}, nodes: "1", disk: "real",
 	},
+	{
+		name:    "a quarantined replica with peers serves clients",
+		changes: []change{{"actors/partition_requests.go", "if len(p.others()) > 0 &&", "if false &&"}},
+		found:   []string{"deleted-served"}, scenario: "trim_missed_by_damaged",
+	},
 }

@@ -253,9 +253,9 @@ func (w *World) settle(admin *Admin) {
 		return
 	}
 	w.violate(w.checkHistory(true))
-	w.awaitErasure()
 	w.expireProducers(admin)
 	w.testTokens()
+	w.awaitErasure()
 }
 
 func (w *World) checkHistory(complete bool) *oracle.Violation {
