@@ -23,7 +23,7 @@
 // (reassignment), recovery.go (recovery of a partition that lost its majority), succession.go (the
 // same for the catalog itself), nodes.go (brokers), state_machine.go (applying commands), codec.go (their
 // encoding), topic_settings.go (the table of topic settings), effective.go (where a value comes
-// from), deleted.go (topics that can be undeleted),
+// from), deleted.go (topics that can be undeleted), rename.go (names that change their topic),
 // queues.go, and tiering.go, bucket.go and purge.go (tiered storage). To add a command, a
 // setting or a rule, start with level.go.
 package catalog

@@ -1,0 +1,95 @@
+package handover
+
+import (
+	"errors"
+	"fmt"
+	"strings"
+	"testing"
+	"time"
+
+	"troupe/gateway/exchange"
+	"troupe/gateway/internal/activity"
+	"troupe/gateway/protocol"
+	"troupe/partitions"
+	"troupe/partitions/catalog"
+	"troupe/partitions/id"
+)
+
+// cluster has three brokers, of which the last is down. Broker n gains a catalog version every n seconds.
+type cluster struct {
+	exchange.Broker
+	clients *activity.Tracker
+	silent  id.Node
+	now     time.Duration
+	timers  map[time.Duration][]func()
+}
+
+func newCluster() *cluster {
+	return &cluster{clients: activity.NewTracker(func() time.Duration { return 0 }), timers: map[time.Duration][]func(){}}
+}
+
+func (c *cluster) Catalog() *catalog.State                       { return &catalog.State{Level: catalog.SafeDeletion} }
+func (c *cluster) Now() partitions.Moment                        { return partitions.Moment{Elapsed: c.now} }
+func (c *cluster) After(d time.Duration, f func())               { c.timers[c.now+d] = append(c.timers[c.now+d], f) }
+func (*cluster) ServeClientReports(func([]byte) ([]byte, error)) {}
+
+func (*cluster) Cluster() partitions.ClusterView {
+	return partitions.ClusterView{Nodes: []partitions.NodeView{{Node: 1, Alive: true}, {Node: 2, Alive: true}, {Node: 3}}}
+}
+
+func (c *cluster) ClientReport(node id.Node, query []byte, done func([]byte, error)) {
+	if header, body, _ := protocol.ParseRequest(query); node != c.silent && node != 3 {
+		done(Respond(header.API, body, c.clients, &catalog.State{Version: id.Offset(c.now/time.Second) / id.Offset(node)}))
+	}
+}
+
+func (c *cluster) run() {
+	for ; len(c.timers) > 0; c.now += time.Millisecond {
+		for _, f := range c.timers[c.now] {
+			f()
+		}
+		delete(c.timers, c.now)
+	}
+}
+
+func TestAwaitBrokersWaitsForTheSlowest(t *testing.T) {
+	for version, want := range map[id.Offset]string{0: "0 after 0s", 2: "0 after 4s", 3: "1 after 5s"} {
+		c, got := newCluster(), ""
+		AwaitBrokers(c, version, func(n int) { got += fmt.Sprintf("%d after %v", n, c.now) })
+		if c.run(); got != want {
+			t.Errorf("version %d: unconfirmed %s, want %s", version, got, want)
+		}
+	}
+}
+
+func TestReadersOfAnotherTopicAreFound(t *testing.T) {
+	c := newCluster()
+	fetch := func(client string, name id.Topic, topics ...id.TopicID) *activity.Conn {
+		conn := c.clients.NewConn("host")
+		conn.Identify("kafka", "", client, false)
+		for _, topic := range topics {
+			conn.Fetched(&catalog.Topic{Name: name, ID: topic})
+		}
+		return conn
+	}
+	find := func() (string, error) {
+		consumers, result := new(Consumers), errors.New("no result")
+		consumers.Find(c, []Name{{Name: "orders", To: 16}}, func(err error) { result = err })
+		c.run()
+		return consumers.String(), result
+	}
+	fetch("paused", "orders", 16)
+	fetch("moved on", "orders", 16, 17)
+	fetch("unrelated", "other", 18)
+	fetch("stopped", "orders", 17).Close()
+	if got, err := find(); got != `client "moved on" at host` || err != nil {
+		t.Errorf("got %s (%v)", got, err)
+	}
+	for n := range 100 {
+		fetch(fmt.Sprint(n, strings.Repeat("x", 300)), "orders", 17)
+	}
+	c.silent = 2
+	if got, err := find(); !strings.HasSuffix(got, "and 96 more") || err == nil {
+		t.Errorf("with many readers and a silent broker: %s (%v)", got, err)
+	}
+}
