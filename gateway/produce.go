@@ -39,22 +39,14 @@ const busyWait = 10 * time.Second
 // produce checks each batch and hands it to its partition's leader. Each partition succeeds or
 // fails on its own. The response is sent when all have completed.
 func (s *Session) produce(c call, r *protocol.ProduceRequest, seen exchange.CatalogView) {
-	if r.TransactionalID != "" {
-		if e := s.checkTransaction(seen, catalog.OperationWrite, r.TransactionalID); e != nil {
-			c.reject(e)
-			return
-		}
+	if e := s.checkProduce(r, seen); e != nil {
+		c.reject(e)
+		return
 	}
 	topic, err := seen.ResolveWritable(r.Topic, r.TopicID)
 	if err != nil {
 		c.reject(s.clientError(subject(r.Topic), err))
 		return
-	}
-	if r.DeleteKey {
-		if e := checkKeyDeletion(r); e != nil {
-			c.reject(e)
-			return
-		}
 	}
 	resp := &protocol.ProduceResponse{TopicID: topic.ID, Partitions: make([]protocol.ProducedPartition, len(r.Partitions))}
 	now := s.broker.Now()
@@ -112,6 +104,19 @@ func (s *Session) produce(c call, r *protocol.ProduceRequest, seen exchange.Cata
 		}
 		s.pipeline.AppendWithin(c.quota, next)
 	}
+}
+
+// checkProduce returns an error that rejects the whole request, or nil.
+func (s *Session) checkProduce(r *protocol.ProduceRequest, seen exchange.CatalogView) *protocol.Error {
+	if r.TransactionalID != "" {
+		if e := s.checkTransaction(seen, catalog.OperationWrite, r.TransactionalID); e != nil {
+			return e
+		}
+	}
+	if r.DeleteKey {
+		return checkKeyDeletion(r)
+	}
+	return nil
 }
 
 // batchError returns the error for a batch that was not appended.
