@@ -55,7 +55,7 @@ func (d diskRoom) need() int64 {
 func (d diskRoom) size(t *catalog.DeletedTopic) int64 { return d.deleted[t.Topic.ID] }
 
 // HasRoomToKeep reports whether a topic would outlast its deletion, as far as the last reports of
-// its disks go. Which topics a short disk purges depends on who deletes them, so any counts as lost
+// its disks go. Which topics a short disk purges depends on their users, so any counts as lost
 // that frees enough alone. See deletedTopics.freeDisk.
 func (r *Router) HasRoomToKeep(t *catalog.Topic) bool {
 	state, usage := r.Catalog(), r.shared.capacities.disks.Load()

@@ -48,10 +48,10 @@ func largestGeneration(all []*DeletedTopic) (best id.TopicID) {
 	slices.SortFunc(changes, func(a, b change) int {
 		return cmp.Or(cmp.Compare(a.at, b.at), cmp.Compare(a.weight, b.weight))
 	})
-	live, most := 0, 0
+	live, peak := 0, 0
 	for _, c := range changes {
-		if live += c.weight; live >= most {
-			best, most = c.at, live
+		if live += c.weight; live >= peak {
+			best, peak = c.at, live
 		}
 	}
 	return best
@@ -87,7 +87,7 @@ func beyond(all []*DeletedTopic, topics, partitions int) []*DeletedTopic {
 }
 
 // ChoosePurges returns topics whose sizes add up to at least need, or none if all of them together
-// fall short. It repeatedly takes the oldest topic of the user who has the most left, and then
+// fall short. It repeatedly takes the oldest topic of the user with the most left, and then
 // spares those that the others have made unnecessary. all must be in the order of deletion.
 func ChoosePurges(all []*DeletedTopic, size func(*DeletedTopic) int64, need int64) []*DeletedTopic {
 	type candidate struct {

@@ -73,7 +73,8 @@ func TestChoosePurges(t *testing.T) {
 	for i, user := range []string{"blue", "red", "red", "red", "red"} {
 		all = append(all, &DeletedTopic{Version: id.Offset(i), By: user})
 	}
-	for need, want := range map[int64][]id.Offset{0: nil, 20: {2}, 51: {1, 2}, 150: {2, 3, 4}, 160: {0, 2, 3, 4}, 182: nil} {
+	wants := map[int64][]id.Offset{0: nil, 20: {2}, 51: {1, 2}, 150: {2, 3, 4}, 160: {0, 2, 3, 4}, 182: nil}
+	for need, want := range wants {
 		var got []id.Offset
 		for _, d := range ChoosePurges(all, func(d *DeletedTopic) int64 { return sizes[d.Version] }, need) {
 			got = append(got, d.Version)
