@@ -39,6 +39,7 @@ interop-briefly: build
 	bin/interop/interop -scenarios kill,grow,retention,compacted -clients java3,java4-consumer,librdkafka,librdkafka-consumer,franz-go
 	bin/interop/interop -scenarios transactions -clients java4-consumer,sarama,franz-go
 	bin/interop/interop -scenarios moves,idle-compacted,idle-aborted,idle-restored,idle-repaired -clients java4,librdkafka,kafka-python,kafkajs,kafka-go
+	bin/interop/interop -scenarios undelete-as,undelete-replace -clients java4,librdkafka
 	bin/interop/interop -scenarios share-franz-single,share-kills
 
 PYTHON_BIN = $(CURDIR)/bin/interop/python/bin

@@ -37,6 +37,8 @@ type client struct {
 	// noTransactions is set if the library has no transactional producer, and delivers aborted records
 	// even with read_committed.
 	noTransactions bool
+	// restartsIn lists the undelete scenarios after which the client may need a restart: see DELETION.md.
+	restartsIn []string
 	// gzipOnly is set if the library needs third-party plugins for the other codecs.
 	gzipOnly bool
 	// These describe how the library handles INVALID_RECORD, also on Kafka: it has no name for the
@@ -64,9 +66,10 @@ var clients = []client{
 		defaults: guarantees{durable: true, ordered: true}, command: node},
 	{name: "sarama", library: "Sarama", version: "1.62.0", commitsRecords: true, command: golang("sarama")},
 	{name: "franz-go", library: "franz-go", version: "1.22.4", commitsRecords: true,
-		defaults: allGuarantees, command: golang("franz-go")},
+		defaults: allGuarantees, restartsIn: []string{"undelete-as", "undelete-replace"}, command: golang("franz-go")},
 	{name: "kafka-go", library: "kafka-go", version: "0.4.51", noTransactions: true,
-		defaults: guarantees{durable: true, ordered: true}, command: golang("kafka-go")},
+		restartsIn: []string{"undelete", "undelete-as"},
+		defaults:   guarantees{durable: true, ordered: true}, command: golang("kafka-go")},
 }
 
 // withoutRetries returns what the producer guarantees once idempotence and retries are off. Sends

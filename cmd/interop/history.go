@@ -1,6 +1,7 @@
 package main
 
 import (
+	"errors"
 	"fmt"
 	"strings"
 )
@@ -132,6 +133,14 @@ func (h *history) checkResolved() error {
 		if h.sends[key].state == pending {
 			return fmt.Errorf("record %d was neither acknowledged nor failed", key)
 		}
+	}
+	return nil
+}
+
+// checkLeft returns an error unless the consumers are closed.
+func (h *history) checkLeft() error {
+	if !h.left {
+		return errors.New("the consumers are still open")
 	}
 	return nil
 }

@@ -22,6 +22,9 @@ const (
 	unclearError   verdict = "unclear error"
 
 	transactionFailed verdict = "fails transactions"
+
+	misplaced     verdict = "writes to the wrong topic"
+	restartNeeded verdict = "needs a restart"
 )
 
 // outcome is a verdict with its evidence.
@@ -52,6 +55,10 @@ type check struct {
 	violations []string
 }
 
+func (c check) failure() outcome {
+	return outcome{c.verdict, fmt.Sprintf("%d violations; the first: %s", len(c.violations), c.violations[0])}
+}
+
 // judge compares a finished history with the log. It returns the first violated rule that the
 // guarantees include. A passing outcome lists the violations that the guarantees allow.
 func judge(h *history, log topicLog, g guarantees) outcome {
@@ -68,7 +75,7 @@ func judge(h *history, log topicLog, g guarantees) outcome {
 	} {
 		switch n := len(c.violations); {
 		case n > 0 && c.applies:
-			return outcome{c.verdict, fmt.Sprintf("%d violations; the first: %s", n, c.violations[0])}
+			return c.failure()
 		case n > 0:
 			detail += fmt.Sprintf("; %s, as its settings allow (%d)", c.verdict, n)
 		}

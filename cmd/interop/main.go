@@ -64,7 +64,7 @@ func parseFlags(args []string) (options, error) {
 	flags.DurationVar(&o.timeout, "timeout", 2*time.Minute,
 		"how long a client may take for one step before it counts as stalled")
 	flags.DurationVar(&o.metadataAge, "metadata-age", 5*time.Second,
-		"the clients' metadata refresh interval in the scenarios recreate and grow; 0 keeps their defaults")
+		"the clients' metadata refresh interval in scenarios that change a topic; 0 keeps their defaults")
 	flags.BoolVar(&o.direct, "direct", false, "run franz-etl without proxies, so that a killed broker refuses connections")
 	flags.IntVar(&o.port, "port", 25500, "the lowest loopback port to use")
 	flags.StringVar(&o.logDir, "logs", "", "the directory for logs and data (default bin/interop/logs/SYSTEM)")
@@ -156,7 +156,7 @@ func run(ctx context.Context, o options) error {
 }
 
 func (o options) printOutcome(scenario string, c client, got outcome) {
-	fmt.Fprintf(o.out, "%-14s %-20s %-14s %s\n", scenario, c.name, got.verdict, got.detail)
+	fmt.Fprintf(o.out, "%-16s %-20s %-15s %s\n", scenario, c.name, got.verdict, got.detail)
 }
 
 // report prints a scenario's outcomes, records them if requested, and returns the regressions.
@@ -173,6 +173,8 @@ func report(o options, sc scenario, outcomes []outcome) error {
 		recorded[c.title()][sc.name] = got.verdict
 		switch {
 		case o.system != "troupe" || got.verdict == "" || got.verdict == pass:
+		case got.verdict == restartNeeded && slices.Contains(c.restartsIn, sc.name):
+			fmt.Fprintf(o.out, "CLIENT FAULT: %s: %s in scenario %s, as documented\n", c.name, got.verdict, sc.name)
 		case isRegression(got.verdict, kafka[c.title()][sc.name]):
 			failures = append(failures, fmt.Errorf("%s %s in scenario %s: %s", c.name, got.verdict, sc.name, got.detail))
 		default:

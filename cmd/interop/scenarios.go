@@ -2,7 +2,6 @@ package main
 
 import (
 	"context"
-	"errors"
 	"fmt"
 	"syscall"
 	"time"
@@ -53,6 +52,11 @@ var scenarios = []scenario{
 	{name: "idle-aborted", title: "idle: large abort", run: readIdle(prepareIdleAborted), idle: true},
 	{name: "idle-restored", title: "idle: restored", run: readIdle(prepareIdleRestored), idle: true, troupeOnly: true},
 	{name: "idle-repaired", title: "idle: repaired", run: readIdle(prepareIdleRepaired), idle: true, troupeOnly: true},
+	{name: "undelete", title: "`undelete`", run: undeleteWith((*accident).undelete), troupeOnly: true},
+	{name: "undelete-as", title: "`undelete --as`, then a group reset",
+		run: undeleteWith((*accident).undeleteAs), troupeOnly: true},
+	{name: "undelete-replace", title: "`undelete --replace`, with consumers stopped",
+		run: undeleteWith((*accident).undeleteReplace), troupeOnly: true},
 }
 
 // restartEach stops each broker in turn with a signal. Clients must make progress while it is down.
@@ -145,12 +149,7 @@ func grow(ctx context.Context, t *trial) error {
 // starts them again.
 func overtake(ctx context.Context, t *trial) error {
 	t.each(func(s *session) { s.command("leave") })
-	t.awaitHistory(ctx, "closing the consumers", func(h *history) error {
-		if !h.left {
-			return errors.New("the consumers are still open")
-		}
-		return nil
-	})
+	t.awaitHistory(ctx, "closing the consumers", (*history).checkLeft)
 	var topics []string // Only topics that are still written to can overtake their group.
 	for _, s := range t.sessions {
 		if s.failed() == nil {

@@ -28,18 +28,22 @@ type session struct {
 	commands chan string
 	// onEvent handles a line of the program's output. By default it adds the line to history.
 	onEvent func(line string) error
+	// restart starts the program again after it has died. The history continues.
+	restart func(context.Context) error
 
 	mu      sync.Mutex
 	history history
 	steady  bool     // The steady load is on.
 	failure *outcome // It is set once the client has died or stalled, which ends its scenario.
+	// Sends use the producers from firstProducer on, and the steady load uses steadyProducers of them.
+	firstProducer, steadyProducers int
 }
 
 // maxQueuedCommands holds the largest burst and an hour of steady load for a blocked client.
 const maxQueuedCommands = 1 << 16
 
 func newSession(c client) *session {
-	s := &session{client: c, commands: make(chan string, maxQueuedCommands), history: history{
+	s := &session{client: c, steadyProducers: 1, commands: make(chan string, maxQueuedCommands), history: history{
 		deliveredFrom: map[int]int{},
 	}}
 	s.onEvent = func(line string) error { return inspect(s, func(h *history) error { return h.apply(line) }) }
@@ -104,7 +108,7 @@ func (s *session) sendSteadily(ctx context.Context) {
 	for task.Sleep(ctx, steadyInterval) == nil {
 		s.mu.Lock()
 		if s.steady {
-			s.sendLocked(1, steadyRecords, steadyBytes)
+			s.sendLocked(s.steadyProducers, steadyRecords, steadyBytes)
 		}
 		s.mu.Unlock()
 	}
@@ -116,6 +120,20 @@ func (s *session) setSteady(on bool) {
 	s.steady = on
 }
 
+// setProducers selects the producers of the steady load.
+func (s *session) setProducers(first, count int) {
+	s.mu.Lock()
+	defer s.mu.Unlock()
+	s.firstProducer, s.steadyProducers = first, count
+}
+
+// join starts the group's consumers.
+func (s *session) join() {
+	for member := range groupSize {
+		s.command(fmt.Sprintf("join %d", member))
+	}
+}
+
 // send queues count records of the given size, which several producers send in turn.
 func (s *session) send(producers, count, size int) {
 	s.mu.Lock()
@@ -125,8 +143,9 @@ func (s *session) send(producers, count, size int) {
 
 func (s *session) sendLocked(producers, count, size int) {
 	for i := 0; i < count && s.failure == nil; i++ {
-		s.commandLocked(fmt.Sprintf("send %d %d %d", i%producers, len(s.history.sends), size))
-		s.history.sends = append(s.history.sends, send{producer: i % producers})
+		producer := s.firstProducer + i%producers
+		s.commandLocked(fmt.Sprintf("send %d %d %d", producer, len(s.history.sends), size))
+		s.history.sends = append(s.history.sends, send{producer: producer})
 	}
 }
 
@@ -164,6 +183,13 @@ func (s *session) fail(v verdict, detail string) {
 	if s.failure == nil {
 		s.failure = &outcome{v, detail}
 	}
+}
+
+// forgetFailure clears the failure of a program that has been stopped, and its unread commands.
+func (s *session) forgetFailure() {
+	s.mu.Lock()
+	defer s.mu.Unlock()
+	s.failure, s.commands = nil, make(chan string, maxQueuedCommands)
 }
 
 // failed returns the client's failure, or nil.

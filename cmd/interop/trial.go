@@ -70,32 +70,40 @@ func runTrial(ctx context.Context, o options, sys system, sc scenario) (outcomes
 
 // runDisruption runs a scenario's disruption under the steady load.
 func (t *trial) runDisruption(ctx context.Context, sc scenario) ([]outcome, error) {
-	t.partitions = sc.partitions
-	for _, c := range t.clients {
-		t.topics = append(t.topics, c.name)
-	}
-	if err := t.cluster.createTopics(ctx, t.topics, t.partitions, nil); err != nil {
-		return nil, err
-	}
 	var metadataAge time.Duration
 	if sc.changesTopic {
 		metadataAge = t.metadataAge
 	}
+	if err := t.warmUp(ctx, sc.partitions, metadataAge); err != nil {
+		return nil, err
+	}
+	if err := sc.disrupt(ctx, t); err != nil {
+		return nil, err
+	}
+	t.awaitProgress(ctx, "after the scenario")
+	return t.finish(ctx, sc)
+}
+
+// warmUp gives each client a topic, starts the steady load, and waits until the groups are stable.
+func (t *trial) warmUp(ctx context.Context, partitions int, metadataAge time.Duration) error {
+	t.partitions = partitions
+	for _, c := range t.clients {
+		t.topics = append(t.topics, c.name)
+	}
+	if err := t.cluster.createTopics(ctx, t.topics, t.partitions, nil); err != nil {
+		return err
+	}
 	for _, c := range t.clients {
 		s := newSession(c)
 		if err := t.startSession(ctx, s, c.name, metadataAge); err != nil {
-			return nil, err
+			return err
 		}
 		s.setSteady(true)
 	}
 	t.join()
 	t.awaitStable(ctx, "warming up", 0)
 	t.update(func(h *history) { h.storedFrom, h.succeedFrom = len(h.sends), len(h.sends) })
-	if err := sc.disrupt(ctx, t); err != nil {
-		return nil, err
-	}
-	t.awaitProgress(ctx, "after the scenario")
-	return t.finish(ctx, sc)
+	return nil
 }
 
 // startSession starts a client's program. Its group has the client's name.
@@ -109,7 +117,16 @@ func (t *trial) startSession(ctx context.Context, s *session, topic string, meta
 	if err != nil {
 		return err
 	}
-	t.stops, t.sessions = append(t.stops, stop), append(t.sessions, s)
+	s.restart = func(ctx context.Context) error {
+		stop()
+		s.forgetFailure()
+		next, err := s.start(ctx, argv, t.file(s.name+"-restarted.log"))
+		if err == nil {
+			stop = next
+		}
+		return err
+	}
+	t.stops, t.sessions = append(t.stops, func() { stop() }), append(t.sessions, s)
 	return nil
 }
 
@@ -150,13 +167,7 @@ func (t *trial) step(name string, f func(*session)) {
 
 func (t *trial) update(f func(*history)) { t.each(func(s *session) { s.update(f) }) }
 
-func (t *trial) join() {
-	t.each(func(s *session) {
-		for member := range groupSize {
-			s.command(fmt.Sprintf("join %d", member))
-		}
-	})
-}
+func (t *trial) join() { t.each((*session).join) }
 
 // awaitHistory waits until check accepts each client's history.
 func (t *trial) awaitHistory(ctx context.Context, step string, check func(*history) error) {
@@ -212,16 +223,24 @@ func (t *trial) awaitStable(ctx context.Context, step string, firstReset int) {
 	})
 }
 
-// finish stops the load, lets the groups read to the end, and judges each client.
-func (t *trial) finish(ctx context.Context, sc scenario) ([]outcome, error) {
+// drain stops the load, and lets the groups read to the end.
+func (t *trial) drain(ctx context.Context) error {
 	t.each(func(s *session) { s.setSteady(false) })
 	t.awaitHistory(ctx, "waiting for acknowledgements", (*history).checkResolved)
 	for _, topic := range t.topics {
 		if err := t.cluster.appendRecords(ctx, topic, t.partitions, endKey, 1); err != nil {
-			return nil, err
+			return err
 		}
 	}
 	t.awaitHistory(ctx, "reading to the end", func(h *history) error { return h.checkDrained(t.partitions) })
+	return nil
+}
+
+// finish drains the topics, and judges each client.
+func (t *trial) finish(ctx context.Context, sc scenario) ([]outcome, error) {
+	if err := t.drain(ctx); err != nil {
+		return nil, err
+	}
 	return t.judgeEach(ctx, func(c client) guarantees {
 		if sc.changesLeaders {
 			return c.defaults

@@ -6,7 +6,7 @@
 // lines in a check's output appear in the table:
 //
 //	UNSUPPORTED: NAME: REASON    something that this kernel or user cannot run
-//	CLIENT FAULT: NAME: REASON   a client's failure that also happens on Kafka
+//	CLIENT FAULT: NAME: REASON   a client's failure that also happens on Kafka, or a documented restart
 //	replay: COMMAND              a command that repeats only the seed that failed
 //
 // The package's tests require that CI or a part runs every check in the repository.
