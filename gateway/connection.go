@@ -35,7 +35,7 @@ type connection struct {
 	tracked *activity.Conn
 
 	address string        // of the client, for per-address limits
-	user    string        // for whom Server.users counts it, or ""; only the reader touches it
+	user    string        // its key in Server.users, or ""; only the reader touches it
 	account memoryAccount // of its requests; only the reader touches it
 	stopped chan struct{} // closed when no more requests are read
 	readBy  time.Time     // the socket's read deadline, as the reader set it; only the reader touches it

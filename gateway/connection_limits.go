@@ -60,9 +60,9 @@ func (s *Server) Problems() []string {
 	if u := s.totalUsage(); u.Used < u.Max && (!u.Near() || time.Since(s.rejectedAt) > rejectionMemory) {
 		return s.users.problems(s.broker.Catalog().Security)
 	}
-	busiest, most := s.busiestAddress()
+	busiest, fromAddress := s.busiestAddress()
 	switch user, count := s.users.busiest(); {
-	case count > most:
+	case count > fromAddress:
 		busiest = "user " + quote(user)
 	case count > 0:
 		busiest += " (among users, " + quote(user) + ")"

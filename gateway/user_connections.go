@@ -19,7 +19,7 @@ type userConnections struct {
 
 	mu        sync.Mutex
 	open      map[string]int // by user; no zeros, and no clients without a login
-	refused   string         // the user who was last refused, at refusedAt
+	refused   string         // the user that was last refused, at refusedAt
 	refusedAt time.Time
 }
 
@@ -38,7 +38,7 @@ func (u *userConnections) limit(security *catalog.Security) int {
 	return u.total
 }
 
-// hasSeveralUsers also counts the users of certificates and tokens, whom only ACLs name.
+// hasSeveralUsers also counts the users of certificates and tokens, which appear only in ACLs.
 func hasSeveralUsers(s *catalog.Security) bool {
 	first := ""
 	return s.Users.Len() > 1 || slices.ContainsFunc(s.Rules, func(r catalog.Rule) bool {
@@ -98,7 +98,7 @@ func (u *userConnections) problems(security *catalog.Security) []string {
 		quote(u.refused), limit, userConnectionAdvice)}
 }
 
-// countUser counts the connection for the user who has just logged in, if any. At that user's limit,
+// countUser counts the connection for the user that has just logged in, if any. At that user's limit,
 // it sends the same retriable rejection as the other connection limits, because clients take a failed
 // login for final. After an error, the connection must be closed.
 func (c *connection) countUser() error {

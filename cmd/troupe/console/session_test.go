@@ -12,7 +12,7 @@ import (
 	"troupe/partitions/catalog"
 )
 
-// logInReader logs in a new user who may use the topic pets, but only from 127.0.0.0/24.
+// logInReader logs in a new user that may use the topic pets, but only from 127.0.0.0/24.
 func logInReader(t *testing.T, b *troupetest.Broker, console string) *http.Cookie {
 	change(t, b, catalog.PutCredentials{User: "ann", Credentials: credentials("secret")})
 	change(t, b, catalog.PutRules{Rules: []catalog.Rule{{
