@@ -15,7 +15,7 @@ import (
 // Errors: partitions.ErrUnknownTopic, catalog.ErrInvalidName for an internal topic.
 func (r *Router) DeleteTopic(topic id.TopicID, done func(error)) { r.DeleteTopicAs("", topic, done) }
 
-// DeleteTopicAs is DeleteTopic for a user, whom the catalog records.
+// DeleteTopicAs is DeleteTopic with a user for the catalog to record.
 func (r *Router) DeleteTopicAs(user string, topic id.TopicID, done func(error)) {
 	propose := func(err error) {
 		q := &deleteTopicRequest{command: catalog.DeleteTopic{Topic: topic}, done: done}

@@ -4,7 +4,6 @@ import (
 	"bytes"
 	"slices"
 
-	"github.com/twmb/franz-go/pkg/kerr"
 	"github.com/twmb/franz-go/pkg/kmsg"
 
 	"troupe/gateway/protocol"
@@ -13,6 +12,11 @@ import (
 	"troupe/partitions/catalog"
 	"troupe/partitions/id"
 	"troupe/simulation/oracle"
+)
+
+const (
+	errKafkaOutOfOrder     kafkaError = 45
+	errKafkaUnknownTopicID kafkaError = 100
 )
 
 // nameProducerStyle is how a client library treats a name that passes to another topic.
@@ -112,15 +116,15 @@ func (p *nameProducer) produce(b *Broker) {
 			}
 		},
 		done: func(resp kmsg.Response, err error) {
-			if p.busy = false; err == nil {
-				err = kerr.ErrorForCode(result(resp).ErrorCode)
+			if p.busy = false; err == nil && result(resp).ErrorCode != 0 {
+				err = kafkaError(result(resp).ErrorCode)
 			}
 			switch err {
 			case nil:
 				p.sequence, p.batch = p.sequence+1, nil
-			case kerr.UnknownTopicID:
+			case errKafkaUnknownTopicID:
 				p.resolved = false
-			case kerr.OutOfOrderSequenceNumber, kerr.InvalidTimestamp:
+			case errKafkaOutOfOrder, kafkaError(kafkaDatedAhead):
 				p.producer = 0
 			default:
 				p.doubtful = true

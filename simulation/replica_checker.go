@@ -367,10 +367,8 @@ func (l *ReplicaChecker) commit(g *group, r id.Replica, i id.Index, term id.Term
 	switch e.kind {
 	case partitions.EntryGap:
 		g.next = -1
-	case partitions.EntryRename:
-		g.rename(i)
-	case partitions.EntryReuse:
-		g.reuse(i)
+	case partitions.EntryRename, partitions.EntryReuse:
+		g.rename(i, e.kind)
 	case partitions.EntryExpiry:
 		l.world.marks.count(MarkProducersExpired)
 		g.written = append(g.written, written{index: i, expired: e.expiry.Through})

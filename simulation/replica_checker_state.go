@@ -26,18 +26,12 @@ func (g *group) write(i id.Index, h batch.Header) {
 	g.written = append(g.written, written{index: i, header: h})
 }
 
-// rename records a committed EntryRename, after which all sequences start again.
-func (g *group) rename(i id.Index) {
+// rename records a committed EntryRename or EntryReuse, after which sequences may start again.
+func (g *group) rename(i id.Index, kind partitions.EntryType) {
 	clear(g.sequences)
 	clear(g.passed)
-	g.written = append(g.written, written{index: i, renamed: true})
-}
-
-// reuse records a committed EntryReuse, after which each producer may continue at any sequence.
-func (g *group) reuse(i id.Index) {
-	clear(g.sequences)
-	clear(g.passed)
-	g.written = append(g.written, written{index: i, reused: true})
+	renamed := kind == partitions.EntryRename
+	g.written = append(g.written, written{index: i, renamed: renamed, reused: !renamed})
 }
 
 // saved checks that a checkpoint has the newest committed batches of every producer. A replica that

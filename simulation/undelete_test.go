@@ -68,7 +68,7 @@ func TestDeletedTopics(t *testing.T) {
 	for name, test := range map[string]func(*calendar){
 		"come back whole": undeleteWhole, "end waits": deletionEndsWaits, "expire": deletedTopicsExpire,
 		"free a short disk": deletedTopicsFreeDisk, "harm nothing while offline": deletedTopicIsOffline,
-		"are bounded":             deletedTopicsAreBounded, "make room for a replica": deletedTopicsMakeRoom,
+		"are bounded": deletedTopicsAreBounded, "make room for a replica": deletedTopicsMakeRoom,
 		"do not count for health": deletedTopicIsNotReported, "drop no batch under a new name": renameRestartsSequences,
 	} {
 		t.Run(name, func(t *testing.T) { test(newCalendar(t, 0)) })

@@ -5,8 +5,6 @@ import (
 	"strings"
 	"testing"
 
-	"github.com/twmb/franz-go/pkg/kgo"
-
 	"troupe/gateway/client"
 	"troupe/gateway/protocol"
 	"troupe/gateway/troupetest"
@@ -64,10 +62,9 @@ func TestUndeleteReplacesATopic(t *testing.T) {
 	_, err = c.CreateTopic(ctx, "pets", 1, nil)
 	must(t, err)
 	must(t, c.ProduceSync(ctx, &client.Record{Topic: "pets"}))
-	reader, err := kgo.NewClient(kgo.SeedBrokers(b.KafkaAddr()), kgo.ClientID("<b>"), kgo.ConsumeTopics("pets"))
+	member, err := c.Group(ctx, "<b>", []string{"pets"})
 	must(t, err)
-	defer reader.Close()
-	must(t, reader.PollFetches(ctx).Err())
+	must(t, member.Poll(ctx).Err())
 	form := "topic=pets&topic-id=16&name=pets"
 	for _, step := range [][]string{
 		{"", "Take the name back"},

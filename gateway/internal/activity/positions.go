@@ -8,9 +8,9 @@ import (
 	"troupe/partitions/id"
 )
 
-// Kafka's consumers keep their positions by topic name, so an undeletion must know who has fetched another
-// topic under its name. Meters cannot say: they expire while a consumer is paused, and outlive one that
-// shares its key with a producer.
+// Kafka's consumers keep their positions by topic name, so an undeletion must find those that have
+// fetched another topic under its name. Meters do not suffice: they expire while a consumer is paused,
+// and outlive one that shares its key with a producer.
 
 // maxPositions bounds the names of all connections, and maxConnPositions those of one.
 const (

@@ -1,6 +1,7 @@
 package log
 
 import (
+	"cmp"
 	"encoding/binary"
 	"errors"
 	"fmt"
@@ -132,10 +133,6 @@ func describeFrame(f wal.Stretch) dumpedFrame {
 	d.Term, d.AppendTime, d.Synced = e.Term, e.AppendTime, f.Frame.Synced
 	span := func(first, next id.Offset) { d.First, d.Next = &first, &next }
 	switch e.Type {
-	case partitions.EntryEmpty:
-		d.Type = "empty"
-	case partitions.EntryConfiguration:
-		d.Type = "configuration"
 	case partitions.EntryBatch:
 		d.Type = "batch"
 		if h, err := batch.ParseHeader(e.Payload); err == nil {
@@ -161,14 +158,6 @@ func describeFrame(f wal.Stretch) dumpedFrame {
 		if u, err := queues.ParseUpdate(e.Payload); err == nil {
 			d.Queue = &dumpedQueue{ID: u.Queue, Change: u.String()}
 		}
-	case partitions.EntryExpiry:
-		d.Type = "producer expiry"
-	case partitions.EntryRedate:
-		d.Type = "redate"
-	case partitions.EntryRename:
-		d.Type = "rename"
-	case partitions.EntryReuse:
-		d.Type = "reuse"
 	case partitions.EntryLogStart:
 		d.Type = "log start"
 		if len(e.Payload) == 8 {
@@ -191,9 +180,16 @@ func describeFrame(f wal.Stretch) dumpedFrame {
 			d.Tier = tierSummaryOf(state)
 		}
 	default:
-		d.Type = fmt.Sprintf("type %d", e.Type)
+		d.Type = cmp.Or(plainEntries[e.Type], fmt.Sprintf("type %d", e.Type))
 	}
 	return d
+}
+
+// plainEntries names the types of entries whose payload is not shown.
+var plainEntries = map[partitions.EntryType]string{
+	partitions.EntryEmpty: "empty", partitions.EntryConfiguration: "configuration",
+	partitions.EntryExpiry: "producer expiry", partitions.EntryRedate: "redate",
+	partitions.EntryRename: "rename", partitions.EntryReuse: "reuse",
 }
 
 // row returns the frame as a table row.

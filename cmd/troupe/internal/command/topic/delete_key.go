@@ -159,10 +159,10 @@ func (d *keyDeletion) printCompaction(s *cli.Session) {
 	case compactionStarted:
 		fmt.Fprintln(s.Problems, "started the compaction that removes the key's old values")
 	case compactionDeferred:
-		fmt.Fprintf(s.Problems, "the key's old values are still readable, because min.compaction.lag.ms or an open "+
+		fmt.Fprintf(s.Hints(s.Problems), "the key's old values are still readable, because min.compaction.lag.ms or an open "+
 			"transaction delays their compaction; run `troupe topic compact %s` when that has ended\n", d.Topic)
 	case compactionNotAuthorized:
-		fmt.Fprintf(s.Problems, "the key's old values are still readable, because starting a compaction needs the alter "+
+		fmt.Fprintf(s.Hints(s.Problems), "the key's old values are still readable, because starting a compaction needs the alter "+
 			"permission on the topic; ask a user who has it to run `troupe topic compact %s`\n", d.Topic)
 	}
 }
