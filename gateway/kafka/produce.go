@@ -1,6 +1,7 @@
 package kafka
 
 import (
+	"cmp"
 	"errors"
 	"fmt"
 	"time"
@@ -129,6 +130,9 @@ func (s *Session) produce(c *call, r *kmsg.ProduceRequest) {
 			if err == nil && r.TransactionID != nil && seen.Level < catalog.Transactions {
 				err = c.staleErr // the level may have risen, and clients do not retry an invalid batch
 			}
+			if err != nil {
+				s.streams.missed(name, req.Partitions[j].Partition, req.Partitions[j].Records, err)
+			}
 			p.append(topic, err, &req.Partitions[j], &result.Partitions[j])
 		}
 	}
@@ -173,11 +177,10 @@ func (p *produceCall) append(topic *catalog.Topic, err error, req *kmsg.ProduceR
 	}
 	partition := id.Partition{Topic: topic.ID, Number: req.Partition}
 	sequences := sequenceRangeOf(partition, header)
+	stream := p.session.streams.get(string(topic.Name), req.Partition, header.Producer)
 	if p.request.Acks != 0 { // a client with acks=0 would not learn of the error
-		if err := p.session.redirector.admit(partition, header, p.elapsed); err != nil {
-			if errors.Is(err, errWouldOvertake) {
-				p.session.end(err)
-			}
+		if err := p.checkOrder(stream, topic, partition, header); err != nil {
+			stream.completed(topic.ID, err)
 			err = p.session.batchFailed(sequences, err)
 			result.LogStartOffset = -1
 			p.reject(result, p.code(err), err)
@@ -187,7 +190,9 @@ func (p *produceCall) append(topic *catalog.Topic, err error, req *kmsg.ProduceR
 	next := p.batch(partition, req.Records, header)
 	next.Produce.Renamed, next.Produce.Reused = p.seen.Renamed(topic), topic.Reused
 	fence, transactional := next.Fence, header.Transactional()
+	stream.protect(&next)
 	next.Done = func(a partitions.ProduceAnswer) {
+		stream.completed(topic.ID, a.Err)
 		result.LogStartOffset = int64(a.LogStart)
 		if a.Err != nil {
 			a.Err = p.session.batchFailed(sequences, a.Err)
@@ -208,6 +213,20 @@ func (p *produceCall) append(topic *catalog.Topic, err error, req *kmsg.ProduceR
 		return
 	}
 	p.session.pipeline.AppendWithin(p.quota, next)
+}
+
+// checkOrder returns an error if the client must send a batch again, or to another broker. It closes the
+// connection if nothing else keeps later batches behind that one.
+func (p *produceCall) checkOrder(stream *produceStream, t *catalog.Topic, to id.Partition, h batch.Header) error {
+	err := stream.admit(t, &h, p.request.Version < topicIDsFrom)
+	closes := err != nil && !h.Idempotent()
+	if !errors.Is(err, errNameMoved) {
+		err = cmp.Or(p.session.redirector.admit(to, h, p.elapsed), err)
+	}
+	if closes || errors.Is(err, errWouldOvertake) {
+		p.session.end(err)
+	}
+	return err
 }
 
 // authorizeTransaction returns an error and its code if the request may not have transactional batches.

@@ -19,13 +19,15 @@ func TestBatchBehindRetriableFailure(t *testing.T) {
 	}
 	gap, unknown := partitions.ErrOutOfOrderSequence, attempt{1, partitions.ErrOutcomeUnknown, codeRequestTimedOut}
 	for name, attempts := range map[string][]attempt{
-		"lost quorum": {unknown, {2, gap, codeNotLeader}, {3, gap, codeNotLeader}, {1, nil, codeNone}, {2, nil, codeNone}},
-		"twice":       {unknown, {2, gap, codeNotLeader}, unknown, {2, gap, codeNotLeader}},
-		"redirect":    {{1, exchange.ErrRedirect, codeNotLeader}, {2, gap, codeNotLeader}},
-		"full disk":   {{1, partitions.ErrDiskFull, codeStorageError}, {2, gap, codeNotLeader}},
-		"no retry":    {unknown, {2, gap, codeNotLeader}, {2, gap, codeOutOfOrderSequence}},
-		"skipped":     {unknown, {3, gap, codeOutOfOrderSequence}},
-		"final error": {{1, partitions.ErrBatchTooLarge, codeMessageTooLarge}, {2, gap, codeOutOfOrderSequence}},
+		"lost quorum":    {unknown, {2, gap, codeNotLeader}, {3, gap, codeNotLeader}, {1, nil, codeNone}, {2, nil, codeNone}},
+		"any sequence":   {unknown, {2, nil, codeNotLeader}, {3, nil, codeNotLeader}, {1, nil, codeNone}, {2, nil, codeNone}},
+		"known producer": {{0, nil, codeNone}, unknown, {2, gap, codeNotLeader}, {3, gap, codeNotLeader}},
+		"twice":          {unknown, {2, gap, codeNotLeader}, unknown, {2, gap, codeNotLeader}},
+		"redirect":       {{1, exchange.ErrRedirect, codeNotLeader}, {2, gap, codeNotLeader}},
+		"full disk":      {{1, partitions.ErrDiskFull, codeStorageError}, {2, gap, codeNotLeader}},
+		"no retry":       {unknown, {2, gap, codeNotLeader}, {2, gap, codeOutOfOrderSequence}},
+		"skipped":        {unknown, {3, gap, codeOutOfOrderSequence}},
+		"final error":    {{1, partitions.ErrBatchTooLarge, codeMessageTooLarge}, {2, gap, codeOutOfOrderSequence}},
 	} {
 		b := &deferring{stubBroker: newStubBroker(t, nil)}
 		s, shared, frames := newTestSession(b)

@@ -52,6 +52,7 @@ type Session struct {
 
 	redirector *redirector
 	gaps       sequenceGaps
+	streams    produceStreams
 
 	fetchSessions *FetchSessions
 	attached      attachedSessions

@@ -14,6 +14,7 @@ import (
 	"troupe/gateway/client"
 	"troupe/gateway/troupetest"
 	"troupe/partitions/batch"
+	"troupe/partitions/id"
 	"troupe/simulation/testenv"
 )
 
@@ -44,6 +45,48 @@ func (a accident) fill(records int) {
 	}
 }
 
+// write sends one record to orders, or from version 13 on to a topic ID. Sequence -1 turns idempotence off.
+func (a accident) write(roundTrip func(kmsg.Request) kmsg.Response, version int16, topic [16]byte, sequence int32,
+	offset int64, want error) {
+	a.Helper()
+	builder := batch.NewBuilder(batch.None)
+	builder.Append(1<<40, nil, nil, nil)
+	records, _ := builder.Build(id.Producer(min(sequence, 0)|1), int16(min(sequence, 0)), sequence)
+	got := roundTrip(&kmsg.ProduceRequest{Version: version, Acks: -1, TimeoutMillis: 30_000, Topics: []kmsg.ProduceRequestTopic{
+		{Topic: "orders", TopicID: topic, Partitions: []kmsg.ProduceRequestTopicPartition{{Records: records}}},
+	}}).(*kmsg.ProduceResponse).Topics[0].Partitions[0]
+	if err := kerr.ErrorForCode(got.ErrorCode); !errors.Is(err, want) || got.BaseOffset != offset {
+		a.Fatalf("got offset %d (%v), want %d (%v)", got.BaseOffset, err, offset, want)
+	}
+}
+
+// librdkafka takes the success of a batch for that of all earlier ones.
+func TestBatchDoesNotOvertakeOneForTheMissingTopic(t *testing.T) {
+	a := newAccident(t)
+	send, none := dialKafka(t, a.broker).roundTrip, [16]byte{}
+	a.write(send, 10, none, 0, 0, nil)
+	a.ok(a.c.DeleteTopic(a.ctx, "orders"))
+	a.write(send, 10, none, 1, -1, kerr.UnknownTopicOrPartition)
+	a.ok(a.c.CreateTopic(a.ctx, "orders", 1, nil))
+	a.write(send, 10, none, 2, -1, kerr.UnknownTopicOrPartition)
+	a.write(send, 10, none, 3, -1, kerr.NotLeaderForPartition)
+	for n := range int32(3) {
+		a.write(send, 10, none, 1+n, int64(n), nil)
+	}
+}
+
+func TestProducerLearnsThePartitionCountOfAnUndeletedTopic(t *testing.T) {
+	a := newAccident(t)
+	send, none := dialKafka(t, a.broker).roundTrip, [16]byte{}
+	a.write(send, 10, none, -1, 0, nil)
+	a.ok(a.c.DeleteTopic(a.ctx, "orders"))
+	a.ok(a.c.CreateTopic(a.ctx, "orders", 2, nil))
+	a.write(send, 10, none, -1, 0, nil)
+	a.ok(a.c.UndeleteTopic(a.ctx, client.UndeleteTopicRequest{Topic: "orders", Replace: true}))
+	a.write(send, 10, none, -1, -1, kerr.UnknownTopicOrPartition)
+	a.write(dialKafka(t, a.broker).roundTrip, 10, none, -1, 1, nil)
+}
+
 // One idempotent producer counts its sequences by name, as Java and librdkafka do.
 func TestKafkaIDOfAFormerNameReachesNothing(t *testing.T) {
 	a := newAccident(t)
@@ -54,21 +97,14 @@ func TestKafkaIDOfAFormerNameReachesNothing(t *testing.T) {
 	}
 	write := func(topic [16]byte, sequence int32, offset int64, want error) {
 		t.Helper()
-		builder := batch.NewBuilder(batch.None)
-		builder.Append(1<<40, nil, nil, nil)
-		records, _ := builder.Build(1, 0, sequence)
-		got := conn.roundTrip(&kmsg.ProduceRequest{Version: 13, Acks: -1, TimeoutMillis: 30_000, Topics: []kmsg.ProduceRequestTopic{
-			{TopicID: topic, Partitions: []kmsg.ProduceRequestTopicPartition{{Records: records}}},
-		}}).(*kmsg.ProduceResponse).Topics[0].Partitions[0]
-		if err := kerr.ErrorForCode(got.ErrorCode); !errors.Is(err, want) || got.BaseOffset != offset {
-			t.Fatalf("got offset %d (%v), want %d (%v)", got.BaseOffset, err, offset, want)
-		}
+		a.write(conn.roundTrip, 13, topic, sequence, offset, want)
 	}
 	first := lookUp("orders")
 	write(first, 0, 0, nil)
 	a.fill(1)
 	a.recreate()
 	second := lookUp("orders")
+	write(second, 1, -1, kerr.UnknownTopicOrPartition) // it could have overtaken the batch before
 	write(second, 1, 0, nil)
 	a.ok(a.c.UndeleteTopic(a.ctx, client.UndeleteTopicRequest{Topic: "orders", Replace: true, KeepAs: "aside"}))
 	write(second, 2, -1, kerr.UnknownTopicID)

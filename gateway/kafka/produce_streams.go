@@ -1,0 +1,129 @@
+package kafka
+
+import (
+	"errors"
+	"fmt"
+	"hash/maphash"
+	"sync/atomic"
+
+	"troupe/gateway/exchange"
+	"troupe/partitions"
+	"troupe/partitions/batch"
+	"troupe/partitions/catalog"
+	"troupe/partitions/id"
+)
+
+// A partition that does not know a producer accepts any sequence, so sequences do not keep its first
+// batches in order. That is the case whenever a name passes to another topic. If batch n fails and n+1 is
+// then stored, librdkafka reports n as delivered too, and its records are lost.
+//
+// So a connection follows each producer's batches by topic name. It rejects those that were sent behind
+// a failed one, or behind one for another topic, until the client goes back and retries.
+
+// maxProduceStreams bounds each of the two generations in produceStreams.
+const maxProduceStreams = 8192
+
+// errNameMoved makes clients refresh their metadata, and retry.
+var errNameMoved = fmt.Errorf("the name has passed to another topic; retry: %w", partitions.ErrUnknownTopic)
+
+// produceStreams belongs to the goroutine that executes requests. When current is full, it replaces
+// previous. The zero value is empty.
+type produceStreams struct{ current, previous map[streamKey]*produceStream }
+
+type streamKey struct {
+	name      uint64 // a hash, so that names of missing topics take no memory
+	producer  id.Producer
+	partition int64
+}
+
+var streamSeed = maphash.MakeSeed()
+
+// produceStream describes the last batch of one producer for one topic name and partition number.
+type produceStream struct {
+	topic      id.TopicID   // 0 if the partition did not exist
+	reused     id.Timestamp // as in catalog.Topic
+	partitions int          // of the last topic that existed
+	next       int32        // the sequence after the batch, or -1 before the first
+	epoch      int16
+
+	// Completions set these, on any goroutine.
+	failed   atomic.Bool   // a batch has failed since the client last went back
+	storedIn atomic.Uint64 // the ID of the topic that has stored a batch, and so checks the sequences
+}
+
+func (all *produceStreams) get(name string, partition int32, producer id.Producer) *produceStream {
+	key := streamKey{maphash.String(streamSeed, name), producer, int64(partition)}
+	s := all.current[key]
+	if s != nil {
+		return s
+	}
+	if s = all.previous[key]; s == nil {
+		s = &produceStream{next: -1}
+	}
+	if all.current == nil || len(all.current) == maxProduceStreams {
+		all.current, all.previous = map[streamKey]*produceStream{}, all.current
+	}
+	all.current[key] = s
+	return s
+}
+
+// missed records a batch that has failed with err before it reached a partition.
+func (all *produceStreams) missed(name string, partition int32, records []byte, err error) {
+	if h, invalid := batch.ParseHeader(records); invalid == nil && h.Idempotent() && isRetried(err) {
+		s := all.get(name, partition, h.Producer)
+		s.topic, s.epoch, s.next = 0, h.Epoch, batch.NextSequence(h.LastSequence(), 1)
+	}
+}
+
+func isRetried(err error) bool {
+	return exchange.Retriable(err) || errors.Is(err, partitions.ErrUnknownTopic)
+}
+
+// admit records a batch for a topic, and returns an error if it must not be queued. byName is set if
+// the request has no topic ID. Nothing else would tell such a client that an undeleted topic has
+// another partition count, so it would keep sending keys to the wrong partitions.
+func (s *produceStream) admit(t *catalog.Topic, h *batch.Header, byName bool) error {
+	moved := s.topic != t.ID || s.reused != t.Reused
+	resized := byName && t.Reused != 0 && s.partitions != 0 && s.partitions != len(t.Partitions)
+	follows := h.Idempotent() && s.next >= 0 && h.Epoch == s.epoch &&
+		(h.FirstSequence == s.next || moved && h.FirstSequence > s.next)
+	s.topic, s.reused, s.partitions = t.ID, t.Reused, len(t.Partitions)
+	s.epoch, s.next = h.Epoch, batch.NextSequence(h.LastSequence(), 1)
+	if moved {
+		s.storedIn.Store(0)
+	}
+	switch {
+	case moved && (follows || resized):
+		return errNameMoved
+	case !follows:
+		s.failed.Store(false)
+	case s.blocked(t.ID):
+		return errBehindFailure
+	}
+	return nil
+}
+
+func (s *produceStream) blocked(topic id.TopicID) bool {
+	return s.failed.Load() && s.storedIn.Load() != uint64(topic)
+}
+
+// protect repeats admit's check when a batch is sent, because the one before may fail in between.
+func (s *produceStream) protect(a *exchange.Append) {
+	if topic := a.Partition.Topic; !a.Fence && s.storedIn.Load() != uint64(topic) {
+		a.Guard = func(id.Node) error {
+			if s.blocked(topic) {
+				return exchange.ErrRedirect
+			}
+			return nil
+		}
+	}
+}
+
+// completed records the outcome of a batch that was passed to admit.
+func (s *produceStream) completed(topic id.TopicID, err error) {
+	if err == nil {
+		s.storedIn.Store(uint64(topic))
+	} else if isRetried(err) {
+		s.failed.Store(true)
+	}
+}
