@@ -146,7 +146,8 @@ func TestFaultsAreListed(t *testing.T) {
 }
 
 func TestCompactionCanBeForced(t *testing.T) {
-	out := execute(t, "--seed", "0", "--nodes", "1", "--length", "1s", "--compaction", "always", "--check-determinism", "-v")
+	out := execute(t, "--seed", "0", "--nodes", "1", "--length", "1s", "--compaction", "always", "--check-determinism", "-v",
+		"--undelete", "never") // it could delete the compacted topic
 	if !strings.Contains(out, "Compaction:true") || strings.Contains(out, " compacted 0,") {
 		t.Errorf("nothing was compacted:\n%s", out)
 	}

@@ -181,6 +181,7 @@ type unobserved interface {
 	exchange.SchemaStore
 	exchange.TierAdmin
 	exchange.Undeleter
+	DeleteTopicAs(user string, topic id.TopicID, done func(error))
 }
 
 // RouterObserver is the observer of a production router. It hides none of its optional interfaces.
