@@ -87,7 +87,7 @@ func (v *visit) changeDeletedTopic() error {
 		return v.redirect(p.Path + "?done=undeleted")
 	}
 	t := v.broker.Catalog().Topics.At(resp.TopicID)
-	p.ReplacedPath, p.Caveats = topicPath(resp.Replaced), loss.CopyCaveats(t == nil || t.Compacted())
+	p.ReplacedPath, p.Caveats = topicPath(resp.Replaced), append(loss.CopyCaveats(t == nil || t.Compacted()), loss.ClientAdvice)
 	p.CopyCommand = loss.CopyCommand(resp.Replaced, resp.Topic, v.brokerFlag())
 	return v.show("undeleted", &pageData{Title: "Topic undeleted", Section: "topics", Data: p})
 }

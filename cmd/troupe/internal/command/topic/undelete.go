@@ -29,7 +29,7 @@ A running producer usually creates a deleted topic again within seconds. With --
 another name in the same step, and keeps its records. The command prints how to copy them over.
 
 If another topic has had the name, running consumers could continue at their positions in that one. The
-command then names them and stops. Stop them, undelete, and start them again. Producers can keep running.
+command then names them and stops. Stop them, undelete, and start them again. Most producers can keep running.
 
 ACLs and schema subjects go by name, so they do not follow a topic to a new one. The command stops if
 users could read either topic who could not before.`,
@@ -84,6 +84,9 @@ func printUndeleted(ctx context.Context, s *cli.Session, broker *client.Client, 
 	}
 	if err := s.Resultf(result, "%s\n", text); err != nil {
 		return err
+	}
+	if done.Replaced != "" {
+		s.Statusf("%s", loss.ClientAdvice)
 	}
 	if done.Topic != req.Topic {
 		s.Statusf("A Kafka consumer of %s that has run since the deletion can skip the first records of a new topic "+
