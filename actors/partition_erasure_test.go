@@ -149,3 +149,29 @@ func TestEmptiedLogsCompareEqualAndServe(t *testing.T) {
 		t.Errorf("the new leader serves the offsets %v", got)
 	}
 }
+
+func TestRequestedPassErasesOldValuesUnderWrites(t *testing.T) {
+	c := newCompactingCluster(t, "min.cleanable.dirty.ratio=1")
+	c.put(0, 1, "private")
+	c.put(0, 1, "public")
+	slow := c.pools[c.followers()[0]]
+	slow.stalled = true
+	if a := c.force(c.brokers[0]); a.Err != nil {
+		t.Fatal(a.Err)
+	}
+	write := func(seconds int) {
+		for range seconds {
+			c.put(1, 2, "public")
+			c.pass(time.Second)
+		}
+	}
+	write(10)
+	slow.release()
+	write(35)
+	if n := c.copies("private"); n > 0 {
+		t.Errorf("%d files still have the old value", n)
+	}
+	end := c.state().End
+	write(40)
+	c.wantEnd(0, end, "a request causes at most two passes")
+}

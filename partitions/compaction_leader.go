@@ -34,6 +34,7 @@ type compactionLeader struct {
 	comparisons   comparisonHold
 
 	followers []followerEnd
+	followUp  followUp
 }
 
 // comparisonHold limits how long comparisons of replicas postpone compaction. Otherwise a client that
@@ -217,6 +218,7 @@ func (c *compactor) polled(replica id.Replica, end id.Offset) {
 // plan starts the search for a new point, if one may be due.
 func (c *compactor) plan(now Moment, agreed bool) {
 	l, s := &c.leader, c.options.Settings.Compaction
+	followUpEnd := l.followUp.due(now.Elapsed, &c.applied, s.MinLag)
 	switch {
 	case !s.Enabled:
 		c.respond(l.requests, ErrNotCompacted)
@@ -246,6 +248,9 @@ func (c *compactor) plan(now Moment, agreed bool) {
 	}
 	p.purges = p.purged > point.Purged && c.manifest.Purges(p.purged)
 	due := p.dirty.from < p.stable && (p.now >= l.next.time || p.logBytes >= l.next.logBytes || c.log.first != l.first)
+	if followUpEnd > 0 && len(p.requests) == 0 {
+		due, p.followsUp, p.stable = true, true, followUpEnd
+	}
 	if due || p.purges || len(p.requests) > 0 {
 		started := p
 		l.first, l.next = c.log.first, planTrigger{}
@@ -274,6 +279,12 @@ func (c *compactor) planned(p *CompactionPlan, err error, now Moment) {
 		l.next = planTrigger{}
 		return
 	}
+	if p.followsUp {
+		l.next = planTrigger{} // the plan has ignored newer records
+		if p.through == 0 {
+			l.followUp = followUp{}
+		}
+	}
 	if p.Proposes() {
 		point := c.currentPoint()
 		point.Through, point.Purged = max(point.Through, p.through), max(point.Purged, p.purged)
@@ -300,6 +311,9 @@ func (c *compactor) proposePoint(point CompactionPoint, requests []Request, now 
 // pointApplied responds to the requests that waited for the EntryCompaction at index.
 func (c *compactor) pointApplied(index id.Index) {
 	if l := &c.leader; l.proposal != nil && l.proposal.index == index {
+		if len(l.proposal.requests) > 0 {
+			l.followUp = followUp{through: c.applied.compaction.Through}
+		}
 		c.respond(l.proposal.requests, nil)
 		l.proposal = nil
 	}

@@ -36,6 +36,8 @@ type CompactionPlan struct {
 	purged   id.Offset    // how far tombstones may be removed
 	purges   bool         // raising Purged that far would remove a tombstone
 	redated  redatePoint
+	// followsUp forces a pass as requests do. See followUp.
+	followsUp bool
 
 	through id.Offset // found, or 0
 	next    planTrigger
@@ -76,7 +78,7 @@ func (p *CompactionPlan) Run(log Log) error {
 		return nil // plan again as soon as the stable offset has passed it
 	}
 	deadline := after(oldest.time, s.MaxLag)
-	forced := len(p.requests) > 0 || p.now >= deadline
+	forced := len(p.requests) > 0 || p.followsUp || p.now >= deadline
 	if missing := p.missingBytes(total); missing > 0 && !forced {
 		p.next = planTrigger{deadline, p.logBytes + missing}
 		return nil
@@ -160,7 +162,7 @@ func (p *CompactionPlan) eligible(log Log, b loggedBatch) (bool, error) {
 	switch age := max(0, int64(p.now-b.time)); {
 	case age < p.Settings.MinLag || b.next > p.stable:
 		return false, nil
-	case len(p.requests) > 0 || age >= p.Settings.grace():
+	case len(p.requests) > 0 || p.followsUp || age >= p.Settings.grace():
 		return true, nil
 	}
 	following, err := StoreOf(log).BytesFrom(b.index + 1)
