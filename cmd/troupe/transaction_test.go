@@ -24,7 +24,7 @@ func TestTransactions(t *testing.T) {
 	broker := startBroker(t).Gateway
 	for name, test := range map[string]func(*testing.T, transactionTest){
 		"commit": testProduceTransaction, "open": testOpenTransaction, "input": testTransactionInput,
-		"errors": testTransactionErrors,
+		"errors": testTransactionErrors, "trim": testTrimAfterTransaction,
 	} {
 		t.Run(name, func(t *testing.T) {
 			t.Parallel()
@@ -78,6 +78,21 @@ func testProduceTransaction(t *testing.T, c transactionTest) {
 	c.run("", "transaction abort import", cli.ExitFailed)
 	c.prints("consume commit --until end", "a\nb\nc\n")
 	c.run("", "topic trim commit --before 5 --dry-run", cli.ExitOK)
+}
+
+// A segment leaves the disk only if the log start passes its markers too.
+func testTrimAfterTransaction(_ *testing.T, c transactionTest) {
+	const trim = "topic trim trim --before end"
+	c.run("a\nb\n", "produce trim --transaction trim", cli.ExitOK)
+	c.prints("consume trim -n 2", "a\nb\n")
+	c.run("", trim+" --output json", cli.ExitOK, `"log_start": 3`, `"high_watermark": 3`, `"deleted": 2`)
+
+	c.run("c\n", "produce trim --transaction trim", cli.ExitOK)
+	c.prints("consume trim -n 1", "c\n")
+	c.run("", "group reset trimmed --topic trim --to 4", cli.ExitOK)
+	c.run("", trim, cli.ExitOK, "group trimmed needs", "--partition 0 --before 5", "RECORDS 0 3 4 1")
+	c.run("", "group delete trimmed", cli.ExitOK)
+	c.run("", trim, cli.ExitOK, "RECORDS 0 4 5 0")
 }
 
 func testOpenTransaction(t *testing.T, c transactionTest) {

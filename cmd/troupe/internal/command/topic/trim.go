@@ -83,6 +83,7 @@ type trimmedPartition struct {
 	Start     id.Offset `json:"log_start"`
 	End       id.Offset `json:"high_watermark"`
 	Deleted   id.Offset `json:"deleted"`
+	tail      id.Offset // markers and aborted records just below Start, which Deleted omits
 }
 
 // trimTopic resolves each partition's new log start offset, and deletes the records before it.
@@ -102,9 +103,14 @@ func trimTopic(ctx context.Context, s *cli.Session, broker *client.Client, topic
 	if err := loss.Settings(described).CheckUnprotected(); err != nil {
 		return view.Refusal(err)
 	}
+	var tails map[int32]id.Offset
+	if at.Kind == position.End {
+		tails = trimmableTails(ctx, s, broker, topic, found)
+	}
 	report, starts := []trimmedPartition{}, map[int32]id.Offset{}
 	for _, p := range found {
-		start := p.Offset
+		tail := tails[p.Partition]
+		start := p.Offset + tail
 		if at.Kind == position.Offset {
 			start = at.Offset
 		}
@@ -117,7 +123,7 @@ func trimTopic(ctx context.Context, s *cli.Session, broker *client.Client, topic
 		}
 		start = max(start, p.LogStart)
 		starts[p.Partition] = start
-		report = append(report, trimmedPartition{p.Partition, p.LogStart, start, p.LogEnd, start - p.LogStart})
+		report = append(report, trimmedPartition{p.Partition, p.LogStart, start, p.LogEnd, start - p.LogStart, tail})
 	}
 	sparse := slices.ContainsFunc(described.Partitions, func(p protocol.DescribedPartition) bool {
 		return p.Compaction != nil && p.Compaction.End > p.LogStart
@@ -147,7 +153,7 @@ func countTrimmed(described *protocol.DescribeTopicResponse, report []trimmedPar
 	for i := range report {
 		r := &report[i]
 		if int(r.Partition) < len(described.Partitions) {
-			r.Deleted = id.Offset(described.Partitions[r.Partition].Gaps.Count(r.Before, r.Start))
+			r.Deleted = id.Offset(described.Partitions[r.Partition].Gaps.Count(r.Before, r.Start-r.tail))
 		}
 		sum += int64(r.Deleted)
 	}
