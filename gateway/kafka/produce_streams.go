@@ -40,11 +40,11 @@ var streamSeed = maphash.MakeSeed()
 
 // produceStream describes the last batch of one producer for one topic name and partition number.
 type produceStream struct {
-	topic      id.TopicID   // 0 if the partition did not exist
-	reused     id.Timestamp // as in catalog.Topic
-	partitions int          // of the last topic that existed
-	next       int32        // the sequence after the batch, or -1 before the first
-	epoch      int16
+	topic  id.TopicID   // 0 if the partition did not exist
+	reused id.Timestamp // as in catalog.Topic
+	next   int32        // the sequence after the batch
+	epoch  int16
+	used   bool // there was a batch
 
 	// Completions set these, on any goroutine.
 	failed   atomic.Bool   // a batch has failed since the client last went back
@@ -58,7 +58,7 @@ func (all *produceStreams) get(name string, partition int32, producer id.Produce
 		return s
 	}
 	if s = all.previous[key]; s == nil {
-		s = &produceStream{next: -1}
+		s = new(produceStream)
 	}
 	if all.current == nil || len(all.current) == maxProduceStreams {
 		all.current, all.previous = map[streamKey]*produceStream{}, all.current
@@ -71,7 +71,7 @@ func (all *produceStreams) get(name string, partition int32, producer id.Produce
 func (all *produceStreams) missed(name string, partition int32, records []byte, err error) {
 	if h, invalid := batch.ParseHeader(records); invalid == nil && h.Idempotent() && isRetried(err) {
 		s := all.get(name, partition, h.Producer)
-		s.topic, s.epoch, s.next = 0, h.Epoch, batch.NextSequence(h.LastSequence(), 1)
+		s.topic, s.epoch, s.next, s.used = 0, h.Epoch, batch.NextSequence(h.LastSequence(), 1), true
 	}
 }
 
@@ -80,20 +80,20 @@ func isRetried(err error) bool {
 }
 
 // admit records a batch for a topic, and returns an error if it must not be queued. byName is set if
-// the request has no topic ID. Nothing else would tell such a client that an undeleted topic has
+// the request has no topic ID. Nothing else would tell such a client that an undeleted topic may have
 // another partition count, so it would keep sending keys to the wrong partitions.
 func (s *produceStream) admit(t *catalog.Topic, h *batch.Header, byName bool) error {
 	moved := s.topic != t.ID || s.reused != t.Reused
-	resized := byName && t.Reused != 0 && s.partitions != 0 && s.partitions != len(t.Partitions)
-	follows := h.Idempotent() && s.next >= 0 && h.Epoch == s.epoch &&
+	undeleted := byName && t.Reused != 0 && s.used
+	follows := h.Idempotent() && s.used && h.Epoch == s.epoch &&
 		(h.FirstSequence == s.next || moved && h.FirstSequence > s.next)
-	s.topic, s.reused, s.partitions = t.ID, t.Reused, len(t.Partitions)
+	s.topic, s.reused, s.used = t.ID, t.Reused, true
 	s.epoch, s.next = h.Epoch, batch.NextSequence(h.LastSequence(), 1)
 	if moved {
 		s.storedIn.Store(0)
 	}
 	switch {
-	case moved && (follows || resized):
+	case moved && (follows || undeleted):
 		return errNameMoved
 	case !follows:
 		s.failed.Store(false)

@@ -83,7 +83,10 @@ const (
 // produceCode is code for a batch that its partition has rejected.
 func (c *call) produceCode(err error, transactional bool) int16 {
 	code := c.code(err)
-	if transactional && code == codeInvalidTransactionState && c.version >= produceAbortableVersion {
+	// A partition does not know the producer if its topic took the name during the transaction. After
+	// UNKNOWN_PRODUCER_ID, Java can neither commit nor abort if it has further batches in flight.
+	if transactional && (code == codeInvalidTransactionState || code == codeUnknownProducer) &&
+		c.version >= produceAbortableVersion {
 		return codeTransactionAbortable
 	}
 	return code

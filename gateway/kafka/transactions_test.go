@@ -376,3 +376,11 @@ func TestEpochEndsBehindMarkersAndAbortedRecords(t *testing.T) {
 		}
 	}
 }
+
+func TestTransactionThatContinuesInAnotherTopicCanAbort(t *testing.T) {
+	s, _, _ := newTestSession(newStubBroker(t, nil))
+	c := &call{session: s, api: &produceAPI, version: produceAddsVersion}
+	if got := c.produceCode(partitions.ErrUnknownProducer, true); got != codeTransactionAbortable {
+		t.Errorf("got code %d, want %d", got, codeTransactionAbortable)
+	}
+}

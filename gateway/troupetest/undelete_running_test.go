@@ -80,7 +80,7 @@ func TestProducerLearnsThePartitionCountOfAnUndeletedTopic(t *testing.T) {
 	send, none := dialKafka(t, a.broker).roundTrip, [16]byte{}
 	a.write(send, 10, none, -1, 0, nil)
 	a.ok(a.c.DeleteTopic(a.ctx, "orders"))
-	a.ok(a.c.CreateTopic(a.ctx, "orders", 2, nil))
+	a.ok(a.c.CreateTopic(a.ctx, "orders", 1, nil)) // the broker cannot know which count the client has
 	a.write(send, 10, none, -1, 0, nil)
 	a.ok(a.c.UndeleteTopic(a.ctx, client.UndeleteTopicRequest{Topic: "orders", Replace: true}))
 	a.write(send, 10, none, -1, -1, kerr.UnknownTopicOrPartition)
