@@ -47,7 +47,9 @@ func TestCopiesOfDeletedTopicsYield(t *testing.T) {
 	if reads != 4 {
 		t.Errorf("%d reads beside a live copy, want 4", reads)
 	}
-	if now += yieldTime; !p.admits(true, true, now) || !p.admits(true, true, now) {
-		t.Error("a deleted topic waits for nothing")
+	for range 2 {
+		if !p.admits(true, true, now+yieldTime) {
+			t.Error("a deleted topic waits for nothing")
+		}
 	}
 }
