@@ -187,6 +187,9 @@ func invalidTopicName(name string) bool {
 // topic describes a topic and the leaders of its partitions.
 func (s *Session) topic(r *kmsg.MetadataRequest, t *catalog.Topic, view View) kmsg.MetadataResponseTopic {
 	result := kmsg.NewMetadataResponseTopic()
+	if t.Reused != 0 {
+		s.stale.learn(t, s.cfg.Broker.Now().Time)
+	}
 	name := string(t.Name)
 	result.Topic, result.TopicID, result.IsInternal = &name, topicUUID(view.Cluster, t), exchange.Internal(t)
 	if r.IncludeTopicAuthorizedOperations {

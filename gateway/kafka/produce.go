@@ -218,7 +218,11 @@ func (p *produceCall) append(topic *catalog.Topic, err error, req *kmsg.ProduceR
 // checkOrder returns an error if the client must send a batch again, or to another broker. It closes the
 // connection if nothing else keeps later batches behind that one.
 func (p *produceCall) checkOrder(stream *produceStream, t *catalog.Topic, to id.Partition, h batch.Header) error {
-	err := stream.admit(t, &h, p.request.Version < topicIDsFrom)
+	byName := p.request.Version < topicIDsFrom
+	err := stream.admit(t, &h, byName)
+	if byName && t.Reused != 0 && p.session.stale.suspects(p.seen.State, t, h.Idempotent(), p.now) {
+		err = errNameMoved
+	}
 	closes := err != nil && !h.Idempotent()
 	if !errors.Is(err, errNameMoved) {
 		err = cmp.Or(p.session.redirector.admit(to, h, p.elapsed), err)

@@ -53,6 +53,7 @@ type Session struct {
 	redirector *redirector
 	gaps       sequenceGaps
 	streams    produceStreams
+	stale      staleMetadata
 
 	fetchSessions *FetchSessions
 	attached      attachedSessions
@@ -81,6 +82,7 @@ func NewSession(t exchange.ConnConfig, l Protocol) *Session {
 		backlog: exchange.NewBacklog(t.Broker, t.Run), pipeline: exchange.NewPipeline(t.Broker), fetchSessions: l.FetchSessions,
 		queues: exchange.NewQueues(t.Broker, queues.StartLatest), shareSessions: l.ShareSessions,
 		redirector: newRedirector(t.Broker, l.Numbers),
+		stale:      staleMetadata{opened: t.Broker.Now().Time, undeletions: t.Broker.Catalog().Undeletions},
 	}
 }
 
