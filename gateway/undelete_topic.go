@@ -20,9 +20,9 @@ var undeleteTopicAPI = api{
 
 // undeletion is an UndeleteTopic request in progress:
 //
-//	check the command ──► find consumers ──► propose ──► wait for all brokers ──► find consumers
+//	check ──► read offsets ──► find consumers ──► propose ──► wait for brokers ──► find consumers ──► advise
 //
-// The steps around the proposal are only for names that pass from one topic to another.
+// Consumers are sought only for names that pass from one topic to another.
 type undeletion struct {
 	session *Session
 	call    call
@@ -32,6 +32,8 @@ type undeletion struct {
 	command   catalog.UndeleteTopic
 	names     []handover.Name
 	consumers handover.Consumers
+	offsets   handover.Offsets
+	deleted   id.Timestamp
 }
 
 func (s *Session) undeleteTopic(c call, r *protocol.UndeleteTopicRequest, seen exchange.CatalogView) {
@@ -40,12 +42,12 @@ func (s *Session) undeleteTopic(c call, r *protocol.UndeleteTopicRequest, seen e
 		return
 	}
 	s.resolveDeleted(c, seen, r.Topic, r.TopicID, func(broker exchange.Undeleter, d *catalog.DeletedTopic) {
-		u := &undeletion{session: s, call: c, request: r, broker: broker}
+		u := &undeletion{session: s, call: c, request: r, broker: broker, deleted: d.At}
 		if err := u.plan(s.broker.Catalog(), d); err != nil {
 			u.fail(err)
 			return
 		}
-		u.consumers.Find(s.broker, u.names, u.propose)
+		u.offsets.Read(s.broker, d, u.command.Replace, func() { u.consumers.Find(s.broker, u.names, u.propose) })
 	})
 }
 
@@ -78,12 +80,12 @@ func replacedName(t *catalog.Topic) id.Topic {
 
 // propose goes on unless consumers are in the way. searchErr says why some may be missing.
 func (u *undeletion) propose(searchErr error) {
-	switch consumers := u.consumers.String(); {
+	switch consumers := u.reveal(u.consumers.String()); {
 	case u.request.AllowSkips || consumers == "" && searchErr == nil:
 		u.broker.UndeleteTopic(u.command, u.applied)
 	case consumers != "":
 		u.call.reject(protocol.NewError(protocol.CodeTopicHasConsumers, "another topic has had the name, so these "+
-			"consumers could continue at their positions in it, and skip records: %s", consumers))
+			"consumers could continue at their positions in it, and skip records: %s%s", consumers, u.restartAdvice()))
 	default:
 		u.call.reject(protocol.NewError(protocol.CodeNotReady,
 			"cannot check whether consumers would skip records: %v", searchErr))
@@ -105,14 +107,14 @@ func (u *undeletion) applied(t *catalog.Topic, err error) {
 	resp := &protocol.UndeleteTopicResponse{
 		Topic: string(t.Name), TopicID: t.ID, Catalog: s.broker.Catalog().Version, Replaced: string(u.command.KeepAs),
 	}
-	if len(u.names) == 0 {
-		u.call.reply(resp)
+	if len(u.names) == 0 && len(u.offsets.Uncommitted()) == 0 {
+		u.advise(resp, nil)
 		return
 	}
 	handover.AwaitBrokers(s.broker, resp.Catalog, func(unconfirmed int) {
-		u.consumers.Find(s.broker, u.names, func(error) { // the change is made, so an error must not cause a retry
-			resp.Consumers, resp.Unconfirmed = u.consumers.String(), int32(unconfirmed)
-			u.call.reply(resp)
-		})
+		if len(u.names) > 0 {
+			resp.Unconfirmed = int32(unconfirmed)
+		}
+		u.consumers.Find(s.broker, u.names, func(err error) { u.advise(resp, err) })
 	})
 }

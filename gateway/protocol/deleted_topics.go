@@ -54,6 +54,7 @@ type UndeleteTopicResponse struct {
 	Consumers string
 	// Unconfirmed counts the running brokers that have not confirmed that a name has changed its topic.
 	Unconfirmed int32
+	Advice      *UndeleteAdvice // nil from older brokers
 }
 
 // PurgeDeletedTopicRequest erases a deleted topic. It never affects a live one.
@@ -118,7 +119,7 @@ func (m *UndeleteTopicResponse) layout() []field {
 	return []field{
 		textField("topic", &m.Topic), topicIDField(&m.TopicID), intField("catalog", &m.Catalog, 0),
 		textField("replaced", &m.Replaced), textField("consumers", &m.Consumers),
-		intField("unconfirmed", &m.Unconfirmed, 0),
+		intField("unconfirmed", &m.Unconfirmed, 0), optionalField("advice", &m.Advice),
 	}
 }
 

@@ -121,7 +121,11 @@ func samples() []sample {
 		{"UndeleteTopicRequest", &UndeleteTopicRequest{Topic: "orders", TopicID: 17, NewName: "old", AllowNewReaders: true,
 			Replace: true, KeepAs: "other", AllowSkips: true}},
 		{"UndeleteTopicResponse", &UndeleteTopicResponse{Topic: "old", TopicID: 17, Catalog: 40,
-			Replaced: "other", Consumers: `group "g"`, Unconfirmed: 1}},
+			Replaced: "other", Consumers: `group "g"`, Unconfirmed: 1, Advice: &UndeleteAdvice{
+				Rewind:       []GroupReset{{"g", []OffsetCommit{{"old", 17, 1, 5, "m"}}}},
+				Uncommitted:  []GroupReset{{"h", []OffsetCommit{{"old", 17, 2, 7, "m"}}}},
+				Disconnected: "a", FormerGroups: []string{"i"}, FormerReaders: "b", Incomplete: "c",
+			}}},
 		{"PurgeDeletedTopicRequest", &PurgeDeletedTopicRequest{Topic: "orders", TopicID: 17}},
 		{"PurgeDeletedTopicResponse", &PurgeDeletedTopicResponse{TopicID: 17}},
 		{"DescribeTopicRequest", &DescribeTopicRequest{Topic: "orders", TopicID: 17, First: 1, Limit: 2, Replicas: true}},

@@ -35,6 +35,7 @@ type undeletedPage struct {
 	*protocol.UndeleteTopicResponse
 	Path, ReplacedPath, CopyCommand string
 	Caveats, Warnings               []string
+	Remedies                        []loss.Remedy
 }
 
 func (v *visit) deletedTopics() error { return v.listDeletedTopics(nil, nil) }
@@ -83,7 +84,8 @@ func (v *visit) changeDeletedTopic() error {
 		return v.redisplay(err, func() error { return v.listDeletedTopics(req, err) })
 	}
 	p := &undeletedPage{UndeleteTopicResponse: resp, Path: topicPath(resp.Topic), Warnings: loss.UndeleteWarnings(resp)}
-	if resp.Replaced == "" && len(p.Warnings) == 0 {
+	p.Remedies = loss.Remedies(resp, req.Topic, v.brokerFlag())
+	if resp.Replaced == "" && len(p.Warnings)+len(p.Remedies) == 0 {
 		return v.redirect(p.Path + "?done=undeleted")
 	}
 	t := v.broker.Catalog().Topics.At(resp.TopicID)

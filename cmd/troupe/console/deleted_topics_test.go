@@ -68,8 +68,8 @@ func TestUndeleteReplacesATopic(t *testing.T) {
 	form := "topic=pets&topic-id=16&name=pets"
 	for _, step := range [][]string{
 		{"", "Take the name back"},
-		{"&replace=pets", "&lt;b&gt;", `value="pets" checked`, "Accept that running consumers"},
-		{"&accept-skips-in=pets", "&lt;b&gt;", "troupe consume pets-replaced-t17"},
+		{"&replace=pets", "&lt;b&gt;", `value="pets" checked`, "Accept that running consumers", "--topic pets --to 2"},
+		{"&accept-skips-in=pets", "&lt;b&gt;", "troupe consume pets-replaced-t17", "--offsets pets:0=0"},
 	} {
 		form += step[0]
 		_, body, _ := request(t, http.MethodPost, s.URL+"/deleted-topics", form)

@@ -73,7 +73,7 @@ func (c *Conn) Close() {
 	defer c.tracker.mu.Unlock()
 	c.leave()
 	c.closed = true
-	c.dropPositions()
+	c.closePositions()
 	delete(c.tracker.conns, c)
 }
 

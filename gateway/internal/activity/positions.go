@@ -1,7 +1,10 @@
 package activity
 
 import (
+	"maps"
+	"slices"
 	"sync"
+	"time"
 
 	"troupe/gateway/protocol"
 	"troupe/partitions/catalog"
@@ -45,14 +48,48 @@ func (c *Conn) Fetched(t *catalog.Topic) {
 	p.topics[t.Name] = t.ID
 }
 
-func (c *Conn) dropPositions() {
-	c.positions.mu.Lock()
-	defer c.positions.mu.Unlock()
-	c.tracker.positions.Add(-int64(len(c.positions.topics)))
-	c.positions.topics = nil
+// closedPositions has the positions of closed connections, with the time of the closing, because a paused
+// consumer keeps its position when its idle connections close. When current is full or old, it replaces
+// previous. Tracker.mu guards it.
+type closedPositions struct {
+	current, previous map[closedPosition]time.Duration
+	began             time.Duration // when current got its first entry
 }
 
-// ReadersOfOther lists the open connections whose last fetch under a name was not from the given topic.
+// Limits for each generation of closedPositions.
+const (
+	maxClosedPositions  = 16_384
+	closedPositionsSpan = 24 * time.Hour
+)
+
+type closedPosition struct {
+	clientID, address string
+	name              id.Topic
+	topic             id.TopicID
+}
+
+func (all *closedPositions) add(p closedPosition, now time.Duration) {
+	if all.current == nil || len(all.current) == maxClosedPositions || now-all.began >= closedPositionsSpan {
+		all.current, all.previous, all.began = map[closedPosition]time.Duration{}, all.current, now
+	}
+	all.current[p] = now
+}
+
+// closePositions moves the connection's positions to the tracker, whose lock the caller holds.
+func (c *Conn) closePositions() {
+	p, t := &c.positions, c.tracker
+	p.mu.Lock()
+	defer p.mu.Unlock()
+	clientID, now := clip(c.names.clientID), t.now()
+	for _, name := range slices.Sorted(maps.Keys(p.topics)) {
+		t.closedPositions.add(closedPosition{clientID, c.names.address, name, p.topics[name]}, now)
+	}
+	t.positions.Add(-int64(len(p.topics)))
+	p.topics = nil
+}
+
+// ReadersOfOther lists the clients with a connection whose last fetch under a name was not from the given
+// topic. Connections counts only the open ones.
 func (t *Tracker) ReadersOfOther(name id.Topic, topic id.TopicID) *protocol.ListClientsResponse {
 	list := NewList()
 	t.mu.Lock()
@@ -65,7 +102,19 @@ func (t *Tracker) ReadersOfOther(name id.Topic, topic id.TopicID) *protocol.List
 		}
 		c.positions.mu.Unlock()
 	}
+	closed, now := NewList(), t.now()
+	for _, generation := range []map[closedPosition]time.Duration{t.closedPositions.current, t.closedPositions.previous} {
+		for p, at := range generation { // any order: sorted below
+			if p.name == name && p.topic != topic {
+				closed.Clients = append(closed.Clients, protocol.ListedClient{
+					ClientID: p.clientID, Address: p.address, ClosedMillis: (now - at).Milliseconds(),
+				})
+			}
+		}
+	}
 	t.mu.Unlock()
-	normalize(list, MaxReportBytes)
+	normalize(list, MaxReportBytes/2) // separately, so that closed connections displace no open one
+	normalize(closed, MaxReportBytes/2)
+	list.Clients = append(list.Clients, closed.Clients...)
 	return list
 }

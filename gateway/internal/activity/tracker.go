@@ -40,6 +40,7 @@ type Tracker struct {
 	// that failed logins and health checks cannot displace the clients that used a topic.
 	closedWithTopics, closedWithout list.List
 	swept                           time.Duration
+	closedPositions                 closedPositions
 }
 
 // key identifies a client.

@@ -7,6 +7,7 @@ import (
 	"maps"
 	"slices"
 	"strings"
+	"time"
 
 	"troupe/gateway/exchange"
 	"troupe/gateway/internal/fanout"
@@ -20,7 +21,7 @@ const (
 	groupsInFlight = 64
 	// maxListed and maxListedBytes bound the description of consumers, which must fit an error message.
 	maxListed      = 20
-	maxListedBytes = 700
+	maxListedBytes = 600
 )
 
 // Name is a topic name that is about to pass to a topic.
@@ -36,12 +37,18 @@ type Name struct {
 // is empty. Only one Find may run at a time.
 type Consumers struct {
 	groups  map[string]bool
-	members map[client]bool // of groups
-	readers map[client]bool // with or without a group
-	err     error           // the first reason why some may be missing
+	members map[client]bool          // of groups
+	readers map[client]bool          // with or without a group
+	closed  map[client]time.Duration // readers with a closed connection, and the time since the last one
+	search
 }
 
+// search has the first reason why some results may be missing.
+type search struct{ err error }
+
 type client struct{ id, address string }
+
+func (c client) String() string { return fmt.Sprintf("client %.100q at %s", c.id, c.address) }
 
 // Find adds the consumers of the names, and calls done on any goroutine. After an error, some may be
 // missing. Brokers that are down have no connections, and are no error.
@@ -52,6 +59,7 @@ func (c *Consumers) Find(b exchange.Broker, names []Name, done func(error)) {
 	}
 	if c.groups == nil {
 		c.groups, c.members, c.readers = map[string]bool{}, map[client]bool{}, map[client]bool{}
+		c.closed = map[client]time.Duration{}
 	}
 	next := func() { c.Find(b, names[1:], done) }
 	c.findReaders(b, names[0], func() {
@@ -63,19 +71,47 @@ func (c *Consumers) Find(b exchange.Broker, names []Name, done func(error)) {
 	})
 }
 
-// String lists the groups, and then the other clients. It is empty if there are none.
+// Groups returns the groups in order.
+func (c *Consumers) Groups() []string { return slices.Sorted(maps.Keys(c.groups)) }
+
+// String lists the groups, and then the other clients that are connected. It is empty if there are none.
 func (c *Consumers) String() string {
-	var all, others []string
-	for _, name := range slices.Sorted(maps.Keys(c.groups)) {
+	var all []string
+	for _, name := range c.Groups() {
 		all = append(all, fmt.Sprintf("group %.100q", name))
 	}
+	return abridge(append(all, c.connected()...))
+}
+
+// Disconnected lists the readers whose connections have closed, the latest first. A broker cannot tell
+// whether they have stopped or paused.
+func (c *Consumers) Disconnected() string { return abridge(c.disconnected()) }
+
+// Readers lists the clients of String and Disconnected.
+func (c *Consumers) Readers() string { return abridge(append(c.connected(), c.disconnected()...)) }
+
+func (c *Consumers) connected() (all []string) {
 	for r := range c.readers { // any order: sorted below
 		if !c.members[r] {
-			others = append(others, fmt.Sprintf("client %.100q at %s", r.id, r.address))
+			all = append(all, r.String())
 		}
 	}
-	slices.Sort(others)
-	all = append(all, others...)
+	slices.Sort(all)
+	return all
+}
+
+func (c *Consumers) disconnected() (all []string) {
+	for _, r := range slices.SortedFunc(maps.Keys(c.closed), func(a, b client) int {
+		return cmp.Or(cmp.Compare(c.closed[a], c.closed[b]), cmp.Compare(a.id, b.id), cmp.Compare(a.address, b.address))
+	}) {
+		if !c.readers[r] || c.members[r] { // otherwise it is listed as connected
+			all = append(all, fmt.Sprintf("%v (disconnected %v ago)", r, c.closed[r].Round(time.Second)))
+		}
+	}
+	return all
+}
+
+func abridge(all []string) string {
 	n := min(len(all), maxListed)
 	for n > 1 && len(strings.Join(all[:n], ", ")) > maxListedBytes {
 		n--
@@ -87,7 +123,7 @@ func (c *Consumers) String() string {
 }
 
 // then returns the completion of a step, which notes a timeout.
-func (c *Consumers) then(peer string, next func()) func(timedOut bool) {
+func (c *search) then(peer string, next func()) func(timedOut bool) {
 	return func(timedOut bool) {
 		if timedOut {
 			c.err = cmp.Or(c.err, fmt.Errorf("a %s did not respond within %v", peer, queryTimeout))
@@ -111,7 +147,12 @@ func (c *Consumers) findReaders(b exchange.Broker, name Name, done func()) {
 		Collect: func(_ id.Node, r report) {
 			c.err = cmp.Or(c.err, r.err)
 			for _, reader := range r.clients {
-				c.readers[client{reader.ClientID, reader.Address}] = true
+				who, age := client{reader.ClientID, reader.Address}, time.Duration(reader.ClosedMillis)*time.Millisecond
+				if reader.Connections > 0 {
+					c.readers[who] = true
+				} else if was, known := c.closed[who]; !known || age < was {
+					c.closed[who] = age
+				}
 			}
 		},
 	}
@@ -119,6 +160,15 @@ func (c *Consumers) findReaders(b exchange.Broker, name Name, done func()) {
 }
 
 func (c *Consumers) findGroups(b exchange.Broker, name id.Topic, done func()) {
+	c.eachGroup(b, 1, func(g *groups.Group) {
+		for _, m := range g.Consumers(name) {
+			c.groups[g.Name], c.members[client{m.Client, m.Host}] = true, true
+		}
+	}, done)
+}
+
+// eachGroup visits the consumer groups with at least minMembers, one at a time.
+func (c *search) eachGroup(b exchange.Broker, minMembers int32, visit func(*groups.Group), done func()) {
 	var coordinators [][]int32
 	for number := range groups.Partitions {
 		coordinators = append(coordinators, []int32{number})
@@ -130,7 +180,7 @@ func (c *Consumers) findGroups(b exchange.Broker, name id.Topic, done func()) {
 		Collect: func(number int32, a groups.Answer) {
 			c.err = cmp.Or(c.err, a.Refused())
 			for _, g := range a.(*groups.Listed).Groups {
-				if g.Members > 0 && g.Kind != groups.Share { // a queue's position is in the topic
+				if g.Members >= minMembers && g.Kind != groups.Share { // a queue's position is in the topic
 					active[number] = append(active[number], g.Name)
 				}
 			}
@@ -139,12 +189,11 @@ func (c *Consumers) findGroups(b exchange.Broker, name id.Topic, done func()) {
 	describe := &fanout.Batch[string, groups.Answer]{
 		Window: groupsInFlight,
 		Send:   func(group string, done func(groups.Answer)) { b.Coordinate(&groups.Describe{Group: group}, done) },
-		Collect: func(group string, a groups.Answer) {
-			if err := a.Refused(); !errors.Is(err, groups.ErrUnknownGroup) {
+		Collect: func(_ string, a groups.Answer) {
+			if err := a.Refused(); err == nil {
+				visit(&a.(*groups.Described).Group)
+			} else if !errors.Is(err, groups.ErrUnknownGroup) {
 				c.err = cmp.Or(c.err, err)
-			}
-			for _, m := range a.(*groups.Described).Group.Consumers(name) {
-				c.groups[group], c.members[client{m.Client, m.Host}] = true, true
 			}
 		},
 	}

@@ -25,7 +25,9 @@ type cluster struct {
 }
 
 func newCluster() *cluster {
-	return &cluster{clients: activity.NewTracker(func() time.Duration { return 0 }), timers: map[time.Duration][]func(){}}
+	c := &cluster{timers: map[time.Duration][]func(){}}
+	c.clients = activity.NewTracker(func() time.Duration { return c.now })
+	return c
 }
 
 func (c *cluster) Catalog() *catalog.State                       { return &catalog.State{Level: catalog.SafeDeletion} }
@@ -84,6 +86,22 @@ func TestReadersOfAnotherTopicAreFound(t *testing.T) {
 	fetch("stopped", "orders", 17).Close()
 	if got, err := find(); got != `client "moved on" at host` || err != nil {
 		t.Errorf("got %s (%v)", got, err)
+	}
+	c.now += 20 * time.Hour
+	disconnected := func() string {
+		consumers := new(Consumers)
+		consumers.Find(c, []Name{{Name: "orders", To: 16}}, func(error) {})
+		return consumers.Disconnected()
+	}
+	fetch("finished", "orders", 16).Close()
+	if got := disconnected(); got != `client "stopped" at host (disconnected 20h0m0s ago)` {
+		t.Errorf("disconnected: %s", got)
+	}
+	for n := range 1 << 15 {
+		fetch("brief", "other", id.TopicID(20+n)).Close()
+	}
+	if got := disconnected(); got != "" {
+		t.Errorf("beyond the limit: %s", got)
 	}
 	for n := range 100 {
 		fetch(fmt.Sprint(n, strings.Repeat("x", 300)), "orders", 17)

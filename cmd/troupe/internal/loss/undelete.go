@@ -8,8 +8,7 @@ import (
 )
 
 // ClientAdvice says what brokers cannot do for clients after a topic was replaced.
-const ClientAdvice = "Restart franz-go and librdkafka producers, and paused consumers without a group. Before you " +
-	"start a group, reset the partitions in which it has no commit, or it may skip records there; see DELETION.md."
+const ClientAdvice = "Restart franz-go and librdkafka producers; see DELETION.md."
 
 // CopyCommand returns the pipeline that appends one topic's records to another. connection is empty, or
 // flags that start with a space. Valid topic names need no quotes.

@@ -30,6 +30,7 @@ another name in the same step, and keeps its records. The command prints how to 
 
 If another topic has had the name, running consumers could continue at their positions in that one. The
 command then names them and stops. Stop them, undelete, and start them again. Most producers can keep running.
+Afterwards it names the consumers that can still skip records, with the commands that prevent that.
 
 ACLs and schema subjects go by name, so they do not follow a topic to a new one. The command stops if
 users could read either topic who could not before.`,
@@ -82,15 +83,18 @@ func printUndeleted(ctx context.Context, s *cli.Session, broker *client.Client, 
 	if done.Consumers != "" {
 		result["consumers"] = done.Consumers
 	}
+	remedies := loss.Remedies(done, req.Topic, s.ConnectionFlags())
+	if len(remedies) > 0 {
+		result["remedies"] = remedies
+	}
 	if err := s.Resultf(result, "%s\n", text); err != nil {
 		return err
 	}
 	if done.Replaced != "" {
 		s.Statusf("%s", loss.ClientAdvice)
 	}
-	if done.Topic != req.Topic {
-		s.Statusf("A Kafka consumer of %s that has run since the deletion can skip the first records of a new topic "+
-			"of that name. Stop it, and run `troupe group reset GROUP --topic %[1]s --to start`.", req.Topic)
+	for _, r := range remedies {
+		fmt.Fprintf(s.Problems, "\n%s\n", strings.Join(append([]string{r.Text}, r.Commands...), "\n  "))
 	}
 	warnings := loss.UndeleteWarnings(done)
 	if done.Consumers != "" && !req.AllowSkips {

@@ -1,0 +1,74 @@
+package loss
+
+import (
+	"fmt"
+	"slices"
+	"strconv"
+	"strings"
+
+	"troupe/gateway/protocol"
+)
+
+// Remedy is a step that keeps consumers from skipping records after an undeletion.
+type Remedy struct {
+	Group    string   `json:"group,omitempty"`
+	Text     string   `json:"text"`
+	Commands []string `json:"commands,omitempty"`
+}
+
+// Remedies returns the steps in the order in which to take them. former is the name that the topic had.
+// connection is as for CopyCommand.
+func Remedies(done *protocol.UndeleteTopicResponse, former, connection string) (all []Remedy) {
+	a := done.Advice
+	if a == nil {
+		return nil
+	}
+	add := func(r protocol.GroupReset, topic, text string) {
+		step := Remedy{Group: r.Group, Text: fmt.Sprintf("Group %q %s", r.Group, text)}
+		for some := range slices.Chunk(r.Offsets, protocol.OffsetsPerList) {
+			step.Commands = append(step.Commands, resetCommand(r.Group, "--offsets "+protocol.FormatOffsets(some)+connection))
+		}
+		if len(r.Offsets) == 0 {
+			step.Text += " to read that topic from its start"
+			step.Commands = []string{resetCommand(r.Group, "--topic "+topic+" --to start"+connection)}
+		}
+		step.Text += ":"
+		all = append(all, step)
+	}
+	for _, r := range a.Rewind {
+		add(r, done.Topic, "may have carried its positions in another topic over to "+done.Topic+". Stop it, and run this")
+	}
+	for _, r := range a.Uncommitted {
+		add(r, done.Topic, "has no commit in some partitions of "+done.Topic+", so it can skip new records there. "+
+			"Only if its auto.offset.reset is latest, stop it, and run this")
+	}
+	for _, group := range a.FormerGroups {
+		add(protocol.GroupReset{Group: group}, former, "can skip the first records of a new topic named "+former+". "+
+			"If it stays with that name, stop it once the topic exists, and run this")
+	}
+	note := func(text, about string) {
+		if about != "" {
+			all = append(all, Remedy{Text: text + ": " + about + "."})
+		}
+	}
+	note("These clients can skip the first records of a new topic named "+former+". Restart those without a group "+
+		"at its start", a.FormerReaders)
+	note("These clients have read another topic of the name. Those that you have stopped are safe, but restart any "+
+		"that is only paused, or it can skip records", a.Disconnected)
+	note("The search for consumers that can skip records was incomplete", a.Incomplete)
+	return all
+}
+
+// resetCommand quotes a group's name for a shell. Clients choose it, so it can have control characters.
+func resetCommand(group, options string) string {
+	word := group
+	if quoted := strconv.Quote(group); quoted != `"`+group+`"` {
+		word = "$'" + strings.ReplaceAll(quoted[1:len(quoted)-1], "'", `\x27`) + "'"
+	} else if group == "" || strings.Trim(strings.ToLower(group), "abcdefghijklmnopqrstuvwxyz0123456789._-") != "" {
+		word = "'" + strings.ReplaceAll(group, "'", `'\''`) + "'"
+	}
+	if strings.HasPrefix(group, "-") {
+		return "troupe group reset " + options + " -- " + word
+	}
+	return "troupe group reset " + word + " " + options
+}

@@ -1,0 +1,29 @@
+package loss
+
+import (
+	"slices"
+	"testing"
+
+	"troupe/gateway/protocol"
+)
+
+func TestRemediesCanBePasted(t *testing.T) {
+	offsets := []protocol.OffsetCommit{{Topic: "new", Partition: 1, Offset: 7}}
+	done := &protocol.UndeleteTopicResponse{Topic: "new", Advice: &protocol.UndeleteAdvice{
+		Rewind:       []protocol.GroupReset{{Group: "-g", Offsets: offsets}, {Group: "hidden"}},
+		Uncommitted:  []protocol.GroupReset{{Group: "it's $x", Offsets: offsets}},
+		FormerGroups: []string{"a'\n\x1b"},
+	}}
+	var got []string
+	for _, r := range Remedies(done, "old", " --broker b") {
+		got = append(got, r.Commands...)
+	}
+	if want := []string{
+		`troupe group reset --offsets new:1=7 --broker b -- -g`,
+		`troupe group reset hidden --topic new --to start --broker b`,
+		`troupe group reset 'it'\''s $x' --offsets new:1=7 --broker b`,
+		`troupe group reset $'a\x27\n\x1b' --topic old --to start --broker b`,
+	}; !slices.Equal(got, want) {
+		t.Errorf("got %q\nwant %q", got, want)
+	}
+}

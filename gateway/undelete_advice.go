@@ -1,0 +1,98 @@
+package gateway
+
+import (
+	"cmp"
+	"fmt"
+	"slices"
+	"time"
+
+	"troupe/gateway/internal/handover"
+	"troupe/gateway/protocol"
+	"troupe/partitions/catalog"
+	"troupe/partitions/id"
+)
+
+// Limits for each list of groups in a protocol.UndeleteAdvice.
+const (
+	maxAdvisedGroups  = 1000
+	maxAdvisedOffsets = catalog.MaxPartitions
+)
+
+// advise replies with the consumers that can skip records. searchErr says why some may be missing. The
+// change is made, so no error may cause a retry.
+func (u *undeletion) advise(resp *protocol.UndeleteTopicResponse, searchErr error) {
+	a, b := &protocol.UndeleteAdvice{Disconnected: u.reveal(u.consumers.Disconnected())}, u.session.broker
+	resp.Consumers, resp.Advice = u.reveal(u.consumers.String()), a
+	a.Rewind = u.resets(a, u.consumers.Groups(), u.offsets.Commits)
+	reply := func(err error) {
+		if err = cmp.Or(searchErr, u.offsets.Err(), err); err != nil {
+			a.Incomplete = err.Error()
+		}
+		u.call.reply(resp)
+	}
+	if resp.Topic == u.request.Topic {
+		u.offsets.CommitEmpty(b, func() {
+			a.Uncommitted = u.resets(a, u.offsets.Uncommitted(), u.offsets.Ends)
+			reply(nil)
+		})
+		return
+	}
+	former := new(handover.Consumers)
+	former.Find(b, []handover.Name{{Name: id.Topic(u.request.Topic), Reused: true}}, func(err error) {
+		names := slices.Concat(former.Groups(), u.offsets.Groups())
+		slices.Sort(names)
+		a.FormerGroups, a.FormerReaders = u.listable(a, slices.Compact(names)), u.reveal(former.Readers())
+		reply(err)
+	})
+}
+
+// restartAdvice returns a clause for the refusal if a group has no commit. Once it has stopped, nothing
+// may show that it read the topic.
+func (u *undeletion) restartAdvice() string {
+	if len(slices.DeleteFunc(u.consumers.Groups(), u.offsets.HasCommit)) == 0 {
+		return ""
+	}
+	return fmt.Sprintf("; after the undeletion, a group with no commits and auto.offset.reset=latest needs "+
+		"`troupe group reset GROUP --topic %s --to %s`",
+		u.command.Name, time.UnixMilli(int64(u.deleted)).UTC().Format(time.RFC3339))
+}
+
+// reveal returns a description of consumers, unless the user may not list them.
+func (u *undeletion) reveal(consumers string) string {
+	if s := u.session; consumers != "" && !s.identity.MayCluster(s.broker.Catalog().Security, catalog.OperationDescribe) {
+		return "(hidden: requires the describe permission on the cluster)"
+	}
+	return consumers
+}
+
+// listable returns the groups that the response can name, and notes if there are others.
+func (u *undeletion) listable(a *protocol.UndeleteAdvice, groups []string) []string {
+	all, security := len(groups), u.session.broker.Catalog().Security
+	groups = slices.DeleteFunc(groups, func(name string) bool {
+		return !u.session.identity.MayOrCluster(security, catalog.OperationDescribe, catalog.ResourceGroup, name)
+	})
+	if groups = groups[:min(len(groups), maxAdvisedGroups)]; len(groups) < all {
+		a.Incomplete = fmt.Sprintf("there are groups that you may not list, or over %d", maxAdvisedGroups)
+	}
+	return groups
+}
+
+func (u *undeletion) resets(a *protocol.UndeleteAdvice, groups []string,
+	offsets func(group string) []protocol.OffsetCommit) (resets []protocol.GroupReset) {
+	describes := func(of catalog.ResourceType, name string) bool {
+		return u.session.identity.May(u.session.broker.Catalog().Security, catalog.OperationDescribe, of, name)
+	}
+	topic, room := string(u.command.Name), maxAdvisedOffsets
+	for _, group := range u.listable(a, groups) {
+		r := protocol.GroupReset{Group: group}
+		if list := offsets(group); len(list) <= room &&
+			describes(catalog.ResourceGroup, group) && describes(catalog.ResourceTopic, topic) {
+			for i := range list {
+				list[i].Topic = topic
+			}
+			r.Offsets, room = list, room-len(list)
+		}
+		resets = append(resets, r)
+	}
+	return resets
+}
