@@ -179,7 +179,7 @@ func (c *Consumer) countEarlyResponse() bool {
 func (c *Consumer) take(p *position, from id.Offset, invoked time.Duration, result *protocol.FetchedPartition) {
 	w := c.world
 	damaged := result.Err != nil && errors.Is(result.Err, protocol.CodeDamaged)
-	p.damaged = damaged && w.damageMap.sole(p.partition()) != nil
+	p.damaged = damaged && w.damageMap.sole(p.partition()) != nil || w.awaitsTakeover(p.partition(), result.Err)
 	if result.Term != 0 && result.Term < p.term { // errors and Kafka responses may have no term
 		w.marks.count(MarkStaleAnswer)
 		return

@@ -5,6 +5,7 @@ import (
 	"slices"
 	"time"
 
+	"troupe/gateway/protocol"
 	"troupe/partitions"
 	"troupe/partitions/id"
 )
@@ -23,6 +24,13 @@ func (a *DamageMap) unrepaired(r id.Replica) bool {
 // Any other damage may make the partition unavailable, but what it serves must be correct.
 func (a *DamageMap) shortened(p id.Partition) bool {
 	return a.sole(p) != nil && a.byPartition[p][0].undetectable
+}
+
+// awaitsTakeover reports whether a fetch has failed because a single broker has lost the entry with its
+// newest manifest. The one before is deleted by then, and status asks the operator for a takeover.
+func (w *World) awaitsTakeover(p id.Partition, err *protocol.Error) bool {
+	return err != nil && w.damageMap.shortened(p) && err.Details.ObjectStore &&
+		w.tiering.catalog.Ownership.Outdated
 }
 
 // mayBeOffline reports whether so many replicas of a partition are damaged or lost that the others
