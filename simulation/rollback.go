@@ -189,7 +189,8 @@ func (x *rollback) recover() bool {
 			x.run(time.Second)
 		}
 	}
-	if !x.reach("convergence", x.converged) {
+	deadlocked := func() bool { return x.logs.deadlocked(catalog.Partition()) }
+	if !x.reach("convergence", func() bool { return x.converged() || deadlocked() }) || deadlocked() {
 		return false
 	}
 	x.logs.check()

@@ -40,6 +40,10 @@ type forkReplica struct {
 	diverged   bool      // it was quarantined as diverged
 	stored     bool      // and that is durable
 	complete   bool      // tip is from after that
+	// If its partition has moved: the new voters of its joint configuration, and the last broker whose
+	// vote it could not count.
+	incoming []partitions.Placed
+	rival    id.Node
 }
 
 // forkDisk is the disk of a broker instance. It bypasses the ReplicaChecker.
@@ -70,7 +74,7 @@ func (c *forkChecker) rolledBack(b *Broker) {
 	clear(c.terms)
 	for _, r := range c.replicas { // any order: the replicas are independent
 		if r.tip, r.reached = nil, false; r.broker == b {
-			r.applied, r.assignment = 0, 0
+			r.applied, r.assignment, r.incoming = 0, 0, nil
 		}
 	}
 }
@@ -165,8 +169,10 @@ func (d *forkDisk) watch(r *partitions.Replica) {
 	}
 	known.term = max(known.term, s.Term)
 	if d.checker.moved[known.partition] && s.Applied != d.status[s.Replica].Applied {
-		known.assignment = r.Status().Assignment
+		status := r.Status()
+		known.assignment, known.incoming = status.Assignment, status.Incoming
 	}
+	known.rival = r.Rival()
 	known.reached = known.reached || len(known.tip) > 0 && s.Leader != 0 && s.Applied > known.tip[0].Index
 	d.status[s.Replica], known.applied = s, max(known.applied, s.Applied)
 }
@@ -216,16 +222,48 @@ func (c *forkChecker) replica(r partitions.Placed) (partitions.RaftStatus, parti
 }
 
 // stranded reports whether a partition follows a reassignment that the restored catalog has
-// forgotten. Its members then differ from the catalog's, and brokers only report that.
+// forgotten. Its members then differ from the catalog's, and brokers only report that. A
+// deadlocked partition counts too.
 func (c *forkChecker) stranded(p id.Partition) bool {
 	if !c.moved[p] || !c.afterLoss() {
 		return false
 	}
 	a := c.world.operator.assignment(p)
-	return slices.ContainsFunc(a.Replicas, func(r partitions.Placed) bool {
+	return c.deadlocked(p) || slices.ContainsFunc(a.Replicas, func(r partitions.Placed) bool {
 		known := c.replicas[r.Replica]
 		return known != nil && !known.diverged && known.assignment > a.Version
 	})
+}
+
+// deadlocked reports whether copies that were readmitted alone have committed a joint configuration, and
+// most of its new voters have the abandoned history. Neither history has a quorum then, so status must
+// tell the operator to choose one.
+func (c *forkChecker) deadlocked(p id.Partition) bool {
+	if c.phase.together {
+		return false
+	}
+	advice := "troupe partition recover"
+	if p == catalog.Partition() {
+		advice = "troupe cluster recover"
+	}
+	advises := func(b *Broker) bool { return b.Up() && strings.Contains(fmt.Sprint(b.node.Problems()), advice) }
+	for _, r := range c.replicas { // any order: one is enough
+		if r.partition == p && c.lacksNewVoters(r) {
+			return slices.ContainsFunc(c.phase.brokers, advises)
+		}
+	}
+	return false
+}
+
+// lacksNewVoters reports whether a sound replica conflicts with at least half of its incoming voters.
+func (c *forkChecker) lacksNewVoters(r *forkReplica) bool {
+	conflicts := 0
+	for _, voter := range r.incoming {
+		if other := c.replicas[voter.Replica]; other != nil && other.stored || voter.Node == r.rival {
+			conflicts++
+		}
+	}
+	return !r.diverged && conflicts > 0 && 2*conflicts >= len(r.incoming)
 }
 
 // behind describes a broker or a replica that has not caught up, or returns "".
