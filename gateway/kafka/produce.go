@@ -223,11 +223,15 @@ func (p *produceCall) checkOrder(stream *produceStream, t *catalog.Topic, to id.
 	if byName && t.Reused != 0 && p.session.stale.suspects(p.seen.State, t, h.Idempotent(), p.now) {
 		err = errNameMoved
 	}
-	closes := err != nil && !h.Idempotent()
+	if err != nil && !h.Idempotent() && !stream.closing {
+		stream.closing = true
+		s := p.session
+		s.cfg.Broker.After(refreshTime, func() { s.end(errNameMoved) })
+	}
 	if !errors.Is(err, errNameMoved) {
 		err = cmp.Or(p.session.redirector.admit(to, h, p.elapsed), err)
 	}
-	if closes || errors.Is(err, errWouldOvertake) {
+	if errors.Is(err, errWouldOvertake) {
 		p.session.end(err)
 	}
 	return err

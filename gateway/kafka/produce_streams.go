@@ -5,6 +5,7 @@ import (
 	"fmt"
 	"hash/maphash"
 	"sync/atomic"
+	"time"
 
 	"troupe/gateway/exchange"
 	"troupe/partitions"
@@ -26,6 +27,11 @@ const maxProduceStreams = 8192
 // errNameMoved makes clients refresh their metadata, and retry.
 var errNameMoved = fmt.Errorf("the name has passed to another topic; retry: %w", partitions.ErrUnknownTopic)
 
+// refreshTime is how long a connection stays open after errNameMoved for a batch without sequences.
+// librdkafka drops its refresh if its only connection closes first. It is short, because each retry
+// fails meanwhile, and Sarama has only three, 100 ms apart.
+const refreshTime = 150 * time.Millisecond
+
 // produceStreams belongs to the goroutine that executes requests. When current is full, it replaces
 // previous. The zero value is empty.
 type produceStreams struct{ current, previous map[streamKey]*produceStream }
@@ -40,11 +46,12 @@ var streamSeed = maphash.MakeSeed()
 
 // produceStream describes the last batch of one producer for one topic name and partition number.
 type produceStream struct {
-	topic  id.TopicID   // 0 if the partition did not exist
-	reused id.Timestamp // as in catalog.Topic
-	next   int32        // the sequence after the batch
-	epoch  int16
-	used   bool // there was a batch
+	topic   id.TopicID   // 0 if the partition did not exist
+	reused  id.Timestamp // as in catalog.Topic
+	next    int32        // the sequence after the batch
+	epoch   int16
+	used    bool // there was a batch
+	closing bool // a batch without sequences was rejected, so only a new connection keeps the order
 
 	// Completions set these, on any goroutine.
 	failed   atomic.Bool   // a batch has failed since the client last went back
@@ -93,7 +100,7 @@ func (s *produceStream) admit(t *catalog.Topic, h *batch.Header, byName bool) er
 		s.storedIn.Store(0)
 	}
 	switch {
-	case moved && (follows || undeleted):
+	case s.closing, moved && (follows || undeleted):
 		return errNameMoved
 	case !follows:
 		s.failed.Store(false)

@@ -1,0 +1,60 @@
+package kafka
+
+import (
+	"testing"
+	"time"
+
+	"github.com/twmb/franz-go/pkg/kmsg"
+
+	"troupe/partitions"
+	"troupe/partitions/batch"
+	"troupe/partitions/catalog"
+	"troupe/partitions/id"
+)
+
+// pausedBroker counts batches, and leaves its timers to the test.
+type pausedBroker struct {
+	instantBroker
+	stored int
+	timers []func()
+}
+
+func (b *pausedBroker) After(_ time.Duration, f func()) { b.timers = append(b.timers, f) }
+
+func (b *pausedBroker) Produce(p id.Partition, r partitions.Produce, done func(partitions.ProduceAnswer)) {
+	b.stored++
+	b.instantBroker.Produce(p, r, done)
+}
+
+func TestConnectionStaysOpenForTheRefreshAfterANameHasMoved(t *testing.T) {
+	b := &pausedBroker{instantBroker: instantBroker{stubBroker: newStubBroker(t, nil)}}
+	s, shared, _ := newTestSession(b)
+	r := &kmsg.ProduceRequest{Version: 9, Acks: -1, Topics: []kmsg.ProduceRequestTopic{
+		{Topic: "ab", Partitions: []kmsg.ProduceRequestTopicPartition{{Records: batchOf(t, 1)}}},
+	}}
+	for range 3 {
+		payload := kmsg.NewRequestFormatter().AppendRequest(nil, r, 1)[4:]
+		if _, err := s.Take(payload, shared.Bytes.Hold(), time.Time{}); err != nil || b.stored != 1 {
+			t.Fatalf("%d batches were stored (%v), want only the first", b.stored, err)
+		}
+		b.state.Topic("ab").Reused = 1
+	}
+	for _, f := range b.timers {
+		f()
+	}
+	if s.ended.Load() == nil {
+		t.Error("the connection is still open")
+	}
+}
+
+// BenchmarkProduceStream measures the share of produceStreams in each batch.
+func BenchmarkProduceStream(b *testing.B) {
+	var all produceStreams
+	t, h := &catalog.Topic{Name: "orders", ID: 16}, batch.Header{Producer: 1}
+	b.ReportAllocs()
+	for b.Loop() {
+		s := all.get(string(t.Name), 0, h.Producer)
+		s.completed(t.ID, s.admit(t, &h, true))
+		h.FirstSequence++
+	}
+}
