@@ -9,6 +9,12 @@ import (
 // suggested matches a command that a message suggests.
 var suggested = regexp.MustCompile("`([^`\n]* \\| )?troupe [a-z][^`\n]*`")
 
+// delegated matches advice to ask another user, and loginFlag a flag that identifies the user.
+var (
+	delegated = regexp.MustCompile("ask (an administrator|a user who has it) to run `")
+	loginFlag = regexp.MustCompile(` --(login|user|password-file|certificate|oidc-[a-z-]+) ('[^']*'|\\'|[^ '])+`)
+)
+
 // offlineCommands do not connect to a broker.
 var offlineCommands = []string{
 	"serve", "dev", "demo", "init", "config", "log", "secret", "help", "manual", "cert authority", "cert client",
@@ -16,7 +22,11 @@ var offlineCommands = []string{
 }
 
 // Message applies Command to each `troupe ...` in a message that connects to a broker and lacks the flags.
+// In advice for another user, a placeholder replaces the login.
 func Message(message, flags string) string {
+	if delegated.MatchString(message) && loginFlag.MatchString(flags) {
+		flags = loginFlag.ReplaceAllString(flags, "") + " --login THEIR-LOGIN"
+	}
 	return suggested.ReplaceAllStringFunc(message, func(quoted string) string {
 		line := strings.Trim(quoted, "`")
 		offline := func(name string) bool { return strings.HasPrefix(line+" ", "troupe "+name+" ") }

@@ -27,6 +27,7 @@ func CopyCaveats(compacted bool) []string {
 	caveats := []string{
 		"The copies follow any newer records, and consumers that have read the originals get them again.",
 		"If the producers use librdkafka or Sarama, give troupe produce their --partitioner.",
+		"An ACL for the exact name does not cover the renamed topic, which its queues keep reading.",
 	}
 	if compacted {
 		caveats = append(caveats, "In a compacted topic, a copy replaces a newer value of its key.")

@@ -185,7 +185,8 @@ func missingOriginalsError(r client.RedriveResult, missing client.Missing) error
 	if len(problems) == 0 {
 		return nil
 	}
-	return errors.New(strings.Join(problems, "; also "))
+	return errors.New(strings.Join(problems, "; also ") +
+		"; but if their topic was deleted, undeleting it brings the originals back: see `troupe topic list --deleted`")
 }
 
 func queueDiscardCommand(s *cli.Session) *cobra.Command {
