@@ -23,7 +23,6 @@ const (
 func (u *undeletion) advise(resp *protocol.UndeleteTopicResponse, searchErr error) {
 	a, b := &protocol.UndeleteAdvice{Disconnected: u.reveal(u.consumers.Disconnected())}, u.session.broker
 	resp.Consumers, resp.Advice = u.reveal(u.consumers.String()), a
-	a.Rewind = u.resets(a, u.consumers.Groups(), u.offsets.Commits)
 	reply := func(err error) {
 		if err = cmp.Or(searchErr, u.offsets.Err(), err); err != nil {
 			a.Incomplete = err.Error()
@@ -31,17 +30,20 @@ func (u *undeletion) advise(resp *protocol.UndeleteTopicResponse, searchErr erro
 		u.call.reply(resp)
 	}
 	if resp.Topic == u.request.Topic {
-		u.offsets.CommitEmpty(b, func() {
-			a.Uncommitted = u.resets(a, u.offsets.Uncommitted(), u.offsets.Ends)
-			reply(nil)
+		u.offsets.FindMissed(b, resp.Topic, func(missed []string) {
+			a.Rewind = u.resets(a, append(missed, u.consumers.Groups()...), u.offsets.Commits)
+			u.offsets.CommitEmpty(b, func() {
+				a.Uncommitted = u.resets(a, u.offsets.Uncommitted(), u.offsets.Ends)
+				reply(nil)
+			})
 		})
 		return
 	}
+	a.Rewind = u.resets(a, u.consumers.Groups(), u.offsets.Commits)
 	former := new(handover.Consumers)
 	former.Find(b, []handover.Name{{Name: id.Topic(u.request.Topic), Reused: true}}, func(err error) {
 		names := slices.Concat(former.Groups(), u.offsets.Groups())
-		slices.Sort(names)
-		a.FormerGroups, a.FormerReaders = u.listable(a, slices.Compact(names)), u.reveal(former.Readers())
+		a.FormerGroups, a.FormerReaders = u.listable(a, names), u.reveal(former.Readers())
 		reply(err)
 	})
 }
@@ -65,8 +67,10 @@ func (u *undeletion) reveal(consumers string) string {
 	return consumers
 }
 
-// listable returns the groups that the response can name, and notes if there are others.
+// listable returns the groups that the response can name, in order, and notes if there are others.
 func (u *undeletion) listable(a *protocol.UndeleteAdvice, groups []string) []string {
+	slices.Sort(groups)
+	groups = slices.Compact(groups)
 	all, security := len(groups), u.session.broker.Catalog().Security
 	groups = slices.DeleteFunc(groups, func(name string) bool {
 		return !u.session.identity.MayOrCluster(security, catalog.OperationDescribe, catalog.ResourceGroup, name)

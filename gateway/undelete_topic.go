@@ -107,7 +107,7 @@ func (u *undeletion) applied(t *catalog.Topic, err error) {
 	resp := &protocol.UndeleteTopicResponse{
 		Topic: string(t.Name), TopicID: t.ID, Catalog: s.broker.Catalog().Version, Replaced: string(u.command.KeepAs),
 	}
-	if len(u.names) == 0 && len(u.offsets.Uncommitted()) == 0 {
+	if len(u.names) == 0 && len(u.offsets.Groups()) == 0 {
 		u.advise(resp, nil)
 		return
 	}
@@ -115,6 +115,8 @@ func (u *undeletion) applied(t *catalog.Topic, err error) {
 		if len(u.names) > 0 {
 			resp.Unconfirmed = int32(unconfirmed)
 		}
-		u.consumers.Find(s.broker, u.names, func(err error) { u.advise(resp, err) })
+		u.consumers.Find(s.broker, u.names, func(err error) {
+			u.advise(resp, cmp.Or(handover.CheckBrokers(s.broker), err))
+		})
 	})
 }

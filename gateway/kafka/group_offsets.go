@@ -233,10 +233,15 @@ func (s *Session) fetchOffsets(c *call, seen exchange.CatalogView, req *kmsg.Off
 			reject(c.groupCode(err))
 			return
 		}
+		before := len(q.Partitions)
 		for _, number := range t.Partitions {
 			if topic != nil && seen.Holds(topic, number) == nil {
 				q.Partitions = append(q.Partitions, id.Partition{Topic: topic.ID, Number: number})
 			}
+		}
+		if len(q.Partitions)-before < len(t.Partitions) && seen.Deleted.Len() > 0 &&
+			allowedGroup(seen, req.Group) && seen.CheckTopic(name) == nil {
+			s.cfg.Activity.MissedOffsets(req.Group, name)
 		}
 	}
 	coordinate(c, req.Group, q, func(a *groups.Fetched) {

@@ -2,7 +2,7 @@ package protocol
 
 // UndeleteAdvice lists the consumers that can skip records after an undeletion.
 type UndeleteAdvice struct {
-	// Rewind has the groups among UndeleteTopicResponse.Consumers, with their offsets from before the change.
+	// Rewind has the groups that may have lost their positions, with their offsets from before the change.
 	Rewind []GroupReset
 	// Uncommitted has the groups that lack a commit in some partitions, with the ends of those before the change.
 	Uncommitted []GroupReset

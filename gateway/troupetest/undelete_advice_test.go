@@ -119,3 +119,23 @@ func TestProducerThatHasNotWrittenLearnsOfAnUndeletion(t *testing.T) {
 	a.write(idempotent, 10, none, 1, -1, kerr.NotLeaderForPartition)
 	a.write(idempotent, 10, none, 0, 3, nil)
 }
+
+func TestUndeleteNamesAGroupThatFoundNoOffsets(t *testing.T) {
+	a := newAccident(t)
+	a.fill(2)
+	conn := dialKafka(t, a.broker)
+	start := func(group string) {
+		conn.roundTrip(&kmsg.OffsetFetchRequest{Version: 7, Group: group,
+			Topics: []kmsg.OffsetFetchRequestTopic{{Topic: "orders", Partitions: []int32{0}}}})
+	}
+	for _, group := range []string{"early", "late"} {
+		a.ok(a.c.SetGroupOffsets(a.ctx, group, map[string]map[int32]id.Offset{"orders": {0: 1}}))
+	}
+	start("early")
+	a.ok(a.c.DeleteTopic(a.ctx, "orders"))
+	start("late")
+	start("new")
+	done, err := a.c.UndeleteTopic(a.ctx, client.UndeleteTopicRequest{Topic: "orders"})
+	a.ok(err)
+	a.wantResets(done.Advice.Rewind, "late orders:0=1")
+}

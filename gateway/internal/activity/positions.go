@@ -3,6 +3,7 @@ package activity
 import (
 	"maps"
 	"slices"
+	"strings"
 	"sync"
 	"time"
 
@@ -48,31 +49,12 @@ func (c *Conn) Fetched(t *catalog.Topic) {
 	p.topics[t.Name] = t.ID
 }
 
-// closedPositions has the positions of closed connections, with the time of the closing, because a paused
-// consumer keeps its position when its idle connections close. When current is full or old, it replaces
-// previous. Tracker.mu guards it.
-type closedPositions struct {
-	current, previous map[closedPosition]time.Duration
-	began             time.Duration // when current got its first entry
-}
-
-// Limits for each generation of closedPositions.
-const (
-	maxClosedPositions  = 16_384
-	closedPositionsSpan = 24 * time.Hour
-)
-
+// closedPosition is a position of a closed connection. A paused consumer keeps it when its idle
+// connections close.
 type closedPosition struct {
 	clientID, address string
 	name              id.Topic
 	topic             id.TopicID
-}
-
-func (all *closedPositions) add(p closedPosition, now time.Duration) {
-	if all.current == nil || len(all.current) == maxClosedPositions || now-all.began >= closedPositionsSpan {
-		all.current, all.previous, all.began = map[closedPosition]time.Duration{}, all.current, now
-	}
-	all.current[p] = now
 }
 
 // closePositions moves the connection's positions to the tracker, whose lock the caller holds.
@@ -103,7 +85,7 @@ func (t *Tracker) ReadersOfOther(name id.Topic, topic id.TopicID) *protocol.List
 		c.positions.mu.Unlock()
 	}
 	closed, now := NewList(), t.now()
-	for _, generation := range []map[closedPosition]time.Duration{t.closedPositions.current, t.closedPositions.previous} {
+	for _, generation := range t.closedPositions.generations {
 		for p, at := range generation { // any order: sorted below
 			if p.name == name && p.topic != topic {
 				closed.Clients = append(closed.Clients, protocol.ListedClient{
@@ -116,5 +98,35 @@ func (t *Tracker) ReadersOfOther(name id.Topic, topic id.TopicID) *protocol.List
 	normalize(list, MaxReportBytes/2) // separately, so that closed connections displace no open one
 	normalize(closed, MaxReportBytes/2)
 	list.Clients = append(list.Clients, closed.Clients...)
+	return list
+}
+
+type missedOffsets struct{ group, name string }
+
+// MissedOffsets records that the connection has asked for a group's offsets in a missing partition. Its
+// consumer goes to auto.offset.reset once the partition is back, and never asks again.
+func (c *Conn) MissedOffsets(group, name string) {
+	if c == nil {
+		return
+	}
+	c.tracker.mu.Lock()
+	defer c.tracker.mu.Unlock()
+	c.tracker.missedOffsets.add(missedOffsets{clip(group), clip(name)}, c.tracker.now())
+}
+
+// GroupsThatMissed lists the groups of MissedOffsets for a name within a span.
+func (t *Tracker) GroupsThatMissed(name string, within time.Duration) *protocol.ListGroupsResponse {
+	t.mu.Lock()
+	defer t.mu.Unlock()
+	list, now := new(protocol.ListGroupsResponse), t.now()
+	for _, generation := range t.missedOffsets.generations {
+		for m, at := range generation { // any order: sorted below
+			if m.name == name && now-at <= within {
+				list.Groups = append(list.Groups, protocol.ListedGroup{Group: m.group})
+			}
+		}
+	}
+	slices.SortFunc(list.Groups, func(a, b protocol.ListedGroup) int { return strings.Compare(a.Group, b.Group) })
+	list.Groups = slices.Compact(list.Groups)
 	return list
 }

@@ -40,7 +40,8 @@ type Tracker struct {
 	// that failed logins and health checks cannot displace the clients that used a topic.
 	closedWithTopics, closedWithout list.List
 	swept                           time.Duration
-	closedPositions                 closedPositions
+	closedPositions                 recentSet[closedPosition]
+	missedOffsets                   recentSet[missedOffsets]
 }
 
 // key identifies a client.

@@ -1,6 +1,7 @@
 package handover
 
 import (
+	"fmt"
 	"time"
 
 	"troupe/gateway/exchange"
@@ -15,6 +16,7 @@ import (
 // for all clients, they are payloads of the native protocol:
 //
 //	UndeleteTopic {topic, topic_id}  ──►  ListClients: the readers of another topic under that name
+//	ListDeletedTopics {topic}        ──►  ListGroups: those that have asked for its offsets in vain
 //	Metadata {}                      ──►  Metadata {catalog}
 
 const (
@@ -34,6 +36,12 @@ func Respond(api protocol.API, body protocol.Body, clients *activity.Tracker, st
 			return nil, err
 		}
 		return protocol.EncodeResponse(0, clients.ReadersOfOther(id.Topic(q.Topic), q.TopicID)).Payload(), nil
+	case protocol.APIListDeletedTopics:
+		var q protocol.ListDeletedTopicsRequest
+		if err := body.Decode(&q); err != nil {
+			return nil, err
+		}
+		return protocol.EncodeResponse(0, clients.GroupsThatMissed(q.Topic, state.DeletedRetention())).Payload(), nil
 	case protocol.APIMetadata:
 		return protocol.EncodeResponse(0, &protocol.MetadataResponse{Catalog: state.Version}).Payload(), nil
 	}
@@ -51,6 +59,17 @@ func running(b exchange.Broker) (lanes [][]id.Node) {
 		}
 	}
 	return lanes
+}
+
+// CheckBrokers returns an error if a broker is down. Its readers may be running, but cannot be found.
+func CheckBrokers(b exchange.Broker) error {
+	for _, n := range exchange.Brokers(b).Nodes {
+		if !n.Alive {
+			return fmt.Errorf("broker %v is down, so its readers are unknown; restart all consumers of the name "+
+				"that are not members of a group", n.Node)
+		}
+	}
+	return nil
 }
 
 // query sends a query to a broker, and decodes its report into resp. A broker without a gateway leaves

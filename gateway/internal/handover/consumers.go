@@ -51,7 +51,7 @@ type client struct{ id, address string }
 func (c client) String() string { return fmt.Sprintf("client %.100q at %s", c.id, c.address) }
 
 // Find adds the consumers of the names, and calls done on any goroutine. After an error, some may be
-// missing. Brokers that are down have no connections, and are no error.
+// missing. Brokers that are down are no error: see CheckBrokers.
 func (c *Consumers) Find(b exchange.Broker, names []Name, done func(error)) {
 	if len(names) == 0 {
 		done(c.err)

@@ -111,3 +111,9 @@ func TestReadersOfAnotherTopicAreFound(t *testing.T) {
 		t.Errorf("with many readers and a silent broker: %s (%v)", got, err)
 	}
 }
+
+func TestBrokerThatIsDownIsReported(t *testing.T) {
+	if CheckBrokers(newCluster()) == nil {
+		t.Error("no error")
+	}
+}

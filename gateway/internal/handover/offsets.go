@@ -79,6 +79,36 @@ func (o *Offsets) readEnds(b exchange.Broker, done func()) {
 	f.Run(b, lanes, queryTimeout, o.then("partition", done))
 }
 
+// FindMissed calls done with the groups that have asked for their offsets while the topic was deleted. The
+// brokers must know that it is back. A group may repeat.
+func (o *Offsets) FindMissed(b exchange.Broker, name string, done func(groups []string)) {
+	if len(o.groups) == 0 {
+		done(nil)
+		return
+	}
+	type report struct {
+		groups []protocol.ListedGroup
+		err    error
+	}
+	var missed []string
+	f := &fanout.Batch[id.Node, report]{
+		Window: 1,
+		Send: func(node id.Node, done func(report)) {
+			q, list := &protocol.ListDeletedTopicsRequest{Topic: name}, new(protocol.ListGroupsResponse)
+			query(b, node, q, list, func(err error) { done(report{list.Groups, err}) })
+		},
+		Collect: func(_ id.Node, r report) {
+			o.err = cmp.Or(o.err, r.err)
+			for _, g := range r.groups {
+				if o.HasCommit(g.Group) {
+					missed = append(missed, g.Group)
+				}
+			}
+		},
+	}
+	f.Run(b, running(b), queryTimeout, o.then("broker", func() { done(missed) }))
+}
+
 // Err returns why groups or the ends of partitions may be missing, or nil.
 func (o *Offsets) Err() error { return o.err }
 

@@ -36,7 +36,7 @@ func Remedies(done *protocol.UndeleteTopicResponse, former, connection string) (
 		all = append(all, step)
 	}
 	for _, r := range a.Rewind {
-		add(r, done.Topic, "may have carried its positions in another topic over to "+done.Topic+". Stop it, and run this")
+		add(r, done.Topic, "may not continue at its committed offsets in "+done.Topic+". Stop it, and run this")
 	}
 	for _, r := range a.Uncommitted {
 		add(r, done.Topic, "has no commit in some partitions of "+done.Topic+", so it can skip new records there. "+
