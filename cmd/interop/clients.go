@@ -66,9 +66,10 @@ var clients = []client{
 		defaults: guarantees{durable: true, ordered: true}, command: node},
 	{name: "sarama", library: "Sarama", version: "1.62.0", commitsRecords: true, command: golang("sarama")},
 	{name: "franz-go", library: "franz-go", version: "1.22.4", commitsRecords: true,
-		defaults: allGuarantees, restartsIn: []string{"undelete-as", "undelete-replace"}, command: golang("franz-go")},
+		defaults: allGuarantees, restartsIn: []string{"undelete-as", "undelete-replace", "undelete-running"},
+		command: golang("franz-go")},
 	{name: "kafka-go", library: "kafka-go", version: "0.4.51", noTransactions: true,
-		restartsIn: []string{"undelete", "undelete-as"},
+		restartsIn: []string{"undelete", "undelete-as", "undelete-running"},
 		defaults:   guarantees{durable: true, ordered: true}, command: golang("kafka-go")},
 }
 

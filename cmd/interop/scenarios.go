@@ -53,10 +53,12 @@ var scenarios = []scenario{
 	{name: "idle-restored", title: "idle: restored", run: readIdle(prepareIdleRestored), idle: true, troupeOnly: true},
 	{name: "idle-repaired", title: "idle: repaired", run: readIdle(prepareIdleRepaired), idle: true, troupeOnly: true},
 	{name: "undelete", title: "`undelete`", run: undeleteWith((*accident).undelete), troupeOnly: true},
-	{name: "undelete-as", title: "`undelete --as`, then a group reset",
+	{name: "undelete-as", title: "`undelete --as`, and the printed reset after a skip",
 		run: undeleteWith((*accident).undeleteAs), troupeOnly: true},
-	{name: "undelete-replace", title: "`undelete --replace`, with consumers stopped",
+	{name: "undelete-replace", title: "`undelete --replace`, with the named consumers stopped",
 		run: undeleteWith((*accident).undeleteReplace), troupeOnly: true},
+	{name: "undelete-running", title: "`undelete --replace --accept-skips`, and the printed reset after a skip",
+		run: undeleteWith((*accident).undeleteRunning), troupeOnly: true},
 }
 
 // restartEach stops each broker in turn with a signal. Clients must make progress while it is down.

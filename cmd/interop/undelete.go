@@ -32,6 +32,8 @@ type accident struct {
 	other     string   // It is the second topic's name at the end, or "".
 	restarted []string // These parts of the client did not recover by themselves.
 	advised   bool     // The command has refused to run until the consumers were stopped.
+	remedy    []string // The command has printed these command lines for the group.
+	missed    int      // The group had skipped this many records before the remedy.
 }
 
 // undeleteWith returns a scenario that deletes each client's topic, and then calls undo.
@@ -55,6 +57,14 @@ func undeleteWith(undo func(*accident, context.Context) error) func(context.Cont
 			return nil, err
 		}
 		if err := t.drain(ctx); err != nil {
+			return nil, err
+		}
+		t.step("recovering skipped records", func(s *session) {
+			if err := accidents[s].recoverSkipped(ctx); err != nil {
+				abort(fmt.Errorf("topic %s: %w", s.name, err))
+			}
+		})
+		if err := context.Cause(ctx); err != nil {
 			return nil, err
 		}
 		var outcomes []outcome
@@ -82,29 +92,7 @@ func (a *accident) run(ctx context.Context, undo func(*accident, context.Context
 	if err := undo(a, ctx); err != nil {
 		return err
 	}
-	if err := a.resume(ctx); err != nil {
-		return err
-	}
-	if a.names.renamed && a.failed() == nil {
-		return a.rewindGroup(ctx)
-	}
-	return nil
-}
-
-// rewindGroup resets the group to the start of the new topic, as DELETION.md advises after --as. As
-// in recreate, its consumers have kept their old positions, or started at the end.
-func (a *accident) rewindGroup(ctx context.Context) error {
-	a.closeConsumers(ctx)
-	a.update(func(h *history) {
-		a.names.oldDeliveredFrom, h.committed = maps.Clone(h.deliveredFrom), nil
-		for p := range a.t.partitions {
-			h.deliveredFrom[p] = len(h.sends) // earlier records may arrive out of order
-		}
-	})
-	defer a.join()
-	return retry(ctx, a.t.timeout, func(ctx context.Context) error {
-		return a.t.troupe(ctx, "group", "reset", a.name, "--topic", a.name, "--to", "start")
-	})
+	return a.resume(ctx)
 }
 
 func (a *accident) mark() mark { return inspect(a.session, (*history).mark) }
@@ -120,6 +108,7 @@ func (a *accident) undelete(ctx context.Context) error {
 // undeleteAs renames the topic at once, while clients still have its ID, and creates a new one.
 func (a *accident) undeleteAs(ctx context.Context) error {
 	a.other, a.names.renamed = a.name+"-old", true
+	a.update(func(h *history) { a.names.oldDeliveredFrom, h.committed = maps.Clone(h.deliveredFrom), nil })
 	if err := a.topicCommand(ctx, "undelete", "--as", a.other); err != nil {
 		return err
 	}
@@ -127,8 +116,16 @@ func (a *accident) undeleteAs(ctx context.Context) error {
 	return a.takeName(ctx)
 }
 
-// undeleteReplace lets the clients use a new topic of the same name, and then replaces it.
-func (a *accident) undeleteReplace(ctx context.Context) error {
+func (a *accident) undeleteReplace(ctx context.Context) error { return a.replace(ctx) }
+
+// undeleteRunning leaves the consumers running, so they may also repeat records.
+func (a *accident) undeleteRunning(ctx context.Context) error {
+	a.update(func(h *history) { h.committed = nil })
+	return a.replace(ctx, "--accept-skips")
+}
+
+// replace lets the clients use a new topic of the same name, and then replaces it.
+func (a *accident) replace(ctx context.Context, flags ...string) error {
 	if err := a.takeName(ctx); err != nil {
 		return err
 	}
@@ -140,7 +137,7 @@ func (a *accident) undeleteReplace(ctx context.Context) error {
 		return err
 	}
 	a.other = a.name + "-replaced"
-	return a.returnName(ctx, "--replace", "--keep-as", a.other)
+	return a.returnName(ctx, append(flags, "--replace", "--keep-as", a.other)...)
 }
 
 func (a *accident) takeName(ctx context.Context) error {
@@ -202,9 +199,11 @@ func (a *accident) topicCommand(ctx context.Context, verb string, flags ...strin
 	args := append([]string{"topic", verb, a.name, "--broker", a.t.cluster.layout.addresses[0][nativePort]}, flags...)
 	output, err := exec.CommandContext(ctx, a.t.binary, args...).CombinedOutput()
 	if err == nil {
+		a.noteRemedy(string(output))
 		return nil
 	}
-	if strings.Contains(string(output), "--accept-skips") {
+	named := strings.Contains(string(output), fmt.Sprintf("group %q", a.name)) // the first refusal must name it
+	if strings.Contains(string(output), "--accept-skips") && (a.advised || named) {
 		err = errConsumersRunning
 	}
 	return fmt.Errorf("topic %s: %w: %s", verb, err, output)

@@ -106,6 +106,9 @@ func (a *accident) judge(ctx context.Context) (outcome, error) {
 	if a.advised {
 		o.detail += "; stopped the consumers as advised"
 	}
+	if a.missed > 0 && len(a.remedy) > 0 {
+		o.detail += fmt.Sprintf("; the printed reset recovered %d skipped records", a.missed)
+	}
 	if len(a.restarted) > 0 {
 		o.detail += "; restarted " + strings.Join(a.restarted, " and ")
 		if o.verdict == pass {

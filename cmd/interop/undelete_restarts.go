@@ -20,6 +20,9 @@ func (a *accident) resume(ctx context.Context) error {
 		a.setProducers(2, 2) // the old ones stay open, and may still send what they hold
 	}
 	if since = a.mark(); a.needsRestart(ctx, "consumers", consuming) {
+		if a.other != "" && !a.advised && len(a.remedy) == 0 {
+			a.fail(stalled, "the consumers need a restart, but the command did not name their group")
+		}
 		a.closeConsumers(ctx)
 		a.join()
 	}

@@ -64,7 +64,8 @@ var parts = []part{
 	{"degraded", []check{{"degraded", "make bench-degraded LENGTH=45s"}}},
 	{"capacity", []check{{"capacity", "make bench-capacity"}, {"costs", "make bench-costs"}, {"crowd", "make bench-crowd"}}},
 	{"clients", interop(`kill restart overload recreate grow retention compacted transactions moves
-		idle-compacted idle-aborted idle-restored idle-repaired undelete undelete-as undelete-replace`)},
+		idle-compacted idle-aborted idle-restored idle-repaired undelete undelete-as undelete-replace
+		undelete-running`)},
 	{"applications", interop(`epochs compaction-tester streams quix connect franz-etl message-copier
 		streams-smoke flink`)},
 	{"features", interop(`share-franz share-java share-java-single share-python share-python-single
