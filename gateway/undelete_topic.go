@@ -4,6 +4,7 @@ import (
 	"cmp"
 	"errors"
 	"fmt"
+	"slices"
 
 	"troupe/gateway/exchange"
 	"troupe/gateway/internal/handover"
@@ -80,12 +81,18 @@ func replacedName(t *catalog.Topic) id.Topic {
 
 // propose goes on unless consumers are in the way. searchErr says why some may be missing.
 func (u *undeletion) propose(searchErr error) {
+	var unknown error
+	if slices.ContainsFunc(u.names, func(n handover.Name) bool { return n.Reused }) {
+		unknown = handover.CheckRecentFailures(u.session.broker, u.deleted)
+	}
 	switch consumers := u.reveal(u.consumers.String()); {
-	case u.request.AllowSkips || consumers == "" && searchErr == nil:
+	case u.request.AllowSkips || consumers == "" && searchErr == nil && unknown == nil:
 		u.broker.UndeleteTopic(u.command, u.applied)
 	case consumers != "":
 		u.call.reject(protocol.NewError(protocol.CodeTopicHasConsumers, "another topic has had the name, so these "+
 			"consumers could continue at their positions in it, and skip records: %s%s", consumers, u.restartAdvice()))
+	case unknown != nil:
+		u.call.reject(protocol.NewError(protocol.CodeTopicHasConsumers, "%v", unknown))
 	default:
 		u.call.reject(protocol.NewError(protocol.CodeNotReady,
 			"cannot check whether consumers would skip records: %v", searchErr))

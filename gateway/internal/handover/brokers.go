@@ -72,6 +72,23 @@ func CheckBrokers(b exchange.Broker) error {
 	return nil
 }
 
+// readerTimeout is how long a reader can wait for a silent broker before it fetches from another. It
+// exceeds librdkafka's socket timeout, which is the longest default.
+const readerTimeout = 90 * time.Second
+
+// CheckRecentFailures returns an error if a broker has gone down since a deletion, and so recently that
+// no other broker may have seen its readers yet.
+func CheckRecentFailures(b exchange.Broker, deleted id.Timestamp) error {
+	for _, n := range exchange.Brokers(b).Nodes {
+		left := readerTimeout - time.Duration(n.AgeMillis)*time.Millisecond
+		if !n.Alive && n.AgeMillis >= 0 && left > 0 && n.AgeMillis < int64(b.Now().Time-deleted) {
+			return fmt.Errorf("broker %v has just gone down, so its consumers are unknown and could skip records; "+
+				"they can be named in %v, or when it is back", n.Node, left.Round(time.Second))
+		}
+	}
+	return nil
+}
+
 // query sends a query to a broker, and decodes its report into resp. A broker without a gateway leaves
 // resp unchanged.
 func query(b exchange.Broker, node id.Node, q, resp protocol.Message, done func(error)) {

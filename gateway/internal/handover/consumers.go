@@ -161,10 +161,20 @@ func (c *Consumers) findReaders(b exchange.Broker, name Name, done func()) {
 
 func (c *Consumers) findGroups(b exchange.Broker, name id.Topic, done func()) {
 	c.eachGroup(b, 1, func(g *groups.Group) {
-		for _, m := range g.Consumers(name) {
+		for _, m := range positionHolders(g, name) {
 			c.groups[g.Name], c.members[client{m.Client, m.Host}] = true, true
 		}
 	}, done)
+}
+
+// positionHolders returns the members of a group that keep positions under a name. Kafka Streams does not
+// subscribe to its changelogs, but writes their offsets to its checkpoints.
+func positionHolders(g *groups.Group, name id.Topic) []groups.Member {
+	if store, ok := strings.CutPrefix(string(name), g.Name+"-"); ok && g.Protocol == "stream" &&
+		strings.HasSuffix(store, "-changelog") {
+		return g.Members
+	}
+	return g.Consumers(name)
 }
 
 // eachGroup visits the consumer groups with at least minMembers, one at a time.

@@ -12,6 +12,7 @@ import (
 	"troupe/gateway/protocol"
 	"troupe/partitions"
 	"troupe/partitions/catalog"
+	"troupe/partitions/groups"
 	"troupe/partitions/id"
 )
 
@@ -115,5 +116,42 @@ func TestReadersOfAnotherTopicAreFound(t *testing.T) {
 func TestBrokerThatIsDownIsReported(t *testing.T) {
 	if CheckBrokers(newCluster()) == nil {
 		t.Error("no error")
+	}
+}
+
+// oneBroker is a cluster at time 0.
+type oneBroker struct {
+	*cluster
+	node partitions.NodeView
+}
+
+func (c oneBroker) Cluster() partitions.ClusterView {
+	return partitions.ClusterView{Nodes: []partitions.NodeView{c.node}}
+}
+
+func TestOnlyARecentFailureHidesReaders(t *testing.T) {
+	for name, c := range map[string]struct {
+		node    partitions.NodeView
+		deleted id.Timestamp
+		hides   bool
+	}{
+		"just down":                {partitions.NodeView{AgeMillis: 6000}, -600_000, true},
+		"alive":                    {partitions.NodeView{AgeMillis: 6000, Alive: true}, -600_000, false},
+		"its readers have moved":   {partitions.NodeView{AgeMillis: 91_000}, -600_000, false},
+		"down before the deletion": {partitions.NodeView{AgeMillis: 6000}, -5000, false},
+		"never seen":               {partitions.NodeView{AgeMillis: -1}, -600_000, false},
+	} {
+		if err := CheckRecentFailures(oneBroker{newCluster(), c.node}, c.deleted); (err != nil) != c.hides {
+			t.Errorf("%s: got %v", name, err)
+		}
+	}
+}
+
+func TestStreamsHoldsPositionsInItsChangelogs(t *testing.T) {
+	g := &groups.Group{Name: "app", Protocol: "stream", Members: make([]groups.Member, 2)}
+	for name, want := range map[id.Topic]int{"app-counts-changelog": 2, "apple-counts-changelog": 0, "app-output": 0} {
+		if got := len(positionHolders(g, name)); got != want {
+			t.Errorf("%s: got %d members, want %d", name, got, want)
+		}
 	}
 }
