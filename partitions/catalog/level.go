@@ -98,6 +98,8 @@ const (
 	Renames id.Level = 25
 	// SafeDeletion makes undeletions safe for running clients, and changes when deleted data is erased.
 	SafeDeletion id.Level = 26
+	// Maintenance adds the messages between brokers that restarts, full disks and networks without UDP need.
+	Maintenance id.Level = 27
 )
 
 // levels summarizes the features of each level.
@@ -131,6 +133,7 @@ var levels = [...]string{
 	Undo:                "undeleting and protecting topics",
 	Renames:             "undeleting topics under another name",
 	SafeDeletion:        "undeleting a topic whose name is in use, and keeping more deleted topics",
+	Maintenance:         "detecting old data directories without UDP, and reporting why repairs wait",
 }
 
 // NewestLevel is the highest feature level that this release supports.
