@@ -20,7 +20,11 @@ var describeClusterAPI = api{
 
 // describeCluster describes the cluster as this broker sees it.
 func (s *Session) describeCluster(c call, _ *protocol.DescribeClusterRequest, _ exchange.CatalogView) {
-	c.reply(describeClusterWith(s.broker, s.limits.Topics, s.limits.Partitions))
+	resp := describeClusterWith(s.broker, s.limits.Topics, s.limits.Partitions)
+	if s.shared.Notices != nil {
+		resp.Notices = append(resp.Notices, s.shared.Notices()...)
+	}
+	c.reply(resp)
 }
 
 // DescribeCluster describes the cluster as a broker sees it.

@@ -18,3 +18,6 @@ func notices(state *catalog.State) (all []string) {
 	}
 	return all
 }
+
+// SetNotices sets a source of further notices, which must not block. It may be called once, before Serve.
+func (s *Server) SetNotices(source func() []string) { s.shared.Notices = source }

@@ -31,6 +31,8 @@ type Cluster struct {
 	serf    *serf.Serf
 	started time.Time
 	pings   pingCounter
+	seeds   *seedResolver
+	streams noticeStreams
 
 	view  atomic.Pointer[View] // members of this cluster, as published
 	known atomic.Pointer[View] // all members that serf has, of any cluster; used by admission
@@ -54,7 +56,6 @@ type Cluster struct {
 	adoptedEpoch     id.Epoch   // likewise
 	bootstrapping    bool       // Found is running, so no other cluster may be adopted
 	triedSeeds       bool       // every seed has been tried at least once
-	seeds            []seed
 	waiting          string
 	problems         []Problem
 	reported         map[string]time.Time
@@ -101,8 +102,9 @@ func Open(ctx context.Context, o Options) (*Cluster, error) {
 		c.own.outcome = serves
 	}
 	c.self.Alive = true
-	c.seeds, _ = resolve(ctx, o.Seeds)
-	advertise, err := advertised(ctx, o.Advertise, bind, c.seeds)
+	c.streams = noticeStreams{deliver: c.streamNotice, routes: map[noticeRoute]*noticeStream{}}
+	c.seeds = newSeedResolver(o.Seeds, o.resolver())
+	advertise, err := c.chooseAddress(ctx, bind)
 	if err != nil {
 		return nil, err
 	}
@@ -118,7 +120,7 @@ func Open(ctx context.Context, o Options) (*Cluster, error) {
 	}
 	events := make(chan serf.Event, 64)
 	config.Tags, config.EventCh, config.Merge = tags, events, mergeDelegate{c}
-	config.Logger = log.New(serfLog{log: o.Log, stranger: c.noteWrongSecret}, "", 0)
+	config.Logger = log.New(serfLog{log: o.Log, stranger: c.noteWrongSecret, tcpOnly: c.noteTCPOnly}, "", 0)
 	config.MemberlistConfig.Logger = config.Logger
 	config.MemberlistConfig.Ping = &c.pings // serf replaces it only if coordinates are enabled
 	c.publish([]Member{c.self})
@@ -129,6 +131,9 @@ func Open(ctx context.Context, o Options) (*Cluster, error) {
 	t, err := listen(config.MemberlistConfig, c.noteFlood)
 	if err == nil {
 		t.notice = c.receiveNotice
+		if o.wrap != nil {
+			config.MemberlistConfig.Transport = o.wrap(t)
+		}
 		if c.serf, err = serf.Create(config); err != nil {
 			err = errors.Join(err, t.Shutdown())
 		}
@@ -291,7 +296,7 @@ func (c *Cluster) SetKeys(keys [][]byte) error {
 }
 
 // Leave announces that this broker is leaving and then closes, so that the others need not detect a
-// failure. It takes at most two seconds.
+// failure. It takes at most three seconds.
 func (c *Cluster) Leave() error {
 	select {
 	case <-c.closing:
@@ -307,6 +312,7 @@ func (c *Cluster) Leave() error {
 func (c *Cluster) Close() error {
 	var err error
 	c.closed.Do(func() {
+		c.streams.flush()
 		err = c.serf.Shutdown()
 		close(c.closing)
 		c.watched.Wait()

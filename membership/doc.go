@@ -42,6 +42,6 @@
 // pure function on integers: it uses no clock, randomness, floating point or map order.
 //
 // Goroutines, clocks and the network are in cluster.go, watch.go, rejoin.go, moved_broker.go,
-// merge_delegate.go, notice.go, running_original.go, addresses.go and transport.go. Simulations
-// supply Views instead.
+// merge_delegate.go, notice.go, notice_streams.go, running_original.go, addresses.go, seeds.go and
+// transport.go. Simulations supply Views instead.
 package membership

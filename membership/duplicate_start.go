@@ -58,6 +58,7 @@ func (c *Cluster) AwaitUncontested(ctx context.Context) error {
 		c.mu.Lock()
 		c.own.elsewhere, c.own.served, c.own.confirmed = nil, nil, false
 		c.mu.Unlock()
+		resolving := c.seeds.pending() && time.Since(c.started) < aloneLookupWait
 		responded := c.exchangeState(ctx)
 		c.mu.Lock()
 		elsewhere, served, confirmed := c.own.elsewhere, c.own.served, c.own.confirmed
@@ -71,6 +72,8 @@ func (c *Cluster) AwaitUncontested(ctx context.Context) error {
 		case ctx.Err() != nil && live < 0:
 			return ctx.Err()
 		case live >= 0: // that start may be the original: either it ends, or it serves and this one yields
+		case !responded && resolving: // a seed may yet lead to the original
+			attempt = 0
 		case responded && attempt == 1:
 			continue
 		case responded && !confirmed && attempt < maxConfirmAttempts:
@@ -148,7 +151,8 @@ func (c *Cluster) others() (addresses []string) {
 			addresses = append(addresses, address)
 		}
 	}
-	for _, s := range c.seeds {
+	seeds, _ := c.seeds.current(c.self.Gossip)
+	for _, s := range seeds {
 		for _, address := range s.addresses {
 			add(address)
 		}

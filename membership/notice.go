@@ -3,14 +3,16 @@ package membership
 import (
 	"encoding/binary"
 	"net/netip"
+	"time"
 
 	"github.com/hashicorp/memberlist"
 
 	"troupe/partitions/id"
 )
 
-// A notice is one UDP packet from a broker to one gossip address. It is encrypted like all gossip,
-// is not relayed, and may be lost. Brokers send notices only from feature level 5. Big endian:
+// A notice is a message from a broker to one gossip address. It is sent over both UDP and TCP, because
+// a cluster also forms on a network that drops UDP. It is encrypted like all gossip, is not relayed,
+// and may be lost, repeated or reordered. Brokers send notices only from feature level 5. Big endian:
 //
 //	 0      1         9      17         25      33
 //	+------+---------+------+----------+-------+
@@ -118,6 +120,11 @@ func (c *Cluster) sendNotice(address string, notice []byte) {
 	if c.keys == nil && !onLoopback(address) {
 		return
 	}
+	repeat := noticeRepeat
+	if notice[0] == missingBrokerNotice {
+		repeat = missingRepeat * time.Duration(len(c.View().Members()))
+	}
+	c.streams.send(address, notice, repeat)
 	if err := c.serf.Memberlist().SendToAddress(memberlist.Address{Addr: address}, notice); err != nil {
 		c.log.Debug("cannot send a gossip notice", "address", address, "reason", err)
 	}

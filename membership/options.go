@@ -66,6 +66,17 @@ type Options struct {
 
 	Timing Timing
 	Log    *slog.Logger // nil: none
+
+	// Tests inject faults of DNS and of the network through these.
+	lookup lookupFunc
+	wrap   func(*transport) memberlist.Transport
+}
+
+func (o Options) resolver() lookupFunc {
+	if o.lookup != nil {
+		return o.lookup
+	}
+	return net.DefaultResolver.LookupNetIP
 }
 
 // Timing sets how fast gossip detects failures and spreads news. The zero value suits a local

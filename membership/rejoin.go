@@ -51,9 +51,9 @@ func (c *Cluster) rejoin() {
 
 // missing resolves the seeds and returns the addresses, each once, where a broker is expected and none is known to be alive.
 func (c *Cluster) missing(ctx context.Context) (addresses []string, problems []error) {
-	seeds, problems := resolve(ctx, c.options.Seeds)
+	c.seeds.refresh(ctx)
 	c.mu.Lock()
-	c.seeds, seeds = seeds, slices.Clip(seeds)
+	seeds, problems := c.seeds.current(c.self.Gossip)
 	present := map[string]bool{c.self.Gossip: true}
 	for _, m := range c.known.Load().Members() {
 		if m.Alive && !c.isReplacing(m) {
@@ -86,7 +86,7 @@ func (c *Cluster) missing(ctx context.Context) (addresses []string, problems []e
 func (c *Cluster) tried(problems []error) {
 	c.mu.Lock()
 	defer c.mu.Unlock()
-	c.triedSeeds = true
+	c.triedSeeds = !errors.Is(errors.Join(problems...), errNoDNSResponse)
 	var texts []string
 	for _, err := range problems {
 		texts = append(texts, err.Error())

@@ -44,7 +44,10 @@ func (c *Cluster) yieldToOriginal(other Member) {
 }
 
 // pingCounter is a memberlist.PingDelegate that counts the pings that this broker answers.
-type pingCounter struct{ replies atomic.Uint64 }
+type pingCounter struct {
+	replies atomic.Uint64
+	udp     udpWatch
+}
 
 // AckPayload is called before each reply is sent.
 func (p *pingCounter) AckPayload() []byte {
@@ -52,5 +55,7 @@ func (p *pingCounter) AckPayload() []byte {
 	return nil
 }
 
-// NotifyPingComplete does nothing.
-func (*pingCounter) NotifyPingComplete(*memberlist.Node, time.Duration, []byte) {}
+// NotifyPingComplete is called when a member has answered a probe over UDP.
+func (p *pingCounter) NotifyPingComplete(n *memberlist.Node, _ time.Duration, _ []byte) {
+	p.udp.answered(n.Name)
+}

@@ -15,6 +15,7 @@ import (
 type serfLog struct {
 	log      *slog.Logger
 	stranger func(address string)
+	tcpOnly  func(name string) // see tcpOnlyLine
 }
 
 // secretLines are substrings of log lines and join errors that indicate a different secret.
@@ -34,6 +35,9 @@ func (j serfLog) Write(line []byte) (int, error) {
 		if from := fromAddress.FindStringSubmatch(text); from != nil {
 			j.stranger(from[1])
 		}
+	}
+	if name := tcpOnlyLine.FindStringSubmatch(text); name != nil {
+		j.tcpOnly(name[1])
 	}
 	if j.log.Enabled(context.Background(), slog.LevelDebug) {
 		level := "INFO"

@@ -122,7 +122,8 @@ func (c *Cluster) adoptOrCreate() {
 	cluster, epoch, self := c.adopted, c.adoptedEpoch, c.self
 	due, founders := false, []Member(nil)
 	if cluster == 0 && c.options.Expect > 0 {
-		b := bootstrap{self: self.Node, listed: c.seeds}
+		b := bootstrap{self: self.Node}
+		b.listed, _ = c.seeds.current(self.Gossip)
 		for _, m := range c.known.Load().Members() {
 			if m.Alive {
 				b.seen = append(b.seen, m)

@@ -7,7 +7,8 @@ type Shared struct {
 	Inflate  Decompressors
 	Bytes    *Budget
 	Excerpts Excerpts
-	parked   atomic.Int64 // fetches that wait for records, at most Limits.ParkedFetchesInAll
+	Notices  func() []string // those of DescribeCluster that only this broker knows; may be nil
+	parked   atomic.Int64    // fetches that wait for records, at most Limits.ParkedFetchesInAll
 
 	idleEntries atomic.Int64 // in the sets that connections keep between fetches
 
