@@ -120,7 +120,7 @@ func (k *keyring) verifyAt(now time.Time, chain []*x509.Certificate, use x509.Ex
 	k.mu.Lock()
 	roots, minted := k.roots, len(k.authorities) > 0
 	k.mu.Unlock()
-	_, _, named := namedBy(chain[0])
+	cluster, _, named := namedBy(chain[0])
 	if minted && !named {
 		return fmt.Errorf("the peer's certificate has no broker id: %w", errUntrusted)
 	}
@@ -132,6 +132,9 @@ func (k *keyring) verifyAt(now time.Time, chain []*x509.Certificate, use x509.Ex
 		options.Intermediates.AddCert(c)
 	}
 	if _, err := chain[0].Verify(options); err != nil {
+		if cluster != 0 && cluster != k.self.Cluster {
+			return fmt.Errorf("%w (%v): %w", errForeignCertificate, cluster, errUntrusted)
+		}
 		return fmt.Errorf("the peer's certificate is not trusted: %w: %w", errUntrusted, err)
 	}
 	return nil

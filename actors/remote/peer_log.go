@@ -36,6 +36,8 @@ var nextSteps = []struct {
 		"renew it"},
 	{errOwnCertificate, "certificate rejected", "the peer's log has the reason; check the dates of this broker's " +
 		"certificate, both clocks, and that both have the same --secret-file or CA"},
+	{errForeignCertificate, "another cluster", "change no secret; if an address has passed from one cluster to the " +
+		"other, this error clears when its previous broker is back"},
 	{errUntrusted, "wrong secret", "give the peer the same --secret-file as the other brokers, or a certificate from " +
 		"a CA that all brokers trust. If the remote host is not one of your brokers, block it from this port"},
 	{errPlain, "no encryption", "give all brokers the same --secret-file; if the remote host is " +

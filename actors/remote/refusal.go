@@ -27,11 +27,13 @@ const (
 	PeerCertificateDates                           // by this broker's clock, it is expired or not yet valid
 	PeerUntrusted                                  // its certificate is invalid for another reason
 	OwnCertificateRejected                         // TLS does not say why
+	PeerForeign                                    // its address is in use by a cluster with another secret or CA
 )
 
 var (
-	errDates          = errors.New("the peer's certificate is not valid at this time")
-	errOwnCertificate = errors.New("the peer rejected this broker's certificate")
+	errForeignCertificate = errors.New("the peer's certificate names another cluster")
+	errDates              = errors.New("the peer's certificate is not valid at this time")
+	errOwnCertificate     = errors.New("the peer rejected this broker's certificate")
 )
 
 // outOfDate returns the certificate whose dates caused err, or nil.
@@ -60,6 +62,8 @@ func (l *Link) reportRefusal(node id.Node, err error) {
 		r.Cause = SelfOutdated
 	case c != nil:
 		r.Cause, r.NotBefore, r.NotAfter = PeerCertificateDates, c.NotBefore, c.NotAfter
+	case errors.Is(err, errForeignCertificate):
+		r.Cause = PeerForeign
 	case errors.Is(err, errUntrusted):
 		r.Cause = PeerUntrusted
 	case errors.Is(err, errOwnCertificate):

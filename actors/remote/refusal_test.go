@@ -16,6 +16,10 @@ func TestRefusalsAreReported(t *testing.T) {
 	knowsNewer := func(o *Options) {
 		o.CheckStart = func(id.Node, uint64, uint64) error { return errors.New("outdated") }
 	}
+	foreign := func(o *Options) {
+		withSecrets(second)(o)
+		o.Identity.Cluster++
+	}
 	for name, c := range map[string]struct {
 		dialed func(*Options) // changes node 2, which node 1 dials
 		want   map[id.Node]RefusalCause
@@ -24,6 +28,7 @@ func TestRefusalsAreReported(t *testing.T) {
 		"not yet valid": {shifted(2 * validBefore), map[id.Node]RefusalCause{2: PeerCertificateDates}, "certificate dates"},
 		"expired":       {shifted(-2 * validAfter), map[id.Node]RefusalCause{2: PeerCertificateDates}, "certificate dates"},
 		"other secret":  {withSecrets(second), map[id.Node]RefusalCause{2: PeerUntrusted}, "wrong secret"},
+		"other cluster": {foreign, map[id.Node]RefusalCause{2: PeerForeign}, "another cluster"},
 		"old snapshot":  {knowsNewer, map[id.Node]RefusalCause{1: PeerOutdated, 2: SelfOutdated}, "copied directory"},
 	} {
 		t.Run(name, func(t *testing.T) {

@@ -139,6 +139,10 @@ func refusalCause(self id.Node, r remote.Refusal) string {
 		return fmt.Sprintf("its certificate is valid from %s to %s, so by the clock of broker %v it has expired or is "+
 			"not valid yet; check both clocks, and renew cluster.certificate_file if you use one. Until then, "+
 			"restart no other broker", r.NotBefore.UTC().Format(time.RFC3339), r.NotAfter.UTC().Format(time.RFC3339), self)
+	case remote.PeerForeign:
+		return "a broker of another cluster now has its last address, as when a pod's address is reused; start it on " +
+			"its own data directory, at any address, and change no secret. If it seems to be running, check that its " +
+			"disk is mounted"
 	case remote.PeerUntrusted:
 		return fmt.Sprintf("broker %v does not trust its certificate; give it the same --secret-file as the other "+
 			"brokers, or a certificate for its address from a CA that they trust", self)

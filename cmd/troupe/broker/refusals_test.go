@@ -53,7 +53,7 @@ func TestRefusalsLastUntilTheBrokerReturns(t *testing.T) {
 }
 
 func TestRefusalsNeverAdviseDecommissioning(t *testing.T) {
-	for cause := remote.PeerOutdated; cause <= remote.OwnCertificateRejected; cause++ {
+	for cause := remote.PeerOutdated; cause <= remote.PeerForeign; cause++ {
 		if text := refusalCause(1, remote.Refusal{Cause: cause}); strings.Contains(text, "decommission") {
 			t.Error(text)
 		}
