@@ -11,7 +11,6 @@ import (
 	"os"
 	"path/filepath"
 	"regexp"
-	"runtime"
 	"slices"
 	"strings"
 
@@ -118,9 +117,9 @@ func ReadFile(what, name string) (*Login, error) {
 	if err != nil {
 		return nil, explainLogin(what+" "+name, text, err)
 	}
-	if (s.Password != "" || s.Certificate != "") && runtime.GOOS != "windows" && info.Mode().Perm()&0o077 != 0 {
-		return nil, terminal.Usagef("%s %s contains credentials and is accessible to other users; run `chmod 600 "+
-			"%s`, and replace the credentials if they may have been read", what, name, name)
+	if remedy := permissionRemedy(name, info); remedy != "" && (s.Password != "" || s.Certificate != "") {
+		return nil, terminal.Usagef("%s %s contains credentials and is accessible to other users; %s, and replace "+
+			"the credentials if they may have been read", what, name, remedy)
 	}
 	l := &Login{Broker: string(s.Broker), User: s.User, Password: s.Password, System: s.Authority == systemAuthority}
 	if s.Authority != "" && !l.System {
