@@ -4,6 +4,7 @@ import (
 	"context"
 	"errors"
 	"fmt"
+	"log/slog"
 	"math"
 	"os"
 	"runtime"
@@ -63,12 +64,19 @@ func memoryLimited() (limit int64, ok bool) {
 // heapShare returns the part of a cgroup's limit that Go may use.
 func heapShare(cgroupLimit uint64) int64 { return int64(min(cgroupLimit, math.MaxInt64)) / 10 * 9 }
 
-// availableMemory returns the lower of the machine's total and the limit that limitMemory would
-// choose. Both total and the result are 0 if unknown.
+// smallCgroupBytes is the limit below which a broker is sized for Go's share of it. From there on the
+// budgets take at most half, so a container counts like a machine with as much memory.
+const smallCgroupBytes = 2 << 30
+
+// availableMemory returns the lower of the machine's total and GOMEMLIMIT, or else the cgroup's
+// limit. Both total and the result are 0 if unknown.
 func availableMemory(total int64, allowed func() (uint64, error)) int64 {
 	limit, limited := memoryLimited()
 	if cgroupLimit, err := allowed(); err == nil && os.Getenv("GOMEMLIMIT") == "" {
 		limit, limited = min(limit, heapShare(cgroupLimit)), true
+		if cgroupLimit >= smallCgroupBytes {
+			limit = int64(min(cgroupLimit, math.MaxInt64))
+		}
 	}
 	if limited && (total == 0 || limit < total) {
 		return limit
@@ -114,8 +122,8 @@ func (m *memoryReleaser) check(allocated uint64) (release bool) {
 }
 
 // manageMemory releases memory when the broker is idle and keeps a ballast while it is busy, until
-// ctx is done. It also runs limitGarbage.
-func manageMemory(ctx context.Context) {
+// ctx is done. It also runs limitGarbage, and follows the cgroup's limit.
+func manageMemory(ctx context.Context, log *slog.Logger) {
 	var limiting sync.WaitGroup
 	defer limiting.Wait()
 	limiting.Go(func() { limitGarbage(ctx) })
@@ -123,6 +131,8 @@ func manageMemory(ctx context.Context) {
 	defer tick.Stop()
 	var m memoryReleaser
 	sample := []metrics.Sample{{Name: allocsMetric}}
+	follower := limitFollower{allowed: cgroupMemory, log: log}
+	follower.check()
 	headroom := newHeadroom()
 	for {
 		select {
@@ -131,6 +141,10 @@ func manageMemory(ctx context.Context) {
 		case <-tick.C:
 		}
 		runtime.KeepAlive(headroom)
+		follower.check()
+		if follower.limited {
+			headroom = nil
+		}
 		metrics.Read(sample)
 		switch release := m.check(sample[0].Value.Uint64()); {
 		case release:

@@ -10,8 +10,6 @@ import (
 	"strings"
 	"time"
 
-	"github.com/KimMachineGun/automemlimit/memlimit"
-
 	"troupe/cmd/troupe/config"
 	"troupe/cmd/troupe/terminal"
 	"troupe/membership"
@@ -36,7 +34,7 @@ type Addresses struct {
 func ServeAndNotify(ctx context.Context, c *config.Effective, problems io.Writer, ready func(Addresses) error) error {
 	terminal.OutliveReader()
 	spareProcessors()
-	memory := limitMemory(memlimit.FromCgroup)
+	memory := limitMemory(cgroupMemory)
 	for {
 		if err := serveOnce(ctx, c, problems, ready, memory); !errors.Is(err, errRestart) {
 			return err
@@ -48,10 +46,11 @@ func ServeAndNotify(ctx context.Context, c *config.Effective, problems io.Writer
 func serveOnce(ctx context.Context, c *config.Effective, problems io.Writer, ready func(Addresses) error, memory string) error {
 	ctx, stop := context.WithCancelCause(ctx)
 	defer stop(nil)
-	go manageMemory(ctx) // before partitions open: they need the headroom, too
+	log := newLog(problems, c.Log)
+	go manageMemory(ctx, log) // before partitions open: they need the headroom, too
 	machine := Machine()
 	sizes := c.SizeFor(machine)
-	b := &service{config: c.Config, named: c.Named, log: newLog(problems, c.Log), memory: memory, began: time.Now(), nonce: rand.Uint64(), stop: stop}
+	b := &service{config: c.Config, named: c.Named, log: log, memory: memory, began: time.Now(), nonce: rand.Uint64(), stop: stop}
 	b.machine, b.sizes = machine, sizes
 	b.shown, b.onReady, b.temporary = consoleSettings(c), ready, c.Temporary
 	if len(c.Ignored) > 0 {

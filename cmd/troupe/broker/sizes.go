@@ -12,7 +12,7 @@ func Machine() sizing.Machine {
 	total, _ := memlimit.FromSystem() // 0 after an error
 	return sizing.Machine{
 		Cores: usableCores(), Threads: threads(), Files: FileLimit(),
-		MemoryBytes: availableMemory(int64(total), memlimit.FromCgroup),
+		MemoryBytes: availableMemory(int64(total), cgroupMemory),
 	}
 }
 
