@@ -64,7 +64,7 @@ func openHTTP(ctx context.Context, c config.HTTP, named func(flag string) string
 			"%s exposes process memory, but %s %s is not a loopback address; listen on 127.0.0.1 and use a tunnel",
 			named("pprof"), named("http"), c.Address)
 	}
-	listener, err := new(net.ListenConfig).Listen(ctx, "tcp", c.Address)
+	listener, err := listenTCP(ctx, c.Address)
 	if err != nil {
 		return nil, cannotListen("http", named("http"), c.Address, err)
 	}

@@ -66,7 +66,7 @@ func (b *service) listenKafka(ctx context.Context) error {
 				"add --%s %sHOST:PORT or --advertise HOST with an address that clients can reach",
 				b.named(flag), prefix, c.Address, advertiseFlag, prefix)
 		}
-		listener, err := new(net.ListenConfig).Listen(ctx, "tcp", c.Address)
+		listener, err := listenTCP(ctx, c.Address)
 		switch {
 		case err == nil:
 			b.kafka = append(b.kafka, kafkaListener{listener, c, advertised})

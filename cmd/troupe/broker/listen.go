@@ -5,7 +5,9 @@ import (
 	"errors"
 	"fmt"
 	"net"
+	"runtime"
 	"syscall"
+	"time"
 
 	"troupe/cmd/troupe/terminal"
 	"troupe/gateway/client"
@@ -18,11 +20,32 @@ func (b *service) listen(ctx context.Context) (net.Listener, error) {
 		return nil, terminal.Usagef("%s: invalid address %q: must be HOST:PORT, such as %s",
 			named, address, client.DefaultBroker)
 	}
-	listener, err := new(net.ListenConfig).Listen(ctx, "tcp", address)
+	listener, err := listenTCP(ctx, address)
 	if err != nil {
 		return nil, cannotListen("gateway", named, address, err)
 	}
 	return listener, nil
+}
+
+// listenTCP opens a port for clients. Unlike Linux, macOS lets a listener on loopback hide another
+// program's wildcard listener, whose local clients would then reach this broker.
+func listenTCP(ctx context.Context, address string) (net.Listener, error) {
+	if runtime.GOOS != "linux" && servedOnLoopback(ctx, address) {
+		return nil, fmt.Errorf("listen tcp %s: %w", address, syscall.EADDRINUSE)
+	}
+	return new(net.ListenConfig).Listen(ctx, "tcp", address)
+}
+
+// servedOnLoopback reports whether address is on loopback, and a program accepts connections there.
+func servedOnLoopback(ctx context.Context, address string) bool {
+	if host, port, _ := net.SplitHostPort(address); !isLoopback(host) || port == "0" {
+		return false
+	}
+	other, err := (&net.Dialer{Timeout: time.Second}).DialContext(ctx, "tcp", address)
+	if err == nil {
+		other.Close()
+	}
+	return err == nil
 }
 
 // cannotListen explains a failure to listen and what to do about it. named is the setting to

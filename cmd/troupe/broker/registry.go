@@ -27,7 +27,7 @@ func (b *service) listenRegistry(ctx context.Context) (err error) {
 	if c.IsDefault || c.Address == "" {
 		return nil
 	}
-	if b.registryListener, err = new(net.ListenConfig).Listen(ctx, "tcp", c.Address); err != nil {
+	if b.registryListener, err = listenTCP(ctx, c.Address); err != nil {
 		return cannotListen("registry", b.named("registry"), c.Address, err)
 	}
 	return nil
