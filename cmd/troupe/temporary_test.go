@@ -13,6 +13,7 @@ import (
 	"testing"
 	"time"
 
+	"troupe/cmd/internal/launch"
 	"troupe/cmd/troupe/internal/cli"
 )
 
@@ -25,7 +26,8 @@ type temporaryBroker struct {
 	output *bufio.Reader
 }
 
-func startTemporary(t *testing.T, environment []string, flags ...string) *temporaryBroker {
+// startInShell runs a script in which $0 is the program.
+func startInShell(t *testing.T, environment []string, script string, args ...string) *temporaryBroker {
 	t.Helper()
 	self, err := os.Executable()
 	from, to, pipeErr := os.Pipe()
@@ -33,8 +35,7 @@ func startTemporary(t *testing.T, environment []string, flags ...string) *tempor
 		t.Fatal(err)
 	}
 	b := &temporaryBroker{output: bufio.NewReader(from)}
-	b.parent = exec.Command("sh",
-		append([]string{"-c", `"$0" serve --temporary "$@"; echo "exit $?"`, self}, flags...)...)
+	b.parent = exec.Command("sh", append([]string{"-c", script, self}, args...)...)
 	b.parent.Env, b.parent.Stdout, b.parent.Stderr = append(os.Environ(), environment...), to, os.Stderr
 	b.parent.SysProcAttr = &syscall.SysProcAttr{Setpgid: true}
 	if err := errors.Join(b.parent.Start(), to.Close()); err != nil {
@@ -43,6 +44,12 @@ func startTemporary(t *testing.T, environment []string, flags ...string) *tempor
 	t.Cleanup(func() {
 		_ = errors.Join(syscall.Kill(-b.parent.Process.Pid, syscall.SIGKILL), b.parent.Wait(), from.Close())
 	})
+	return b
+}
+
+func startTemporary(t *testing.T, environment []string, flags ...string) *temporaryBroker {
+	t.Helper()
+	b := startInShell(t, environment, `"$0" serve --temporary "$@"; echo "exit $?"`, flags...)
 	if line, _ := b.output.ReadBytes('\n'); json.Unmarshal(line, b) != nil || b.Kafka == "" || b.Registry == "" || b.PID <= 0 {
 		t.Fatalf("it printed %q", line)
 	}
@@ -101,10 +108,45 @@ func TestTemporaryBrokerKeepsAGivenDirectory(t *testing.T) {
 	}
 }
 
+func TestTemporaryBrokerAdvertisesTheAddressInAFile(t *testing.T) {
+	file := filepath.Join(t.TempDir(), "address")
+	write := func(text string) {
+		if err := os.WriteFile(file, []byte(text), 0o600); err != nil {
+			t.Fatal(err)
+		}
+	}
+	write("32768")
+	wantExit(t, cli.ExitUsage, "--kafka-advertise-file", "serve", "--temporary", "--kafka-advertise-file", file)
+	write("localhost:32768\n")
+	b := startTemporary(t, nil, "--kafka-advertise-file", file)
+	if b.Kafka != "localhost:32768" {
+		t.Errorf("it advertises %s", b.Kafka)
+	}
+	b.endWith(t, b.PID, syscall.SIGTERM)
+}
+
+// The brokers of `troupe dev` rely on this where the kernel has no parent-death signal.
+func TestBrokerStopsWithItsParent(t *testing.T) {
+	t.Parallel()
+	script := launch.ParentVariable + `=$$ "$0" serve --data "$1" --gateway $2 --peer $2 --gossip $2 --http $2 ` +
+		`--kafka $2 --registry $2 2>&1; :`
+	b := startInShell(t, nil, script, t.TempDir(), "127.0.0.1:0")
+	for line := ""; !strings.Contains(line, "memory_limit"); {
+		var err error
+		if line, err = b.output.ReadString('\n'); err != nil {
+			t.Fatal(err)
+		}
+	}
+	if rest := b.endWith(t, b.parent.Process.Pid, syscall.SIGKILL); !strings.Contains(rest, "stopped") {
+		t.Errorf("it logged %q", rest)
+	}
+}
+
 func TestTemporaryBrokerRefusals(t *testing.T) {
 	for flags, want := range map[string]string{
 		"--kafka 0.0.0.0:0": "add --insecure", "--registry :0": "add --insecure", "--join 127.0.0.1:1": "--join",
 		"--kafka-listeners host=0.0.0.0:19092": "add --insecure", "--config troupe.yaml": "--set",
+		"--kafka-advertise-file f --kafka-advertise localhost:1": "cannot be used with",
 	} {
 		wantExit(t, cli.ExitUsage, want, strings.Fields("serve --temporary "+flags)...)
 	}

@@ -29,6 +29,10 @@ func (t Troupe) Command(cluster []Broker, i int) *exec.Cmd {
 	return cmd
 }
 
+// ParentVariable is the environment variable that gives a broker its parent's process ID. The broker
+// stops when that process has exited, also on systems where Attributes cannot arrange that.
+const ParentVariable = "_TROUPE_PARENT"
+
 // Arguments returns the command line of one of a cluster's brokers, without the program.
 func Arguments(cluster []Broker, i int) []string {
 	b := cluster[i]

@@ -60,6 +60,7 @@ func start(ctx context.Context, cluster []launch.Broker, i int, log string, flag
 	command := launch.Troupe{Binary: self, Flags: flags}.Command(cluster, i)
 	// Local brokers share the machine, so they stay small. A later variable or a flag overrides this.
 	command.Env = append([]string{"TROUPE_SERVE_SIZING_MEMORY=" + config.SmallSizingMemory}, command.Env...)
+	command.Env = append(command.Env, fmt.Sprintf("%s=%d", launch.ParentVariable, os.Getpid()))
 	stderr, pipe := io.Pipe()
 	command.Stderr, command.SysProcAttr = pipe, ChildAttributes()
 	p, began := &Process{Exited: make(chan struct{})}, time.Now()

@@ -1,16 +1,23 @@
 package serve
 
 import (
+	"context"
+	"os"
+	"strconv"
+
 	"github.com/spf13/cobra"
 
+	"troupe/cmd/internal/launch"
 	"troupe/cmd/troupe/broker"
 	"troupe/cmd/troupe/internal/cli"
+	"troupe/cmd/troupe/terminal"
 )
 
 // Command returns `troupe serve`.
 func Command(s *cli.Session) *cobra.Command {
 	var flags settingFlags
 	var temporary bool
+	var advertiseFile string
 	command := &cobra.Command{
 		Use:   "serve",
 		Short: "Run a broker",
@@ -46,17 +53,32 @@ Each setting can be given in a YAML file, in the environment or on the command l
 		Args: cobra.NoArgs,
 		RunE: func(c *cobra.Command, _ []string) error {
 			if temporary {
-				return serveTemporary(c, s, &flags)
+				return serveTemporary(c, s, &flags, advertiseFile)
 			}
-			effective, err := flags.load(c)
-			if err != nil {
-				return err
+			if advertiseFile != "" {
+				return terminal.Usagef("--%s requires --temporary; use --kafka-advertise", advertiseFileFlag)
 			}
-			return broker.Serve(c.Context(), effective, s.Problems)
+			return serve(c, s, &flags)
 		},
 	}
 	flags.register(command)
 	command.Flags().BoolVar(&temporary, "temporary", false,
 		"run a throwaway broker for a test, on free ports, and print its addresses as JSON")
+	command.Flags().StringVar(&advertiseFile, advertiseFileFlag, "",
+		"with --temporary, wait up to a minute for `FILE` to contain the value of --kafka-advertise")
 	return command
+}
+
+func serve(c *cobra.Command, s *cli.Session, flags *settingFlags) error {
+	effective, err := flags.load(c)
+	if err != nil {
+		return err
+	}
+	ctx := c.Context()
+	if parent, err := strconv.Atoi(os.Getenv(launch.ParentVariable)); err == nil {
+		var stop context.CancelFunc
+		ctx, stop = whileParentRuns(ctx, parent)
+		defer stop()
+	}
+	return broker.Serve(ctx, effective, s.Problems)
 }

@@ -21,8 +21,8 @@ import (
 
 // serveTemporary runs a broker for a test. It ignores the environment and configuration files, which may
 // name a real cluster or its data.
-func serveTemporary(c *cobra.Command, s *cli.Session, flags *settingFlags) (err error) {
-	ctx, stop := whileParentRuns(c.Context())
+func serveTemporary(c *cobra.Command, s *cli.Session, flags *settingFlags, advertiseFile string) (err error) {
+	ctx, stop := whileParentRuns(c.Context(), os.Getppid())
 	defer stop()
 	if c.Flags().Changed("config") {
 		return terminal.Usagef("--temporary cannot be used with --config; give settings as flags or with --set")
@@ -36,12 +36,27 @@ func serveTemporary(c *cobra.Command, s *cli.Session, flags *settingFlags) (err 
 		return fmt.Errorf("cannot create a temporary directory: %w; set TMPDIR to a writable directory", err)
 	}
 	defer func() { err = errors.Join(err, os.RemoveAll(directory)) }()
-	effective, err := flags.loadOver(c, temporaryDefaults(directory))
+	sources := temporaryDefaults(directory)
+	effective, err := flags.loadOver(c, sources)
 	if err != nil {
 		return err
 	}
 	if err := checkTemporary(&effective.Config); err != nil {
 		return err
+	}
+	if advertiseFile != "" {
+		if effective.Kafka.Advertise != "" {
+			return terminal.Usagef("--%s cannot be used with --kafka-advertise", advertiseFileFlag)
+		}
+		address, err := awaitAddress(ctx, advertiseFile)
+		if err != nil {
+			return err
+		}
+		sources.Flags = append(sources.Flags,
+			config.Assignment{Name: "kafka.advertise", Value: address, From: "flag --" + advertiseFileFlag})
+		if effective, err = flags.loadOver(c, sources); err != nil {
+			return err
+		}
 	}
 	effective.Temporary = true
 	return broker.ServeAndNotify(ctx, effective, s.Problems, func(a broker.Addresses) error {
@@ -88,9 +103,8 @@ func checkTemporary(c *config.Config) error {
 
 // whileParentRuns returns a context that ends when the parent process exits. It polls, because Linux
 // sends its parent-death signal already when the thread that started this process ends.
-func whileParentRuns(ctx context.Context) (context.Context, context.CancelFunc) {
+func whileParentRuns(ctx context.Context, parent int) (context.Context, context.CancelFunc) {
 	ctx, cancel := context.WithCancel(ctx)
-	parent := os.Getppid()
 	go func() {
 		for task.Sleep(ctx, 100*time.Millisecond) == nil {
 			if os.Getppid() != parent {
