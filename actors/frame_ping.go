@@ -15,14 +15,16 @@ import (
 //	14 ping   incarnation u64 | sent i64 | uptime i64 | write u32 | cause u8 | link since i64 | disk since i64
 //	          | count u32, count × { node u64 | round trip u32 | heard u8 | reached u8 | behind u8
 //	                               | starting u8 | via u64 }
+//	          [ | readiness u8 | delayed u8 | unlisted u8 ]
 //	15 pong   incarnation u64 | sent i64
 //
 // Nodes ascend. sent, a monotonic time, and uptime are in nanoseconds. write and round trip are in
-// microseconds.
+// microseconds. The last three fields need feature level 27, and are omitted if all are 0.
 const (
 	pingStampBytes = 8 + 8
 	pingHeadBytes  = pingStampBytes + 8 + 4 + 1 + 8 + 8 + 4
 	pingPeerBytes  = 8 + 4 + 4 + 8
+	pingTailBytes  = 3
 )
 
 // pingStamp says when a ping was sent.
@@ -32,7 +34,7 @@ type pingStamp struct {
 }
 
 func pingFrame(s pingStamp, r *demotion.Report) []byte {
-	b := startFrame(framePing, pingHeadBytes+len(r.Peers)*pingPeerBytes)
+	b := startFrame(framePing, pingHeadBytes+len(r.Peers)*pingPeerBytes+pingTailBytes)
 	b = appendNumbers(b, int64(s.incarnation), int64(s.sent), int64(r.Uptime))
 	b = append(binary.LittleEndian.AppendUint32(b, demotion.Micros(r.Write)), byte(r.Cause))
 	b = binary.LittleEndian.AppendUint32(appendNumbers(b, int64(r.LinkSince), int64(r.DiskSince)), uint32(len(r.Peers)))
@@ -40,6 +42,9 @@ func pingFrame(s pingStamp, r *demotion.Report) []byte {
 		b = binary.LittleEndian.AppendUint32(appendNumbers(b, int64(p.Node)), demotion.Micros(p.RoundTrip))
 		b = appendBool(appendBool(appendBool(b, p.Heard), p.Reached), p.Behind)
 		b = appendNumbers(appendBool(b, p.Starting), int64(p.Via))
+	}
+	if s := r.Startup; s != (partitions.Startup{}) {
+		b = appendBool(appendBool(append(b, byte(s.Readiness)), s.Delayed), s.Unlisted)
 	}
 	return b
 }
@@ -58,6 +63,10 @@ func (r *frameReader) ping(from id.Node) (pingStamp, *demotion.Report, error) {
 			Starting: r.bool(), Via: id.Node(r.u64()),
 		}
 		report.Peers[i], valid = p, valid && (i == 0 || report.Peers[i-1].Node < p.Node)
+	}
+	if len(r.rest) > 0 {
+		s := partitions.Startup{Readiness: partitions.Readiness(r.u8()), Delayed: r.bool(), Unlisted: r.bool()}
+		report.Startup, valid = s, valid && s != partitions.Startup{} && s.Readiness <= partitions.FullyReady
 	}
 	if !valid {
 		return pingStamp{}, nil, r.malformed("ping")

@@ -89,6 +89,9 @@ func sampleFrames(t testing.TB) []namedFrame {
 				{Node: 7, RoundTrip: 8 * time.Microsecond, Heard: true, Reached: true}, {Node: 9, Heard: true, Behind: true, Via: 7},
 			},
 		})},
+		{"ping with startup", pingFrame(pingStamp{1, 2}, &demotion.Report{
+			Startup: partitions.Startup{Readiness: partitions.FullyReady, Delayed: true},
+		})},
 		{"pong", pongFrame(pingStamp{1, 2})},
 		{"piece", chunk{number: 7, size: 100, at: 90, bytes: []byte("ten bytes.")}.frame()},
 		{"bulk chunk", chunk{number: 7, size: 100, at: 90, bytes: []byte("ten bytes.")}.bulkFrame()},

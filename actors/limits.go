@@ -163,6 +163,8 @@ type Limits struct {
 	DemoteAfter time.Duration // default 5 s
 	// PromoteAfter is how long it must then be healthy. That doubles with each recent demotion.
 	PromoteAfter time.Duration // default 30 s
+	// LeaderDelay is how long after its start the broker leads only what no other can.
+	LeaderDelay time.Duration // default 0
 }
 
 // DefaultLimits has the values that replace zero fields of Limits.

@@ -296,6 +296,7 @@ func (n *Node) view(ownHealth bool) partitions.ClusterView {
 	for _, m := range n.options.Members.View().Members() {
 		node := partitions.NodeView{Node: m.Node, Gateway: m.Gateway, Peer: m.Peer, Version: m.Version, Alive: m.Alive}
 		if m.Node == n.options.Node {
+			node.Startup = n.shared.ownStartup()
 			if ownHealth {
 				node.Problems, node.Usage = n.Problems(), new(n.shared.usage(n.routing))
 				node.NearLimits = n.shared.nearLimits()
@@ -305,7 +306,7 @@ func (n *Node) view(ownHealth bool) partitions.ClusterView {
 		}
 		p := n.shared.peers.to(m.Node)
 		node.Problems, node.AgeMillis = p.health(now)
-		node.Usage, node.NearLimits = p.lastUsage.Load(), p.nearLimits()
+		node.Usage, node.NearLimits, node.Startup = p.lastUsage.Load(), p.nearLimits(), p.startup()
 		node.Disconnected = node.AgeMillis >= 0 && !p.up.Load() // a health report proves that there was a link
 		if why := p.downReason(m); why != "" {
 			node.Alive, node.Problems, node.Usage = false, []string{why}, nil // its last report may be stale

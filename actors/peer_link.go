@@ -31,10 +31,11 @@ func (l Limits) connectTime() time.Duration { return 2 * l.DemoteAfter }
 type linkState struct {
 	silent    atomic.Int32 // ticks since the last frame, up to heardTicks, whatever gossip says
 	report    atomic.Pointer[demotion.Report]
-	reportAge atomic.Int32  // in ticks, up to reportTicks
-	via       atomic.Uint64 // while the link is suspected or broken, a broker that reaches both ends
-	cutFor    atomic.Int32  // ticks for which such a broker has existed, up to brokenTicks
-	cause     atomic.Uint32 // the other broker's partitions.DemotionCause, apart from its disk
+	outdated  atomic.Pointer[demotion.Report] // report, when the link was last down
+	reportAge atomic.Int32                    // in ticks, up to reportTicks
+	via       atomic.Uint64                   // while the link is suspected or broken, a broker that reaches both ends
+	cutFor    atomic.Int32                    // ticks for which such a broker has existed, up to brokenTicks
+	cause     atomic.Uint32                   // the other broker's partitions.DemotionCause, apart from its disk
 
 	mu         sync.Mutex
 	roundTrips demotion.Window

@@ -32,6 +32,7 @@ type peerMonitor struct {
 	routing *routingTable
 	members membership.Feed
 
+	delay    leaderDelay
 	ticks    int
 	started  time.Duration      // the monotonic time of the first tick
 	linkHold int                // ticks for which a broken link still demotes this broker
@@ -54,6 +55,7 @@ func (m *peerMonitor) tick() {
 		m.findBehind()
 	}
 	m.observePeers(state, view)
+	m.observeDelay(state, view, now.Elapsed-m.started)
 	m.observeSelf(state, now.Time)
 	due := m.ticks%idlePingTicks == 0 || !sameFindings(&m.next, m.ownReport.Load())
 	if m.ticks%busyPingTicks == 0 {
@@ -87,6 +89,9 @@ func (m *peerMonitor) observePeers(state *catalog.State, view *membership.View) 
 	m.heard, m.next.Peers = m.appendPeerReports(m.heard[:0]), m.next.Peers[:0]
 	for _, p := range m.peers.all() {
 		p.link.tick()
+		if last := p.link.report.Load(); !p.up.Load() {
+			p.link.outdated.Store(last)
+		}
 		report, node := p.currentReport(), state.Nodes[p.node]
 		seen := demotion.Peer{Node: p.node, Heard: p.heard(), Behind: slices.Contains(m.behind, p.node)}
 		seen.Reached = seen.Heard && (report == nil || report.Peer(m.node).Heard)
@@ -144,7 +149,10 @@ func (m *peerMonitor) observeSelf(state *catalog.State, now id.Timestamp) {
 	}
 	r := &m.next
 	r.LinkSince, r.DiskSince = since(r.LinkSince, m.linkHold > 0), since(r.DiskSince, m.space.err() != nil)
-	r.Cause = recordedCause(state, m.node)
+	r.Cause, r.Startup.Readiness = recordedCause(state, m.node), partitions.Readiness(m.readiness.Load())
+	if r.Startup.Delayed {
+		r.Cause = max(r.Cause, partitions.DemotedUnsteady)
+	}
 	if m.linkHold > 0 {
 		r.Cause = partitions.DemotedLink
 		m.linkHold--
@@ -153,7 +161,7 @@ func (m *peerMonitor) observeSelf(state *catalog.State, now id.Timestamp) {
 
 // sameFindings reports whether two reports differ only in their measurements. last may be nil.
 func sameFindings(r, last *demotion.Report) bool {
-	return last != nil && r.Cause == last.Cause && r.DiskSince == last.DiskSince &&
+	return last != nil && r.Cause == last.Cause && r.DiskSince == last.DiskSince && r.Startup == last.Startup &&
 		slices.EqualFunc(r.Peers, last.Peers, func(a, b demotion.Peer) bool {
 			a.RoundTrip = b.RoundTrip
 			return a == b
@@ -168,11 +176,12 @@ func (m *peerMonitor) ping(view *membership.View, now time.Duration) {
 		r.Peers[i].RoundTrip = m.peers.to(r.Peers[i].Node).link.roundTrip(now)
 	}
 	m.ownReport.Store(&r)
+	sent := m.sendable(r)
 	for _, p := range m.peers.all() {
 		member, _ := view.Member(p.node)
 		tooOld := member.Alive && member.Level < catalog.Demotions
 		if p.node != m.node && !tooOld && (member.Alive || p.up.Load() || p.link.suspected()) {
-			p.post(encodedFrame(pingFrame(pingStamp{m.incarnation, now}, &r)))
+			p.post(encodedFrame(pingFrame(pingStamp{m.incarnation, now}, &sent)))
 		}
 	}
 }

@@ -35,7 +35,7 @@ func (s *shared) followerReads() bool {
 		return false
 	}
 	self := s.newest.Load().Nodes[s.node]
-	return self != nil && self.Rack != "" && self.Demotion.Cause == partitions.NotDemoted
+	return self != nil && self.Rack != "" && self.Demotion.Cause == partitions.NotDemoted && !s.ownStartup().Delayed
 }
 
 // ReadReplicas returns the brokers whose followers serve fetches of a partition, and reports whether

@@ -57,6 +57,7 @@ type shared struct {
 
 	limitsNear atomic.Pointer[[]partitions.LimitUsage] // see nearLimits
 	ownReport  atomic.Pointer[demotion.Report]         // the last that the peerMonitor sent, or nil
+	readiness  atomic.Uint32                           // see Node.SetReadiness
 
 	catchUpWindows catchUpWindows
 	downloading    atomic.Int64 // bytes in the chunks of all downloads

@@ -85,6 +85,7 @@ type NodeView struct {
 	CutOff bool
 	// Demotions has the reasons why the broker should not lead, the most severe first.
 	Demotions []Demotion
+	Startup   Startup // meaningful only if the broker is Alive
 }
 
 // Usage holds the numbers that a broker reports about itself for monitoring.

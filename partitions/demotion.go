@@ -13,7 +13,7 @@ type DemotionCause uint8
 // The causes of a demotion, from the mildest.
 const (
 	NotDemoted        DemotionCause = 0
-	DemotedUnsteady   DemotionCause = 1 // it is flapping, or not fully connected; it keeps what it leads
+	DemotedUnsteady   DemotionCause = 1 // it is flapping, not fully connected, or has just started
 	DemotedSlow       DemotionCause = 2 // it is much slower than its peers
 	DemotedByOperator DemotionCause = 3
 	DemotedLink       DemotionCause = 4 // it is one end of a BrokenLink, or just was

@@ -200,8 +200,8 @@ func (b *Broker) begin() error {
 			CompactionBytes: w.options.CompactionBytes, PullChunkBytes: 2 * int64(w.options.CompactionLimits.BlockBytes),
 			TierCacheBytes: w.options.Tiering.CacheBytes, TierChunkBytes: w.options.Tiering.ChunkBytes,
 			TierSweepAfter: w.options.Tiering.SweepAfter, TierClaimWait: w.options.Tiering.claimWait(),
-			InternalLogBytes: w.long.internalLogBytes(),
-			DemoteAfter:      w.options.demoteAfter(), PromoteAfter: w.options.demoteAfter(),
+			InternalLogBytes: w.long.internalLogBytes(), LeaderDelay: w.options.LeaderDelay,
+			DemoteAfter: w.options.demoteAfter(), PromoteAfter: w.options.demoteAfter(),
 		},
 		Replicas: partitions.Limits{
 			TailBytes: w.options.Tail, CheckpointBytes: w.options.Checkpoint, UncommittedBytes: w.options.UncommittedBytes,

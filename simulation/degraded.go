@@ -24,6 +24,14 @@ func drawDegradeEvery(r *rand.Rand) time.Duration {
 	return time.Duration(between(r, 2000, 8000)) * time.Millisecond
 }
 
+// drawLeaderDelay draws Options.LeaderDelay.
+func drawLeaderDelay(r *rand.Rand) time.Duration {
+	if !chance(r, 20) {
+		return 0
+	}
+	return time.Duration(between(r, 1, 40)) * time.Second
+}
+
 // demoteAfter returns both actors.Limits.DemoteAfter and PromoteAfter. With the defaults, a run of the
 // usual length would hardly ever demote a broker.
 func (o *Options) demoteAfter() time.Duration {

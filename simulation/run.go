@@ -114,6 +114,7 @@ func Run(c Config) *Report {
 func (w *World) drawRandomRunOptions() {
 	w.options.Racks = drawRacks(w.streams.Named("racks"), w.options.Nodes)
 	w.options.DegradeEvery = drawDegradeEvery(w.streams.Named("degraded brokers"))
+	w.options.LeaderDelay = drawLeaderDelay(w.streams.Named("leader delay"))
 }
 
 // takeRandomness makes raft draw from the run's stream, until the returned function restores the

@@ -152,6 +152,7 @@ type Options struct {
 	Tiering          TieringOptions
 	Journal          JournalOptions
 	DegradeEvery     time.Duration // the mean time between two lasting faults; 0: there are none
+	LeaderDelay      time.Duration // see actors.Limits
 	Faults           FaultSet      // the enabled kinds
 
 	KeepDeleted time.Duration // how long deleted topics can be undeleted, or 0

@@ -60,7 +60,7 @@ func (s *Session) registeredBrokers(view View) []Broker {
 	return all
 }
 
-// fencedBrokers lists the brokers that are down but still part of the cluster, by number.
+// fencedBrokers lists the brokers that are down or delayed, but still part of the cluster, by number.
 func (s *Session) fencedBrokers(view View) (all []kmsg.DescribeClusterResponseBroker) {
 	if view.numbers == nil {
 		return nil
@@ -68,7 +68,8 @@ func (s *Session) fencedBrokers(view View) (all []kmsg.DescribeClusterResponseBr
 	state := s.cfg.Broker.Catalog()
 	numbers, _ := s.numbers.(Advertised)
 	for _, e := range state.KafkaEndpoints(numbers.Listener) {
-		if node := state.Nodes[e.Node]; !view.alive(e.Node) && !view.listed(e.Node) {
+		node := state.Nodes[e.Node]
+		if !view.alive(e.Node) && !view.listed(e.Node) || slices.Contains(view.delayed, e.Node) {
 			all = append(all, kmsg.DescribeClusterResponseBroker{
 				NodeID: node.Number, Host: e.Host, Port: int32(e.Port), Rack: Broker{Rack: node.Rack}.rack(), IsFenced: true,
 			})

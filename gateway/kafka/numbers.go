@@ -29,6 +29,9 @@ type View struct {
 	// isolated is set if this broker may be the one that is cut off. It then lists the brokers that it
 	// cannot reach too, because a client that knows only this broker could never leave it.
 	isolated bool
+	// delayed are live brokers that are left out of Brokers, because clients may still resolve their names
+	// to old addresses. They will be listed soon, so requests whose order matters are not forwarded to them.
+	delayed []id.Node
 }
 
 // Broker is a broker as Kafka's clients know it.
@@ -208,7 +211,25 @@ func (a Advertised) Look(b exchange.Broker) View {
 	if len(view.Brokers) == 0 || len(peers) == 0 && len(endpoints) > 1 {
 		return single
 	}
+	if state.Level >= catalog.Maintenance && !view.isolated {
+		view.omitDelayed()
+	}
 	return view
+}
+
+// omitDelayed unlists the brokers that have just started and lead nothing, unless most have.
+func (v *View) omitDelayed() {
+	for _, n := range v.Nodes {
+		if n.Startup.Unlisted && v.listed(n.Node) {
+			v.delayed = append(v.delayed, n.Node)
+		}
+	}
+	if 2*len(v.delayed) > len(v.Brokers) {
+		v.delayed = nil
+	}
+	for _, n := range v.delayed {
+		v.Brokers = slices.DeleteFunc(v.Brokers, func(b Broker) bool { return b.Number == v.number(n) })
+	}
 }
 
 // endpoint returns this broker's own endpoint on the listener.

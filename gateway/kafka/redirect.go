@@ -2,6 +2,7 @@ package kafka
 
 import (
 	"fmt"
+	"slices"
 	"sync/atomic"
 	"time"
 
@@ -50,7 +51,8 @@ func (r *redirector) check(target id.Node) error {
 	if r.self == 0 || target == 0 || target == r.self || !r.advertised(target) {
 		return nil
 	}
-	if view := r.numbers.Look(r.broker); view.numbers == nil || !view.listed(target) {
+	view := r.numbers.Look(r.broker)
+	if view.numbers == nil || !view.listed(target) && !slices.Contains(view.delayed, target) {
 		return nil
 	}
 	return exchange.ErrRedirect

@@ -19,6 +19,7 @@ type Report struct {
 	// LinkSince and DiskSince are when a broken link and its disk demoted it, or 0.
 	LinkSince, DiskSince id.Timestamp
 	Peers                []Peer // ordered by node
+	Startup              partitions.Startup
 }
 
 // Peer is what a broker observes of another.

@@ -25,6 +25,8 @@ import (
 type catchUp struct {
 	node *actors.Node
 	self id.Node
+	// strict makes it wait for brokers that are down, too; see syncGate.
+	strict bool
 	// synced holds the assignment version at which each partition was seen in sync.
 	synced map[id.Partition]id.Offset
 	// offline describes this broker's partitions that only an operator can recover, as of the last call
@@ -53,7 +55,7 @@ func (c *catchUp) waitReason(ctx context.Context, found bool) string {
 		return fmt.Sprintf("still opening %d of %s on this broker", left, terminal.Plural(int64(of), "partition")) + doNotStop
 	}
 	router, view := c.node.Router(), c.node.Cluster().Nodes
-	absent := func(n id.Node) bool { return found && !isAlive(view, n) }
+	absent := func(n id.Node) bool { return found && !c.strict && !isAlive(view, n) }
 	if why := c.unsynced(ctx, absent); why != "" {
 		return why
 	}

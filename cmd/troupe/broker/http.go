@@ -36,6 +36,7 @@ type httpServer struct {
 	node    atomic.Pointer[actors.Node]   // nil until the data is open
 	clients atomic.Pointer[clientBroker]  // likewise
 	waiting atomic.Pointer[unready]       // why clients must wait; nil if they need not
+	probes  atomic.Pointer[probeState]    // nil unless the broker serves clients
 	serving atomic.Bool                   // the broker has begun to serve clients
 	expects atomic.Pointer[func() string] // describes the brokers that must start before this one can proceed; nil if there are none
 }

@@ -20,6 +20,7 @@ import (
 type notifier struct {
 	socket    net.Conn      // nil if systemd is not listening
 	watchdog  time.Duration // max time between keep-alive messages; 0 if there is no watchdog
+	syncWait  time.Duration // see maxSyncWait
 	end       context.CancelFunc
 	reporting sync.WaitGroup
 }
@@ -27,6 +28,9 @@ type notifier struct {
 const (
 	// readyInterval is the time between status checks once the broker is ready.
 	readyInterval = 5 * time.Second
+	// maxSyncWait is how long a broker that serves clients waits for replicas to catch up before it
+	// reports that it has started. They may take hours or need an operator, and a package upgrade blocks.
+	maxSyncWait = time.Minute
 	// During startup, the notifier asks every extendEvery to extend the timeout by extendBy.
 	extendEvery, extendBy = 5 * time.Second, 60 * time.Second
 	// watchdogChecks is how often the partitions are checked per watchdog period. One success is
@@ -36,7 +40,7 @@ const (
 
 // newNotifier connects to systemd's socket, if the environment names one.
 func newNotifier(environment func(string) string, log *slog.Logger) *notifier {
-	n := &notifier{end: func() {}}
+	n := &notifier{syncWait: maxSyncWait, end: func() {}}
 	name := environment("NOTIFY_SOCKET")
 	if name == "" {
 		return n
@@ -64,7 +68,7 @@ func (n *notifier) send(lines ...string) {
 
 func extend(by time.Duration) string { return fmt.Sprintf("EXTEND_TIMEOUT_USEC=%d", by.Microseconds()) }
 
-// begin reports readiness, as /readyz does, and feeds the watchdog until stopping is called.
+// begin reports the progress of the startup, and feeds the watchdog until stopping is called.
 func (n *notifier) begin(s *httpServer) {
 	if n.socket == nil {
 		return
@@ -81,7 +85,7 @@ func (n *notifier) reportReady(ctx context.Context, s *httpServer) {
 	ticker := time.NewTicker(catchUpInterval)
 	defer ticker.Stop()
 	ready, last := false, ""
-	var extended time.Time
+	var extended, serving time.Time
 	for {
 		var lines []string
 		reasons := s.reasons()
@@ -89,13 +93,16 @@ func (n *notifier) reportReady(ctx context.Context, s *httpServer) {
 			last = status
 			lines = append(lines, "STATUS="+status)
 		}
+		if serving.IsZero() && s.serving.Load() {
+			serving = time.Now()
+		}
 		switch {
 		case ready:
-		case len(reasons) == 0 || needsOperator(s):
+		case len(reasons) == 0 || needsOperator(s) || !serving.IsZero() && time.Since(serving) >= n.syncWait:
 			ready = true
 			lines = append(lines, "READY=1")
 			ticker.Reset(readyInterval)
-		case time.Since(extended) >= extendEvery: // startup has no time limit
+		case time.Since(extended) >= extendEvery: // opening the data has no time limit
 			extended = time.Now()
 			lines = append(lines, extend(extendBy))
 		}

@@ -5,6 +5,7 @@ import (
 	"math/rand/v2"
 	"net"
 	"path/filepath"
+	"slices"
 	"strings"
 	"sync"
 	"testing"
@@ -70,6 +71,27 @@ func TestNotify(t *testing.T) {
 	n.stopping(time.Minute)
 	if lines := systemd.until("STOPPING=1", time.Minute); len(lines) != 3 || lines[2] != "EXTEND_TIMEOUT_USEC=60000000" {
 		t.Errorf("at the end: %q", lines)
+	}
+}
+
+func TestStartupEndsDespiteLaggingReplicas(t *testing.T) {
+	systemd := listenForNotes(t)
+	environment := map[string]string{"NOTIFY_SOCKET": systemd.name}
+	n := newNotifier(func(name string) string { return environment[name] }, slog.New(slog.DiscardHandler))
+	n.syncWait = time.Nanosecond
+	s := &httpServer{}
+	s.wait(openingData)
+	n.begin(s)
+	defer n.stopping(0)
+	for _, reason := range []string{openingData, "1 partition on other brokers not in sync"} {
+		s.wait(reason)
+		if lines := systemd.until("STATUS="+reason, time.Minute); slices.Contains(lines, "READY=1") {
+			t.Fatalf("before it serves clients: %q", lines)
+		}
+	}
+	s.serving.Store(true)
+	if lines := systemd.until("READY=1", 20*time.Second); !slices.Contains(lines, "READY=1") {
+		t.Errorf("while it serves clients: %q", lines)
 	}
 }
 

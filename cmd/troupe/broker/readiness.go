@@ -1,10 +1,13 @@
 package broker
 
 import (
+	"cmp"
+	"fmt"
 	"net/http"
 	"slices"
 	"strings"
 
+	"troupe/actors"
 	"troupe/cmd/troupe/health"
 	"troupe/gateway"
 	"troupe/partitions"
@@ -27,14 +30,63 @@ type readiness struct {
 }
 
 // reasons returns why the broker is not ready. It is empty if it is.
-func (s *httpServer) reasons() []string { return s.reasonsFor(false) }
+func (s *httpServer) reasons() []string { return s.reasonsFor("") }
 
-// reasonsFor is like reasons, but omits the shared ones if routing is set.
-func (s *httpServer) reasonsFor(routing bool) []string {
-	reasons := []string{}
-	if waiting := s.waiting.Load(); waiting != nil && !(routing && waiting.shared) {
-		reasons = append(reasons, waiting.reason)
+// reasonsFor is like reasons, for a value of the parameter "for". Unknown values are ignored.
+func (s *httpServer) reasonsFor(purpose string) []string {
+	p := s.probes.Load()
+	if p == nil {
+		p = &probeState{unusable: cmp.Or(s.waitReason(false), s.expected(), "the broker is not serving clients")}
 	}
+	why, routing := "", true
+	switch purpose {
+	case "clients":
+		why = p.unusable
+	case "kubernetes":
+		why = cmp.Or(p.unusable, p.pod)
+	case "restart":
+		if why, routing = cmp.Or(p.unusable, s.waitReason(false), p.unsynced), false; why == "" {
+			why = degradedReason(s.node.Load().Router())
+		}
+	default:
+		routing = purpose == "routing"
+		why = s.waitReason(routing)
+	}
+	if why == "" {
+		return s.faults(routing)
+	}
+	return append([]string{why}, s.faults(routing)...)
+}
+
+// waitReason returns what the broker's startup or shutdown waits for, or "". If routing is set, it
+// omits a shared reason.
+func (s *httpServer) waitReason(routing bool) string {
+	if waiting := s.waiting.Load(); waiting != nil && !(routing && waiting.shared) {
+		return waiting.reason
+	}
+	return ""
+}
+
+// degradedReason returns why no broker may stop according to the brokers' latest reports, or "".
+func degradedReason(router *actors.Router) string {
+	view := router.Brokers()
+	if why := absenceReason(router.Catalog(), view); why != "" {
+		return why
+	}
+	if h := health.Assess(gateway.DescribeCluster(router)); h.UnderReplicated+h.Leaderless > 0 {
+		return "some partitions are under-replicated or offline" + doNotStop
+	}
+	for _, n := range view.Nodes {
+		if n.Alive && n.Startup.Delayed {
+			return fmt.Sprintf("maintenance.leader_delay has not passed since broker %v started", n.Node) + doNotStop
+		}
+	}
+	return ""
+}
+
+// faults returns the reasons that only an operator can remove. If routing is set, it omits the shared ones.
+func (s *httpServer) faults(routing bool) []string {
+	reasons := []string{}
 	if node := s.node.Load(); node != nil {
 		if node.Removed() {
 			reasons = append(reasons, "this broker was decommissioned: stop it")
@@ -42,7 +94,7 @@ func (s *httpServer) reasonsFor(routing bool) []string {
 		if fenced := node.Fenced(); fenced != "" {
 			reasons = append(reasons, fenced)
 		}
-		if full := node.Full(); full != "" && (!routing || peerHasSpace(node.Cluster(), node.Router().Catalog())) {
+		if full := node.Full(); full != "" && (!routing || peerHasSpace(node.Router().Brokers(), node.Router().Catalog())) {
 			reasons = append(reasons, full)
 		}
 	}
@@ -63,8 +115,9 @@ func peerHasSpace(view partitions.ClusterView, state *catalog.State) bool {
 // restarted. Every replica must have caught up once since startup (see catchUp), and the disk must
 // not be full. Later problems do not make the broker unready, because its clients would be no
 // better off elsewhere. With ?for=routing, neither do the causes that all brokers may share.
+// ?for=clients and ?for=restart each answer one of the two questions; for ?for=kubernetes, see prober.
 func (s *httpServer) ready(w http.ResponseWriter, req *http.Request) {
-	r := readiness{Reasons: s.reasonsFor(req.URL.Query().Get("for") == "routing"), Problems: []string{}}
+	r := readiness{Reasons: s.reasonsFor(req.URL.Query().Get("for")), Problems: []string{}}
 	if others := s.expected(); others != "" {
 		r.Problems = append(r.Problems, others)
 	}

@@ -245,6 +245,7 @@ func (b *service) run(ctx context.Context) error {
 	b.serveKafka(served)
 	registryAddress := b.serveRegistry(ctx, served)
 	defer b.reportCatchUp(ctx)()
+	defer b.reportProbes(ctx)()
 	kafka, _ := b.kafkaAdvertised()
 	console := b.http.consoleURL(cmp.Or(b.config.Cluster.Advertise, hostOf(b.cluster.Gossip())), b.config.Gateway.Insecure)
 	b.log.Info(terminal.ReadyMessage, "gateway", b.listener.Addr().String(), "kafka", b.kafka.defaultAddress(), "kafka_told", kafka.String(), "peer", b.advertisedAddress(b.links.address()), "gossip", b.cluster.Gossip(),
@@ -295,8 +296,8 @@ func (b *service) close(twin bool) error {
 	if b.registryListener != nil {
 		defer b.registryListener.Close()
 	}
-	if b.node != nil && b.server != nil && withTimeout(actors.HandOverTime, b.node.HandOver) != nil {
-		b.log.Info("leadership transfer incomplete at shutdown; the remaining partitions will elect new leaders")
+	if b.node != nil && b.server != nil {
+		b.handOver()
 	}
 	if b.store != nil {
 		b.store.Close() // first, because client requests may be waiting for a hung store
@@ -342,6 +343,23 @@ func (b *service) close(twin bool) error {
 	return errors.Join(problems...)
 }
 
+// handOver transfers leadership before client connections close.
+//
+// A client asks another broker for the leaders as soon as its connection ends. If that one still names
+// this broker, whose address is about to vanish, Java's client waits 10 seconds for a connection. So
+// where addresses change, the broker stays until the elections are over and all brokers know the results.
+func (b *service) handOver() {
+	if withTimeout(actors.HandOverTime, b.node.HandOver) != nil {
+		b.log.Info("leadership transfer incomplete at shutdown; the remaining partitions will elect new leaders")
+	}
+	if !b.alone() {
+		time.Sleep(min(b.config.Cluster.LeaderDelay, handOverLinger))
+	}
+}
+
+// handOverLinger is ample time for a new leader to become known.
+const handOverLinger = time.Second
+
 // leaveTimeout is ample time to leave the cluster and close the remaining parts.
 const leaveTimeout = 30 * time.Second
 
@@ -357,6 +375,7 @@ func (b *service) actorLimits() actors.Limits {
 		ScrubBytes: int64(b.config.Data.ScrubBytes), ScrubEvery: b.config.Data.ScrubEvery,
 		CatchUpBytes: int64(b.config.Cluster.CatchUpBytes), CompactionBytes: int64(b.config.Data.CompactionBytes),
 		AbandonedRetention: b.config.Data.AbandonedRetention, AbandonedBytes: int64(b.config.Data.AbandonedBytes),
+		LeaderDelay: b.config.Cluster.LeaderDelay,
 	}.WithSizes(b.sizes)
 }
 

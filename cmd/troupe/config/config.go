@@ -142,6 +142,8 @@ type Cluster struct {
 	Rack                        string
 	// CatchUpBytes throttles reads for lagging followers, in bytes per second; see actors.Limits.
 	CatchUpBytes int
+	// LeaderDelay is how long after its start the broker avoids leading; see actors.Limits.
+	LeaderDelay time.Duration
 	// HoldFeatureLevel keeps the feature level from rising, so that a rollback remains possible.
 	HoldFeatureLevel bool
 	// New confirms that a cluster that this broker has started is intended.

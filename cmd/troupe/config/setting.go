@@ -298,6 +298,11 @@ var table = []Setting{
 		"derive default budgets, caches and worker counts from at most this much memory; auto means all that the " +
 			"process may use",
 		"auto", func(c *Config) any { return &c.Serve.SizingMemory }},
+
+	{"maintenance.leader_delay", "", Threshold,
+		"how long after its start the broker leads only what no other can; if a restart changes its IP address, " +
+			"set this above the time for which clients cache DNS records",
+		"off", func(c *Config) any { return &c.Cluster.LeaderDelay }},
 }
 
 // Settings lists every setting.

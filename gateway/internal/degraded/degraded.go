@@ -14,6 +14,8 @@ func Cause(v partitions.ClusterView, n id.Node) partitions.DemotionCause {
 	node, cause := find(v, n), partitions.NotDemoted
 	if len(node.Demotions) > 0 {
 		cause = node.Demotions[0].Cause
+	} else if node.Startup.Delayed {
+		cause = partitions.DemotedUnsteady
 	}
 	if node.CutOff { // its demotion follows within seconds
 		return max(cause, partitions.DemotedLink)
