@@ -471,8 +471,7 @@ func (l *Log) closeFiles() (err error) {
 		err = l.poisoned("writeback", failed)
 	}
 	if l.tail != nil {
-		// tidwall fsyncs again, and leaks its descriptor if that fails. It has no other way to
-		// close.
+		// Unless the tail is synced, tidwall fsyncs it, and leaks its descriptor if that fails.
 		if closed := l.tail.Close(); closed != nil && l.poison == nil {
 			err = l.poisoned("close", closed)
 		}

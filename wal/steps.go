@@ -45,7 +45,7 @@ const (
 	StepOpenTail                      // opens the segments in a directory for appending
 	StepAppend                        // to the last segment; fsyncs full segments and starts new ones
 	StepSyncTail                      // of the last segment
-	StepCloseTail                     // fsyncs the last segment once more; do must be called, or its descriptor stays open
+	StepCloseTail                     // makes the last segment durable; do must be called, or its descriptor stays open
 	StepWriteback                     // of a file's dirty pages from At; makes nothing durable, and its error counts as a failed fsync
 )
 

@@ -110,6 +110,22 @@ type tidwallTail struct {
 	segments     *[]*tidwallSegment
 	size         int // of the last segment's file
 	segmentBytes int
+	synced       bool // the last Sync succeeded, and nothing was written since
+}
+
+// Sync makes the last segment durable.
+func (t *tidwallTail) Sync() error {
+	err := t.Log.Sync()
+	t.synced = err == nil
+	return err
+}
+
+// Close makes the last segment durable and closes it. The library would fsync even a synced one.
+func (t *tidwallTail) Close() error {
+	if t.synced {
+		return (*fieldOf[*os.File](t.Log, fileField)).Close()
+	}
+	return t.Log.Close()
 }
 
 // openTidwall opens the segments in a directory for appending.
@@ -186,6 +202,7 @@ var loans = sync.Pool{New: func() any { return new(loan) }}
 // WriteBatch appends the entries of b, which it leaves unchanged. It passes them to the library in
 // one part for each segment, because the library would allocate a buffer for a new segment.
 func (t *tidwallTail) WriteBatch(b *tidwall.Batch) error {
+	t.synced = false
 	l := loans.Get().(*loan)
 	defer loans.Put(l)
 	for rest := *batchFields(b); len(rest.entries) > 0; {

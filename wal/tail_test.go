@@ -101,3 +101,22 @@ func TestSameLayout(t *testing.T) {
 		}
 	}
 }
+
+func TestTailSyncsAtCloseOnlyIfNeeded(t *testing.T) {
+	for steps, want := range map[string]bool{"": true, "w": true, "ws": false, "wsw": true} {
+		tail, err := openTidwall(fastDirectory(t), 1<<10)
+		must(t, err)
+		for i, step := range steps {
+			var b tidwall.Batch
+			if b.Write(uint64(1+i/2), []byte("x")); step == 'w' {
+				must(t, tail.WriteBatch(&b))
+			} else {
+				must(t, tail.Sync())
+			}
+		}
+		must(t, (*fieldOf[*os.File](tail.Log, fileField)).Close()) // so that the error names the next call
+		if got := tail.Close().(*os.PathError).Op; (got == "sync") != want {
+			t.Errorf("after %q, Close begins with %s", steps, got)
+		}
+	}
+}
