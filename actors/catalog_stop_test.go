@@ -261,3 +261,19 @@ func TestStopRightAfterStart(t *testing.T) {
 	}
 	w.stop()
 }
+
+func TestClusterStopWaitsForNoSuccessor(t *testing.T) {
+	c := newCluster(t, 3, Limits{})
+	p := at(c.create(c.brokers[0], "orders", 1, c.brokers...), 0)
+	last := c.leader(p)
+	last.produce(p, "a")
+	began, stopped := c.now, 0
+	for i, b := range append(c.brokers[last.id:3:3], c.brokers[:last.id]...) {
+		b.node.ExpectClusterStop()
+		b.node.Stop(func() { stopped++ })
+		c.until("stopped", func() bool { return stopped > i })
+	}
+	if c.now-began > 200 {
+		t.Errorf("it took %d ms", c.now-began)
+	}
+}

@@ -211,6 +211,10 @@ func (n *Node) Router() *Router { return n.router }
 // once, and calls done when the transfers are over or the node stops.
 func (n *Node) Yield(done func()) { n.shared.send(n.pid, yield{done: done}) }
 
+// ExpectClusterStop declares that all brokers are about to stop. Yield and Stop then transfer no
+// leadership, and Stop saves no checkpoints of the coordinators' logs, which are many and short.
+func (n *Node) ExpectClusterStop() { n.shared.clusterStops.Store(true) }
+
 // Stop stops a started node and returns at once. It may be called once. The node accepts no more
 // requests, finishes those in flight within StopWait, saves a checkpoint of each replica and closes
 // the logs. Then it calls done.

@@ -329,8 +329,11 @@ func (p *partition) windDown() {
 	}
 	if p.exit == exitLeaving {
 		p.exit = exitSaving
-		p.current.replica.SaveCheckpoint()
-		p.carryOutReplica()
+		coordinator := p.partition.Topic < catalog.FirstUserTopic && p.partition != catalog.Partition()
+		if !coordinator || !p.shared.clusterStops.Load() {
+			p.current.replica.SaveCheckpoint()
+			p.carryOutReplica()
+		}
 	}
 	if p.saving == 0 {
 		p.fail(nil)

@@ -167,7 +167,7 @@ func (p *partition) checkpointProblem() string {
 // reports whether that was the case.
 func (p *partition) handOver() bool {
 	s := p.current.replica.RaftStatus()
-	if s.Role != partitions.RoleLeader || s.Voters < 2 {
+	if s.Role != partitions.RoleLeader || s.Voters < 2 || p.shared.clusterStops.Load() {
 		return false
 	}
 	p.current.replica.Transfer()

@@ -61,6 +61,7 @@ type shared struct {
 
 	catchUpWindows catchUpWindows
 	downloading    atomic.Int64 // bytes in the chunks of all downloads
+	clusterStops   atomic.Bool  // see Node.ExpectClusterStop
 }
 
 // supervisor is the supervision strategy of every actor. Actors handle their own panics (see

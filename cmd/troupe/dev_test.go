@@ -48,6 +48,9 @@ func TestDev(t *testing.T) {
 		if got := must(t, "", "consume", "pets", "--until", "end", "--broker", brokers); !strings.HasSuffix(got, fmt.Sprintf("round %d\n", round)) {
 			t.Errorf("round %d: read %q", round, got)
 		}
+		if got := must(t, "", "consume", "pets", "--group", "g", "-n", "1", "--broker", brokers); got != fmt.Sprintf("round %d\n", round) {
+			t.Errorf("round %d: the group read %q", round, got)
+		}
 		interrupt()
 		for lines.Scan() { // until it has ended
 		}

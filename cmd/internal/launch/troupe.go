@@ -6,6 +6,7 @@ import (
 	"os/exec"
 	"strconv"
 	"strings"
+	"syscall"
 )
 
 // Troupe runs Troupe with its default settings, except for Flags and Env.
@@ -32,6 +33,9 @@ func (t Troupe) Command(cluster []Broker, i int) *exec.Cmd {
 // ParentVariable is the environment variable that gives a broker its parent's process ID. The broker
 // stops when that process has exited, also on systems where Attributes cannot arrange that.
 const ParentVariable = "_TROUPE_PARENT"
+
+// ClusterStopSignal stops a broker that has ParentVariable, and tells it that the others stop too.
+const ClusterStopSignal = syscall.SIGUSR1
 
 // Arguments returns the command line of one of a cluster's brokers, without the program.
 func Arguments(cluster []Broker, i int) []string {

@@ -4,6 +4,7 @@ import (
 	"cmp"
 	"context"
 	"errors"
+	"fmt"
 	"io"
 	"math/rand/v2"
 	"net"
@@ -14,6 +15,10 @@ import (
 	"troupe/cmd/troupe/terminal"
 	"troupe/membership"
 )
+
+// ErrClusterStop is a cause with which to cancel the context of Serve if all brokers stop together. The
+// broker then closes its logs without handing anything over to the others.
+var ErrClusterStop = fmt.Errorf("the whole cluster is stopping: %w", context.Canceled)
 
 // Serve runs a broker until ctx is done, and logs to problems. It configures the Go runtime on the
 // assumption that the process does nothing else.
@@ -71,7 +76,11 @@ func serveOnce(ctx context.Context, c *config.Effective, problems io.Writer, rea
 		b.log.Info("stopped during startup")
 		err = nil
 	}
-	return errors.Join(err, b.close(errors.Is(cause, membership.ErrTwin)))
+	together := errors.Is(cause, ErrClusterStop)
+	if together && b.node != nil {
+		b.node.ExpectClusterStop()
+	}
+	return errors.Join(err, b.close(together || errors.Is(cause, membership.ErrTwin)))
 }
 
 // clientAddresses returns the listeners' addresses, with the advertised host in place of a wildcard.

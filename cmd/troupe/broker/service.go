@@ -274,9 +274,9 @@ func (b *service) run(ctx context.Context) error {
 // close shuts the broker down gracefully. It transfers leadership, finishes client requests, lets
 // partitions save checkpoints and close their logs, and announces its departure. Clients and
 // partitions get DrainTime each, so that slow clients cannot prevent the logs from closing cleanly.
-// A twin (a duplicate of another broker) does not announce its departure, because the others would
-// attribute it to the original.
-func (b *service) close(twin bool) error {
+// silent omits the announcement: the others would attribute a duplicate's to the original, and do not
+// receive one if they stop too.
+func (b *service) close(silent bool) error {
 	var problems []error
 	b.markIfCopy()
 	b.announceIfCopy()
@@ -323,7 +323,7 @@ func (b *service) close(twin bool) error {
 	}
 	if b.cluster != nil {
 		leave := b.cluster.Leave
-		if twin {
+		if silent {
 			leave = b.cluster.Close
 		}
 		if err := leave(); err != nil {

@@ -11,6 +11,7 @@ import (
 	"strconv"
 	"strings"
 	"sync"
+	"syscall"
 	"time"
 
 	"troupe/cmd/internal/launch"
@@ -202,12 +203,17 @@ func (c *Cluster) ByNode(node string) *Broker {
 }
 
 // Drain stops all brokers gracefully and concurrently. It ignores those that have already exited.
-func (c *Cluster) Drain() error {
+func (c *Cluster) Drain() error { return c.stop(syscall.SIGTERM) }
+
+// Shutdown is a faster Drain, in which the brokers do not try to pass leadership to each other.
+func (c *Cluster) Shutdown() error { return c.stop(launch.ClusterStopSignal) }
+
+func (c *Cluster) stop(signal syscall.Signal) error {
 	errs := make([]error, len(c.Brokers))
 	var stopping sync.WaitGroup
 	for i, b := range c.Brokers {
 		if b.Process != nil && b.child.Running() {
-			stopping.Go(func() { errs[i] = b.Drain() })
+			stopping.Go(func() { errs[i] = b.stop(signal) })
 		}
 	}
 	stopping.Wait()

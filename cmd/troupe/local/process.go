@@ -134,8 +134,10 @@ func (p *Process) Kill() {
 }
 
 // Drain shuts the broker down gracefully and waits for it to exit.
-func (p *Process) Drain() error {
-	p.child.Signal(syscall.SIGTERM)
+func (p *Process) Drain() error { return p.stop(syscall.SIGTERM) }
+
+func (p *Process) stop(signal syscall.Signal) error {
+	p.child.Signal(signal)
 	<-p.Exited
 	return p.Outcome
 }

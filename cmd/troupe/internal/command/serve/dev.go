@@ -93,7 +93,7 @@ func dev(ctx context.Context, s *cli.Session, flags devFlags) error {
 	defer stop()
 	entry := openStandardPorts(ctx, s, cluster, flags)
 	if err := showLocal(s, cluster, flags, entry, secret); err != nil && !errors.Is(err, syscall.EPIPE) {
-		return errors.Join(err, cluster.Drain())
+		return errors.Join(err, cluster.Shutdown())
 	}
 	ended := make(chan *local.Broker, len(cluster.Brokers))
 	for _, b := range cluster.Brokers {
@@ -106,7 +106,7 @@ func dev(ctx context.Context, s *cli.Session, flags devFlags) error {
 		select {
 		case <-ctx.Done():
 			fmt.Fprintln(s.Problems, "stopping")
-			return cluster.Drain()
+			return cluster.Shutdown()
 		case b := <-ended:
 			left--
 			fmt.Fprintf(s.Problems,

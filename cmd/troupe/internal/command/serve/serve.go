@@ -3,6 +3,7 @@ package serve
 import (
 	"context"
 	"os"
+	"os/signal"
 	"strconv"
 
 	"github.com/spf13/cobra"
@@ -77,8 +78,26 @@ func serve(c *cobra.Command, s *cli.Session, flags *settingFlags) error {
 	ctx := c.Context()
 	if parent, err := strconv.Atoi(os.Getenv(launch.ParentVariable)); err == nil {
 		var stop context.CancelFunc
-		ctx, stop = whileParentRuns(ctx, parent)
+		ctx, stop = whileClusterRuns(ctx, parent)
 		defer stop()
 	}
 	return broker.Serve(ctx, effective, s.Problems)
+}
+
+// whileClusterRuns returns the context of a broker in a local cluster. It ends when the parent exits or
+// sends launch.ClusterStopSignal.
+func whileClusterRuns(ctx context.Context, parent int) (context.Context, context.CancelFunc) {
+	ctx, stop := whileParentRuns(ctx, parent)
+	ctx, cancel := context.WithCancelCause(ctx)
+	signals := make(chan os.Signal, 1)
+	signal.Notify(signals, launch.ClusterStopSignal)
+	go func() {
+		defer signal.Stop(signals)
+		select {
+		case <-signals:
+		case <-ctx.Done():
+		}
+		cancel(broker.ErrClusterStop) // an earlier cause stays
+	}()
+	return ctx, stop
 }
