@@ -111,7 +111,7 @@ func TestTemporaryBrokerKeepsAGivenDirectory(t *testing.T) {
 func TestTemporaryBrokerAdvertisesTheAddressInAFile(t *testing.T) {
 	file := filepath.Join(t.TempDir(), "address")
 	write := func(text string) {
-		if err := os.WriteFile(file, []byte(text), 0o600); err != nil {
+		if err := os.WriteFile(file, []byte(text), 0o644); err != nil {
 			t.Fatal(err)
 		}
 	}
