@@ -40,6 +40,7 @@ const frameVersion = 1
 //	14 ping      frame_ping.go; from feature level 19 on
 //	15 pong      likewise
 //	16 capacity  frame_capacity.go; from feature level 22 on
+//	17 startup   a ping with more fields; from feature level 27 on
 //	20 to 22     frame_bulk.go; from feature level 22 on
 //
 //	partition    topic u64 | number u32
@@ -61,6 +62,7 @@ const (
 	framePing         = 14
 	framePong         = 15
 	frameCapacity     = 16
+	frameStartupPing  = 17
 
 	frameBarrier   = 20
 	frameReceipt   = 21

@@ -15,11 +15,11 @@ import (
 //	14 ping   incarnation u64 | sent i64 | uptime i64 | write u32 | cause u8 | link since i64 | disk since i64
 //	          | count u32, count × { node u64 | round trip u32 | heard u8 | reached u8 | behind u8
 //	                               | starting u8 | via u64 }
-//	          [ | readiness u8 | delayed u8 | unlisted u8 ]
 //	15 pong   incarnation u64 | sent i64
+//	17        the fields of a ping | readiness u8 | delayed u8 | unlisted u8
 //
 // Nodes ascend. sent, a monotonic time, and uptime are in nanoseconds. write and round trip are in
-// microseconds. The last three fields need feature level 27, and are omitted if all are 0.
+// microseconds. From feature level 27 on, kind 17 replaces 14 unless its last three fields are all 0.
 const (
 	pingStampBytes = 8 + 8
 	pingHeadBytes  = pingStampBytes + 8 + 4 + 1 + 8 + 8 + 4
@@ -34,7 +34,11 @@ type pingStamp struct {
 }
 
 func pingFrame(s pingStamp, r *demotion.Report) []byte {
-	b := startFrame(framePing, pingHeadBytes+len(r.Peers)*pingPeerBytes+pingTailBytes)
+	kind := byte(framePing)
+	if r.Startup != (partitions.Startup{}) {
+		kind = frameStartupPing
+	}
+	b := startFrame(kind, pingHeadBytes+len(r.Peers)*pingPeerBytes+pingTailBytes)
 	b = appendNumbers(b, int64(s.incarnation), int64(s.sent), int64(r.Uptime))
 	b = append(binary.LittleEndian.AppendUint32(b, demotion.Micros(r.Write)), byte(r.Cause))
 	b = binary.LittleEndian.AppendUint32(appendNumbers(b, int64(r.LinkSince), int64(r.DiskSince)), uint32(len(r.Peers)))
@@ -43,13 +47,13 @@ func pingFrame(s pingStamp, r *demotion.Report) []byte {
 		b = appendBool(appendBool(appendBool(b, p.Heard), p.Reached), p.Behind)
 		b = appendNumbers(appendBool(b, p.Starting), int64(p.Via))
 	}
-	if s := r.Startup; s != (partitions.Startup{}) {
+	if s := r.Startup; kind == frameStartupPing {
 		b = appendBool(appendBool(append(b, byte(s.Readiness)), s.Delayed), s.Unlisted)
 	}
 	return b
 }
 
-func (r *frameReader) ping(from id.Node) (pingStamp, *demotion.Report, error) {
+func (r *frameReader) ping(kind byte, from id.Node) (pingStamp, *demotion.Report, error) {
 	stamp := pingStamp{r.u64(), time.Duration(r.u64())}
 	report := &demotion.Report{
 		Node: from, Uptime: time.Duration(r.u64()), Write: r.micros(), Cause: partitions.DemotionCause(r.u8()),
@@ -64,7 +68,7 @@ func (r *frameReader) ping(from id.Node) (pingStamp, *demotion.Report, error) {
 		}
 		report.Peers[i], valid = p, valid && (i == 0 || report.Peers[i-1].Node < p.Node)
 	}
-	if len(r.rest) > 0 {
+	if kind == frameStartupPing {
 		s := partitions.Startup{Readiness: partitions.Readiness(r.u8()), Delayed: r.bool(), Unlisted: r.bool()}
 		report.Startup, valid = s, valid && s != partitions.Startup{} && s.Readiness <= partitions.FullyReady
 	}

@@ -256,8 +256,8 @@ func reencode(b []byte) ([]byte, error) {
 	case frameLimits:
 		all, err := r.limits()
 		return limitsFrame(all), err
-	case framePing:
-		stamp, report, err := r.ping(1)
+	case framePing, frameStartupPing:
+		stamp, report, err := r.ping(kind, 1)
 		if err != nil {
 			return nil, err
 		}

@@ -238,8 +238,8 @@ func (n *Node) receive(from *peer, frame []byte) error {
 		return body.end("full")
 	case frameClock:
 		return from.receiveClock(&body)
-	case framePing:
-		return from.receivePing(&body)
+	case framePing, frameStartupPing:
+		return from.receivePing(kind, &body)
 	case framePong:
 		return from.receivePong(&body)
 	case frameChunk, frameBulkChunk:

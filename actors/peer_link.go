@@ -98,8 +98,8 @@ func (p *peer) linkError(partition id.Partition) error {
 }
 
 // receivePing stores a report, and responds through the sender's actor, as a replica would.
-func (p *peer) receivePing(body *frameReader) error {
-	stamp, report, err := body.ping(p.node)
+func (p *peer) receivePing(kind byte, body *frameReader) error {
+	stamp, report, err := body.ping(kind, p.node)
 	if err != nil {
 		return err
 	}
