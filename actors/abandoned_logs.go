@@ -137,7 +137,7 @@ func expiryReasons(logs []partitions.AbandonedLog, limits *Limits, now id.Timest
 			reasons[i] = "it is older than data.abandoned_retention"
 		case l.Bytes > allowed:
 			reasons[i] = "abandoned replicas exceed data.abandoned_bytes"
-		case l.Bytes > available:
+		case l.Bytes > available && space.Limit != partitions.SpaceQuota: // a quota does not say how much is lacking
 			reasons[i] = "the disk is nearly full"
 		default:
 			allowed, available = allowed-l.Bytes, available-l.Bytes

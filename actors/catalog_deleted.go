@@ -69,6 +69,9 @@ func (t *deletedTopics) update(c *catalogActor, topic id.TopicID, was *catalog.D
 func (t *deletedTopics) round(c *catalogActor, m diskMeasured) {
 	space, reserve := c.space.space()
 	room := diskRoom{free: space.Free, reserve: reserve, shrunk: t.free - space.Free}
+	if space.Limit == partitions.SpaceQuota {
+		room.free, room.shrunk = reserve, 0 // nothing was written that fast, and writes resume without a reserve
+	}
 	t.free, t.restartOwed = space.Free, t.restartOwed && len(t.watched) > 0
 	if len(t.watched) == 0 || c.halting != nil || c.broken != nil || c.state != c.routing.latest.Load() {
 		return

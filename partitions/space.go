@@ -13,7 +13,22 @@ type Space struct {
 	Total     int64  // bytes of the whole disk
 	// FileSystem is the same for all brokers that share this free space. It is 0 if unknown.
 	FileSystem uint64
+	Limit      SpaceLimit // what bounds Free
 }
+
+// MaxDiskBytes is the most that a disk counts as, so that sums and percentages cannot overflow.
+// Elastic file systems report 8 EiB.
+const MaxDiskBytes = 1 << 50
+
+// SpaceLimit is the resource that a disk runs out of first.
+type SpaceLimit uint8
+
+// The limits of a disk.
+const (
+	SpaceBlocks SpaceLimit = iota
+	SpaceInodes            // the free space is what segments in the remaining inodes would hold
+	SpaceQuota             // the file system reports free space, but refuses writes
+)
 
 // Reserve is the disk space that is kept free for work that must continue on a full disk:
 // checkpoints, log starts and log repairs.
@@ -72,15 +87,21 @@ func (r *Reserve) Err() error {
 	if !r.full {
 		return nil
 	}
-	return fmt.Errorf("%w: the disk of %s has %s free, and the disk reserve is %s; lower local.retention.ms and "+
+	cause := fmt.Sprintf("has %s free, and the disk reserve is %s", SizeText(r.space.Free), SizeText(r.of(r.space)))
+	switch r.space.Limit {
+	case SpaceInodes:
+		cause = "is running out of inodes (see `df -i`), so it " + cause
+	case SpaceQuota:
+		cause = "refuses writes although it reports free space, probably because of a quota"
+	}
+	return fmt.Errorf("%w: the disk of %s %s; lower local.retention.ms and "+
 		"segment.ms of tiered topics (which loses no records), delete old records with `troupe "+
 		"topic trim TOPIC --before -7d`, delete topics, move replicas to other brokers with `troupe cluster drain "+
-		"ID`, or free other space; writes resume automatically", ErrDiskFull, r.space.Directory,
-		sizeText(r.space.Free), sizeText(r.of(r.space)))
+		"ID`, or free other space; writes resume automatically", ErrDiskFull, r.space.Directory, cause)
 }
 
-// sizeText formats a byte count with a binary unit.
-func sizeText(n int64) string {
+// SizeText formats a byte count with a binary unit.
+func SizeText(n int64) string {
 	for _, unit := range []struct {
 		name string
 		size int64

@@ -161,7 +161,7 @@ func (c *checkpoints) saveAborted(p *partitions.Checkpoint) error {
 		name, b := abortedName(f.Index), f.AppendTo(nil)
 		err := c.writeBytes(name, b)
 		if errors.Is(err, errNotReplaced) && errors.Is(err, partitions.ErrDiskFull) {
-			c.spare.release(int64(len(b))+tailBytes, spareBytes/2)
+			c.spare.provide(int64(len(b))+tailBytes, spareBytes/2)
 			err = c.writeBytes(name, b)
 		}
 		if err != nil {

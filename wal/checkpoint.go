@@ -232,7 +232,7 @@ func (c *checkpoints) saveBase(p *partitions.Checkpoint) error {
 func (c *checkpoints) writeFreeing(name string, p *partitions.Checkpoint) error {
 	err := c.write(name, p)
 	if errors.Is(err, errNotReplaced) && errors.Is(err, partitions.ErrDiskFull) {
-		c.spare.release(int64(len(AppendCheckpoint(nil, c.owner, p)))+tailBytes, 0)
+		c.spare.provide(int64(len(AppendCheckpoint(nil, c.owner, p)))+tailBytes, 0)
 		err = c.write(name, p)
 	}
 	return err

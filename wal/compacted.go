@@ -135,7 +135,7 @@ func (s *compactedStore) Install(from, to *compaction.Manifest) error {
 	write := func() error { return markDiskFull(writeNewFile(s.log.sys, path+newSuffix, b)) }
 	err := s.whileOpen(write)
 	if errors.Is(err, partitions.ErrDiskFull) && to.Bytes() < from.Bytes() { // it frees more than it takes
-		s.log.checkpoints.spare.release(int64(len(b))+tailBytes, 0)
+		s.log.checkpoints.spare.provide(int64(len(b))+tailBytes, 0)
 		err = s.whileOpen(write)
 	}
 	if err == nil {

@@ -11,8 +11,6 @@ import (
 	"sync"
 	"time"
 
-	"golang.org/x/sys/unix"
-
 	"troupe/partitions"
 	"troupe/partitions/id"
 	"troupe/wal/internal/device"
@@ -96,6 +94,7 @@ func spread(r id.Replica) float64 { return float64(uint32(r)*0x9e3779b9) / (1 <<
 //	founded, fenced, refused    decisions about the whole directory: markers.go
 //	scrub                       how far the logs have been verified: scrub_progress.go
 //	spare                       space reserved for freeing a full disk: spare.go
+//	spare-inodes/               inodes reserved for the same: spare_inodes.go
 //	secret                      used for logins if the cluster has no secret: secret.go
 //	replicas/t7-p0-r12/         one replica's log: topic id, partition, replica id
 //	    hardstate               term, vote, commit and durable index
@@ -187,7 +186,7 @@ func OpenDirectory(path string, options Options) (*Directory, error) {
 	if err != nil {
 		return nil, errors.Join(err, unlock(d.lock))
 	}
-	sys := &grouped{options.system, group}
+	sys := &grouped{options.system, group, &d.spare}
 	if d.creations, err = newCreations(sys, d.replicas(), d.lock.Name()); err != nil {
 		return nil, errors.Join(err, unlock(d.lock))
 	}
@@ -202,6 +201,10 @@ func OpenDirectory(path string, options Options) (*Directory, error) {
 		d.spare.release(startBytes, spareBytes/2)
 	}
 	d.namesDurable = d.creations.file != nil && d.creations.syncAll() == nil
+	d.spare.starting = true
+	if options.Measure == nil {
+		d.spare.inspectDisk(path)
+	}
 	if err := d.load(); err != nil {
 		_ = unlock(d.lock)
 		d.creations.close()
@@ -210,6 +213,7 @@ func OpenDirectory(path string, options Options) (*Directory, error) {
 		}
 		return nil, fmt.Errorf("data directory %s: %w", path, err)
 	}
+	d.spare.starting = false
 	_, _ = d.Space() // later calls report the error
 	return d, nil
 }
@@ -396,33 +400,4 @@ func (d *Directory) Held() map[id.Replica]id.Partition {
 		}
 	}
 	return held
-}
-
-// Space returns the disk space available to this user. If plenty is free, it also restores the
-// spare file to its full size.
-func (d *Directory) Space() (partitions.Space, error) {
-	s, err := d.measure()
-	if err == nil && d.background.begin() {
-		defer d.background.end()
-		d.journal.free.Store(s.Free)
-		d.spare.measured(s.Free, d.journal.spareBytes())
-	}
-	return s, err
-}
-
-func (d *Directory) measure() (partitions.Space, error) {
-	if d.options.Measure != nil {
-		return d.options.Measure(), nil
-	}
-	return measureDisk(d.path)
-}
-
-func measureDisk(path string) (partitions.Space, error) {
-	var s unix.Statfs_t
-	if err := unix.Statfs(path, &s); err != nil {
-		return partitions.Space{}, fmt.Errorf("cannot determine the free space of %s: %w", path, err)
-	}
-	block := blockBytes(&s)
-	free, total := int64(s.Bavail)*block, int64(s.Blocks)*block
-	return partitions.Space{Directory: path, Free: free, Total: total, FileSystem: fileSystemID(path, total)}, nil
 }

@@ -168,6 +168,7 @@ func (g *groupSync) syncAll() {
 type grouped struct {
 	system
 	group *groupSync
+	spare *spare
 }
 
 func (s *grouped) syncFile(f *os.File) error {

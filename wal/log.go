@@ -218,6 +218,7 @@ func (l *Log) writable() error {
 // poisoned records a failure after which nothing above the durable index can be trusted, and
 // returns it with context.
 func (l *Log) poisoned(what string, err error) error {
+	l.checkpoints.spare.note(err)
 	l.poison = err
 	l.isPoisoned.Store(true)
 	return fmt.Errorf("%s failed for replica %d in %s: %w", what, l.owner, l.directory, markDiskFull(err))

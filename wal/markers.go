@@ -41,7 +41,7 @@ func (d *Directory) SetMarker(m Marker, text string) error {
 	if err := d.checkPath(); err != nil {
 		return err
 	}
-	return replaceFile(d.options.system, filepath.Join(d.path, string(m)), []byte(text+"\n"))
+	return replaceUsingSpare(d.options.system, filepath.Join(d.path, string(m)), []byte(text+"\n"))
 }
 
 // ClearMarker durably removes a marker, if it is set.

@@ -362,6 +362,9 @@ func (o *opening) writable() (*Log, error) {
 		err = o.sys.syncDirectory(o.directory)
 	}
 	if err != nil {
+		if o.spare.note(err) {
+			o.spare.makeRoom(rewriteBytes, spareBytes) // for the next attempt
+		}
 		return nil, fmt.Errorf("cannot repair %s: %w", o.directory, err)
 	}
 	if err := o.finishDrop(); err != nil {

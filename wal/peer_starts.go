@@ -116,7 +116,7 @@ func (d *Directory) Meet(l PeerStart) error {
 		return nil
 	}
 	d.peerStarts[l.Node] = l
-	return replaceFile(d.options.system, filepath.Join(d.path, peerStartsName), AppendPeerStarts(nil, d.sortedPeerStarts()))
+	return replaceUsingSpare(d.options.system, filepath.Join(d.path, peerStartsName), AppendPeerStarts(nil, d.sortedPeerStarts()))
 }
 
 func (d *Directory) sortedPeerStarts() []PeerStart {

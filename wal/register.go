@@ -171,7 +171,7 @@ func openRegister(sys system, directory string) (*register, error) {
 	}
 	r.floor, r.contents = floor, appendFloor(r.contents, floor)
 	if r.failure == nil {
-		if err := replaceFile(sys, path, r.contents); err != nil {
+		if err := replaceUsingSpare(sys, path, r.contents); err != nil {
 			return nil, fmt.Errorf("%s: %w", path, err)
 		}
 	}
@@ -240,7 +240,8 @@ func (r *register) write(records []Registration) error {
 	}
 	if len(records) < manyRecords {
 		for at := len(r.contents); at < len(contents); at += recordBytes {
-			if err := r.sys.writeAt(r.file, contents[at:at+recordBytes], int64(at)); err != nil {
+			write := func() error { return r.sys.writeAt(r.file, contents[at:at+recordBytes], int64(at)) }
+			if err := spareOf(r.sys).retry(recordBytes, write); err != nil {
 				return err
 			}
 			if err := r.sys.syncFile(r.file); err != nil {
@@ -255,7 +256,7 @@ func (r *register) write(records []Registration) error {
 
 // replace replaces the whole file.
 func (r *register) replace(contents []byte) error {
-	if err := replaceFile(r.sys, r.path, contents); err != nil {
+	if err := replaceUsingSpare(r.sys, r.path, contents); err != nil {
 		return err
 	}
 	file, err := os.OpenFile(r.path, os.O_WRONLY, 0)

@@ -110,7 +110,7 @@ const maxListedSegments = 16
 
 // openTail opens the log for appending.
 func (l *Log) openTail() error {
-	l.checkpoints.spare.extend(l.path(l.segments[len(l.segments)-1]))
+	l.checkpoints.spare.extend(l.path(l.segments[len(l.segments)-1]), l.segmentBytes)
 	var last id.Index
 	if len(l.segments) > maxListedSegments {
 		last = l.segments[len(l.segments)-1].first

@@ -49,7 +49,7 @@ func (d *Directory) Reserve(n uint64) (uint64, error) {
 // storeIdentity writes the identity file without lowering its incarnation. The caller holds storedMu.
 func (d *Directory) storeIdentity(i Identity) error {
 	i.Incarnation = max(i.Incarnation, d.stored.Incarnation)
-	if err := replaceFile(d.options.system, filepath.Join(d.path, identityName), i.AppendTo(nil)); err != nil {
+	if err := replaceUsingSpare(d.options.system, filepath.Join(d.path, identityName), i.AppendTo(nil)); err != nil {
 		return fmt.Errorf("%s: %w", identityName, err)
 	}
 	d.stored = i
@@ -74,7 +74,7 @@ func (d *Directory) SetReservations(all []PeerStart) error {
 	if err := d.checkPath(); err != nil {
 		return err
 	}
-	return replaceFile(d.options.system, filepath.Join(d.path, reservationsName), AppendPeerStarts(nil, all))
+	return replaceUsingSpare(d.options.system, filepath.Join(d.path, reservationsName), AppendPeerStarts(nil, all))
 }
 
 // checkPath keeps background writes out of a bare mount point, or of a directory that was put in

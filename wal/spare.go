@@ -31,13 +31,21 @@ const (
 	startBytes = 64 << 10
 	// tailBytes is enough for about 60 entries without records.
 	tailBytes = 4096
+	// rewriteBytes is added to the spare on Btrfs, where overwriting takes space. A log whose write has
+	// failed rewrites its unsynced entries when it opens.
+	rewriteBytes = 4 << 20
 )
 
 // spare is the spare file of one data directory. A nil *spare has no space to give.
 type spare struct {
-	path   string
-	scarce atomic.Bool // less than scarceBytes was free at the last measurement
-	mu     sync.Mutex  // held while the file changes
+	path     string
+	scarce   atomic.Bool // less than scarceBytes was free at the last measurement
+	refused  atomic.Bool // a write found the disk full, and no probe has succeeded since
+	rewrites int64       // 0 or rewriteBytes; set by OpenDirectory
+	starting bool        // set only during OpenDirectory
+
+	mu        sync.Mutex // held while the files change
+	hasInodes bool       // all spare inodes exist
 }
 
 // measured records the disk's free space and, if there is enough, restores the spare, with extra
@@ -49,57 +57,67 @@ func (s *spare) measured(free, extra int64) {
 	}
 	s.mu.Lock()
 	defer s.mu.Unlock()
+	extra += s.rewrites
 	if info, err := os.Stat(s.path); err == nil && info.Size() >= spareBytes+extra {
 		return
 	}
 	f, err := os.OpenFile(s.path, os.O_CREATE|os.O_WRONLY, 0o640)
 	if err != nil {
+		s.note(err)
 		return
 	}
 	defer f.Close()
-	if err := errors.Join(keepOwner(s.path), allocate(f, 0, spareBytes+extra, true)); err != nil {
+	if err := errors.Join(keepOwner(s.path), allocate(f, 0, spareBytes+extra, true)); err != nil && !s.note(err) {
 		_ = os.Remove(s.path) // the file system cannot preallocate
 	}
 }
 
 // release returns up to bytes of the spare to the file system, but leaves at least minSize.
-func (s *spare) release(bytes, minSize int64) {
+func (s *spare) release(bytes, minSize int64) (released bool) {
 	if s == nil {
-		return
+		return false
 	}
 	s.mu.Lock()
 	defer s.mu.Unlock()
 	f, err := os.OpenFile(s.path, os.O_WRONLY, 0)
 	if err != nil {
-		return // there is none
+		return false // there is none
 	}
 	defer f.Close()
 	info, err := f.Stat()
 	if err != nil || info.Size() <= minSize {
-		return
+		return false
 	}
-	if f.Truncate(max(minSize, info.Size()-bytes)) == nil {
-		_ = f.Sync() // the file system's journal may hold the space until then
+	if f.Truncate(max(minSize, info.Size()-bytes)) != nil {
+		return false
 	}
+	_ = f.Sync() // the file system's journal may hold the space until then
+	return true
 }
 
-// releaseExtra returns what the spare has above spareBytes to the file system.
-func (s *spare) releaseExtra() { s.release(maxDeferredTotal, spareBytes) }
+// provide releases what a new file needs after its write has found the disk full.
+func (s *spare) provide(bytes, minSize int64) {
+	s.release(bytes, minSize)
+	s.makeRoom(bytes, minSize)
+}
+
+// releaseExtra returns what the spare has for deferred frames to the file system.
+func (s *spare) releaseExtra() { s.release(maxDeferredTotal, spareBytes+s.rewrites) }
 
 // spaceForReplay measures the disk. If a replay may lack space, it first frees what was reserved for
 // deferred frames.
 func (s *spare) spaceForReplay(measure func() (partitions.Space, error)) (partitions.Space, error) {
-	if space, err := measure(); err != nil || space.Free >= maxDeferredTotal+startBytes {
+	if space, err := measure(); err != nil || space.Free >= maxDeferredTotal+startBytes && !s.refused.Load() {
 		return space, err
 	}
-	s.releaseExtra()
+	s.release(maxDeferredTotal+s.rewrites, spareBytes)
 	return measure()
 }
 
 // extend preallocates space after the end of a segment if the disk is nearly full. It ignores
 // errors, which the next write will report. Half of the spare is reserved for bases, because they
 // are what frees the disk.
-func (s *spare) extend(segment string) {
+func (s *spare) extend(segment string, segmentBytes int) {
 	if s == nil || !s.scarce.Load() {
 		return
 	}
@@ -112,8 +130,11 @@ func (s *spare) extend(segment string) {
 	if err != nil {
 		return
 	}
+	if info.Size()+tailBytes >= int64(segmentBytes) {
+		s.makeRoom(0, spareBytes/2) // for the next segment
+	}
 	if err := allocate(f, info.Size(), tailBytes, false); errors.Is(markDiskFull(err), partitions.ErrDiskFull) {
-		s.release(2*tailBytes, spareBytes/2) // the range may span two blocks
+		s.provide(2*tailBytes, spareBytes/2) // the range may span two blocks
 		_ = allocate(f, info.Size(), tailBytes, false)
 	}
 }

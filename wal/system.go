@@ -114,7 +114,11 @@ func replaceFile(sys system, path string, b []byte) error {
 		_ = os.Remove(path + newSuffix) // the next open removes any leftover
 		return fmt.Errorf("%w: %w", errNotReplaced, markDiskFull(err))
 	}
-	if err := sys.rename(path+newSuffix, path); err != nil {
+	err := sys.rename(path+newSuffix, path)
+	if isDiskFullRename(err) && spareOf(sys).makeRoom(tailBytes, spareBytes/2) {
+		err = sys.rename(path+newSuffix, path)
+	}
+	if err != nil {
 		return err
 	}
 	return sys.syncDirectory(filepath.Dir(path))
@@ -127,6 +131,10 @@ func isDiskFullWrite(err error) bool {
 	var failed *fs.PathError
 	return errors.Is(markDiskFull(err), partitions.ErrDiskFull) && errors.As(err, &failed) && (failed.Op == "write" || failed.Op == "open")
 }
+
+func isDiskFullRename(err error) bool { return isDiskFull(err) && errors.As(err, new(*os.LinkError)) }
+
+func isDiskFull(err error) bool { return errors.Is(markDiskFull(err), partitions.ErrDiskFull) }
 
 // markDiskFull wraps ENOSPC and EDQUOT in partitions.ErrDiskFull.
 func markDiskFull(err error) error {

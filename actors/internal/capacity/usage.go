@@ -96,7 +96,7 @@ func (all Reports) disks(grown, unopened map[id.Node]int64) map[id.Node]planner.
 	}
 	disks := make(map[id.Node]planner.DiskSpace, len(of))
 	for node, s := range of { // any order: into a map
-		free := all[node].Free
+		free := min(all[node].Free, partitions.MaxDiskBytes) // earlier releases report more
 		disks[node] = planner.DiskSpace{Total: max(1, (s.stored+free)/s.brokers), Free: max(0, free-s.grown) / s.brokers}
 	}
 	return disks

@@ -57,9 +57,10 @@ func CannotOpen(path string, err error) error {
 	case errors.Is(err, syscall.EROFS):
 		return fmt.Errorf("--data %s is on a read-only file system; "+
 			"choose another directory, or add ReadWritePaths=%s to the systemd unit", path, path)
-	case errors.Is(err, syscall.ENOSPC):
+	case errors.Is(err, syscall.ENOSPC), errors.Is(err, syscall.EDQUOT):
 		return fmt.Errorf(
-			"--data %s: cannot start because the disk is full (%w); free a few MB or choose another directory",
+			"--data %s: cannot start because the disk is full (%w); free a few MB and a few inodes, raise the "+
+				"quota, or choose another directory",
 			path, err)
 	case errors.Is(err, os.ErrPermission):
 		return fmt.Errorf("--data %s is not writable by this user (%w); change its owner or choose another directory",
