@@ -5,7 +5,7 @@ const AutoBalanceEnable = "auto.balance.enable"
 
 var balanceSetting = Setting{
 	Name: AutoBalanceEnable, Type: TypeBoolean, Unit: "boolean", Range: "true or false", Default: "true",
-	Description: "reassign partitions to even out the brokers and to free nearly full disks; " +
+	Description: "reassign partitions to spread them over racks, even out the brokers and free nearly full disks; " +
 		"drains and the replacement of lost replicas do not depend on it",
 	since: Capacity,
 }
