@@ -21,6 +21,7 @@ type capacityTable struct {
 
 	disks   atomic.Pointer[planner.Usage]            // only Disks, for placing new partitions; may be nil
 	filling atomic.Pointer[[]partitions.FillingDisk] // as of the last preview; may be nil
+	unfit   atomic.Pointer[map[id.Replica]bool]      // likewise: local replicas whose rebuild lacks room
 }
 
 type receivedCapacity struct {
@@ -48,6 +49,14 @@ func (t *capacityTable) linkEnded(n id.Node) {
 		r.report, r.outdated = &alone, true
 		t.received[n] = r
 	}
+}
+
+// known reports whether a broker has sent a report since its last start.
+func (t *capacityTable) known(n id.Node) bool {
+	t.mu.Lock()
+	defer t.mu.Unlock()
+	r, found := t.received[n]
+	return found && !r.outdated
 }
 
 // current reports whether a broker's report is complete, and as recent as the catalog's leader can
@@ -81,4 +90,10 @@ func (t *capacityTable) fillingDisks() []partitions.FillingDisk {
 		return *all
 	}
 	return nil
+}
+
+// lacksRoom reports whether a local replica is lost, and its successor fits on no broker.
+func (t *capacityTable) lacksRoom(r id.Replica) bool {
+	all := t.unfit.Load()
+	return all != nil && (*all)[r]
 }

@@ -86,6 +86,9 @@ func (n *Node) remedyFor(state *catalog.State, a *address) remedy {
 	case single:
 		return remedyLogRepair
 	case leader != 0 && leader != n.shared.node && n.isUp(n.options.Members.View(), leader):
+		if n.shared.capacities.lacksRoom(a.replica) {
+			return remedyRoom
+		}
 		return remedyFromLeader
 	case !damage.stalled:
 		return remedyRepairing
@@ -107,7 +110,8 @@ func (r remedy) text(partition, directory string) string {
 	case remedyFromLeader:
 		return "the repair from the leader is automatic"
 	case remedyRoom:
-		return "the rebuild waits for disk space: free some, or move the replica with `troupe cluster assign`"
+		return "the rebuild waits for disk space: free some, or move the replica with `troupe cluster assign`; " +
+			"the new copy must fit beside the old one"
 	case remedyLogRepair:
 		return repair + " --partition " + cmp.Or(partition, "TOPIC/N") + " --accept-loss`"
 	case remedyJournalRepair:

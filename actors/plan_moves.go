@@ -1,6 +1,7 @@
 package actors
 
 import (
+	"cmp"
 	"fmt"
 	"maps"
 	"slices"
@@ -24,7 +25,8 @@ func (r *Router) Plan(done func(partitions.MovePlan, error)) {
 
 // planRequest asks for the plan.
 type planRequest struct {
-	done resultCompletion[partitions.MovePlan]
+	drain id.Node // if it is set, the request fails unless there is room to drain that broker
+	done  resultCompletion[partitions.MovePlan]
 }
 
 func (q *planRequest) begin(c *catalogActor) {
@@ -66,6 +68,9 @@ type previewed struct {
 	// obstacles are the deleted topics that keep a live replica off the disk of blocked.
 	obstacles []*catalog.DeletedTopic
 	blocked   id.Node
+
+	unfit  map[id.Replica]bool           // see capacityTable
+	drains map[id.Node]planner.DrainRoom // for planRequest.drain
 }
 
 func (p *previews) start(c *catalogActor) {
@@ -77,13 +82,22 @@ func (p *previews) start(c *catalogActor) {
 	p.running, p.serving, p.waiting = true, p.waiting, nil
 	s, self, settings, in, reports := c.shared, c.self, c.moves.planner, c.plannerInput(), c.capacities.reports(c.state)
 	leads := c.own.leading() // only the leader knows of lost replicas
+	lostHere, m := maps.Clone(c.moves.forgotten), previewed{drains: map[id.Node]planner.DrainRoom{}}
+	for _, q := range p.serving {
+		if q.drain != 0 {
+			m.drains[q.drain] = planner.DrainRoom{}
+		}
+	}
 	s.seams.Pool.Run(WorkPlan, func() {
-		var m previewed
 		defer func() { s.send(self, m) }()
 		defer s.recoverPanic("plan preview", func(err error) { m.err = err })
 		in.Usage = reports.Usage(in.State)
 		m.plan = settings.Preview(in)
 		m.plan.SecondsLeft, m.filling = reports.SecondsLeft(m.plan, in.Usage), fillingDisks(m.plan, in.Usage.Disks)
+		m.unfit = settings.RepairsWithoutRoom(in, lostHere)
+		for n := range m.drains { // any order: each on its own
+			m.drains[n] = settings.RoomToDrain(in, n)
+		}
 		if leads && len(m.plan.Crowded) > 0 {
 			m.blocked, m.obstacles = settings.Obstacles(in)
 		}
@@ -92,9 +106,10 @@ func (p *previews) start(c *catalogActor) {
 
 func (p *previews) finish(c *catalogActor, m previewed) {
 	c.capacities.filling.Store(new(m.filling))
+	c.capacities.unfit.Store(new(m.unfit))
 	c.deleted.makeRoom(c, m.blocked, m.obstacles)
 	for _, q := range p.serving {
-		c.safely(func() { q.done.call(m.plan, m.err) })
+		c.safely(func() { q.done.call(m.plan, cmp.Or(m.err, drainRoomError(m.drains[q.drain]))) })
 	}
 	p.running, p.serving = false, nil
 	if len(p.waiting) > 0 {
@@ -102,15 +117,16 @@ func (p *previews) finish(c *catalogActor, m previewed) {
 	}
 }
 
-// watchDisks keeps capacityTable.filling up to date.
+// watchDisks keeps capacityTable.filling and unfit up to date.
 func (p *previews) watchDisks(c *catalogActor, disks map[id.Node]planner.DiskSpace) {
-	needsRoom := len(c.moves.lost) > 0
+	needsRoom := len(c.moves.lost)+len(c.moves.forgotten) > 0
 	for n, node := range c.state.Nodes { // any order: one suffices
 		replaced := node.State == catalog.Active && c.moves.away[n] >= c.limits.ReplaceAfter
 		needsRoom = needsRoom || disks[n].Crowded() || node.State == catalog.Draining || replaced
 	}
 	if !needsRoom {
 		c.capacities.filling.Store(nil)
+		c.capacities.unfit.Store(nil)
 	} else if c.seams.Clock.Now().Elapsed >= p.checkAt {
 		p.start(c)
 	}

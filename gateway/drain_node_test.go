@@ -43,3 +43,20 @@ func TestDrainAndDismiss(t *testing.T) {
 		}
 	}
 }
+
+// crowdedBroker has room for no drain.
+type crowdedBroker struct{ *fakeBroker }
+
+func (crowdedBroker) CheckDrainRoom(_ id.Node, done func(error)) { done(catalog.ErrNodeInUse) }
+
+func TestDrainWithoutRoomMustBeAccepted(t *testing.T) {
+	b := newFakeBroker(t)
+	c := newSessionClient(t, crowdedBroker{b}, Limits{})
+	b.apply(catalog.Enlist{Node: 0xc3})
+	err := c.roundTrip(&protocol.DrainNodeRequest{Node: 0xc3, On: true}).err
+	if state := b.Catalog().Nodes[0xc3].State; codeOf(err) != protocol.CodeBrokerInUse || state != catalog.Active {
+		t.Errorf("%v, and the broker is %v", err, state)
+	}
+	as[*protocol.DrainNodeResponse](t, c.roundTrip(&protocol.DrainNodeRequest{Node: 0xc3, On: true, AcceptFullDisks: true}))
+	as[*protocol.DrainNodeResponse](t, c.roundTrip(&protocol.DrainNodeRequest{Node: 0xc3}))
+}

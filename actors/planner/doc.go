@@ -12,5 +12,5 @@
 // into commands, with the sizes in usage.go, and slots.go limits how many run. cancel.go and
 // redirect.go end moves that cannot finish. disk_full.go and level.go track conditions that must last
 // before they count. basis.go skips the work while nothing changes. preview.go shows the plan to
-// operators.
+// operators, and room.go tells them what does not fit.
 package planner

@@ -119,10 +119,18 @@ func (c *Client) AssignReplicas(ctx context.Context, r *protocol.AssignReplicasR
 // returns once the cluster has accepted the change; [Client.DescribeCluster] reports how many
 // replicas remain.
 //
-// Error codes: UNKNOWN_BROKER, and BROKER_IN_USE if too few brokers would remain.
+// Error codes: UNKNOWN_BROKER, and BROKER_IN_USE if too few brokers would remain, or if the broker
+// is up and the others lack the disk space for its replicas.
 func (c *Client) DrainNode(ctx context.Context, node id.Node, on bool) error {
 	return c.cluster.callWithRetry(ctx, fmt.Sprintf("drain broker %v", node),
 		&protocol.DrainNodeRequest{Node: node, On: on}, new(protocol.DrainNodeResponse), repeatable)
+}
+
+// ForceDrainNode starts a drain like [Client.DrainNode], even if the other brokers lack the disk space.
+// The drain then nearly fills their disks, which can block producers, and waits for more space.
+func (c *Client) ForceDrainNode(ctx context.Context, node id.Node) error {
+	req := &protocol.DrainNodeRequest{Node: node, On: true, AcceptFullDisks: true}
+	return c.cluster.callWithRetry(ctx, fmt.Sprintf("drain broker %v", node), req, new(protocol.DrainNodeResponse), repeatable)
 }
 
 // DemoteNode demotes a broker if on is true: it keeps its replicas, and leads only what no other broker

@@ -8,6 +8,8 @@ import "troupe/partitions/id"
 type DrainNodeRequest struct {
 	Node id.Node
 	On   bool
+	// AcceptFullDisks starts the drain even if the other brokers lack the disk space for it.
+	AcceptFullDisks bool
 }
 
 // DrainNodeResponse is sent once the change is committed to the catalog.
@@ -20,7 +22,9 @@ func (*DrainNodeRequest) API() API { return APIDrainNode }
 func (*DrainNodeResponse) API() API { return APIDrainNode }
 
 func (m *DrainNodeRequest) layout() []field {
-	return []field{nodeField("node", &m.Node).required(), boolField("on", &m.On)}
+	return []field{
+		nodeField("node", &m.Node).required(), boolField("on", &m.On), boolField("accept_full_disks", &m.AcceptFullDisks),
+	}
 }
 
 func (m *DrainNodeRequest) setDefaults() { m.On = true }

@@ -247,7 +247,7 @@ var kinds = []ErrorKind{
 	{CodeUnknownBroker, "UNKNOWN_BROKER", false, NotDone,
 		"The cluster has no broker with this id, or the broker has been decommissioned.", detailsNone},
 	{CodeBrokerInUse, "BROKER_IN_USE", false, NotDone,
-		"The broker still has replicas, or removing it would leave too few brokers.", detailsNone},
+		"The broker still has replicas, or removing it would leave too few brokers or too little space.", detailsNone},
 	{CodeMoveUnderWay, "MOVE_UNDER_WAY", false, NotDone,
 		"A reassignment of the partition is in progress. Wait for it to finish, or cancel it by assigning the " +
 			"original brokers.", detailsNone},

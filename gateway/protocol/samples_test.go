@@ -175,7 +175,7 @@ func samples() []sample {
 		{"AlterTopicResponse", &AlterTopicResponse{TopicID: 17, SettingsHidden: true, Settings: map[string]string{"max.message.bytes": "2097152"}}},
 		{"AddPartitionsRequest", &AddPartitionsRequest{Topic: "orders", TopicID: 17, Partitions: 12}},
 		{"AddPartitionsResponse", &AddPartitionsResponse{TopicID: 17, Partitions: 12, Catalog: 40}},
-		{"DrainNodeRequest", &DrainNodeRequest{Node: node}},
+		{"DrainNodeRequest", &DrainNodeRequest{Node: node, AcceptFullDisks: true}},
 		{"DrainNodeResponse", &DrainNodeResponse{}},
 		{"DismissNodeRequest", &DismissNodeRequest{Node: other}},
 		{"DismissNodeResponse", &DismissNodeResponse{}},

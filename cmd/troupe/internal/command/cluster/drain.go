@@ -20,7 +20,7 @@ import (
 )
 
 func clusterDrainCommand(s *cli.Session) *cobra.Command {
-	var undo, wait bool
+	var undo, wait, acceptFull bool
 	command := &cobra.Command{
 		Use:   "drain BROKER",
 		Short: "Move all replicas off a broker",
@@ -28,7 +28,8 @@ func clusterDrainCommand(s *cli.Session) *cobra.Command {
 available during the drain, and the broker stays in the cluster. Use --undo to allow replicas on it
 again.
 
-The drain is rejected if too few brokers would remain for a topic's replication factor.`,
+The drain is rejected if too few brokers would remain for a topic's replication factor, or if the
+broker is up and the others lack the disk space for its replicas.`,
 		Example: `  troupe cluster drain 1f2e --wait
   troupe cluster drain 1f2e --undo`,
 		Args: oneBroker,
@@ -37,7 +38,7 @@ The drain is rejected if too few brokers would remain for a topic's replication 
 				return terminal.Usagef("--undo takes effect immediately and cannot be combined with --wait")
 			}
 			return withNode(c.Context(), s, arguments[0], func(broker *client.Client, node id.Node) error {
-				if err := broker.DrainNode(c.Context(), node, !undo); err != nil {
+				if err := setDraining(c.Context(), broker, node, !undo, acceptFull); err != nil {
 					return err
 				}
 				switch {
@@ -61,7 +62,19 @@ The drain is rejected if too few brokers would remain for a topic's replication 
 	f := command.Flags()
 	f.BoolVar(&undo, "undo", false, "cancel the drain and allow replicas on the broker again")
 	f.BoolVar(&wait, "wait", false, "wait until the broker has no replicas")
+	acceptFullDisksFlag(command, &acceptFull)
 	return command
+}
+
+func acceptFullDisksFlag(command *cobra.Command, value *bool) {
+	command.Flags().BoolVar(value, "accept-full-disks", false, "start even if not all replicas fit, which can block producers")
+}
+
+func setDraining(ctx context.Context, broker *client.Client, node id.Node, on, acceptFull bool) error {
+	if on && acceptFull {
+		return broker.ForceDrainNode(ctx, node)
+	}
+	return broker.DrainNode(ctx, node, on)
 }
 
 // awaitEmpty waits until a broker has no replicas, and prints the number left whenever it changes.
@@ -140,6 +153,11 @@ func drainStallReason(cluster *protocol.DescribeClusterResponse, node id.Node) s
 			lost++
 		}
 	}
+	for _, notice := range cluster.Notices {
+		if len(downNodes) == 0 && strings.Contains(notice, " is filling up: ") && !strings.Contains(notice, node.String()) {
+			return "the other brokers may lack room: " + notice
+		}
+	}
 	if len(downNodes) == 0 && lost > 1 {
 		return "large replicas take longer to move; check progress with `troupe cluster partitions --unsettled`, and " +
 			"if a partition with a leader keeps waiting for a lost broker, choose another with " +
@@ -155,13 +173,15 @@ func drainStallReason(cluster *protocol.DescribeClusterResponse, node id.Node) s
 }
 
 func clusterDecommissionCommand(s *cli.Session) *cobra.Command {
-	var wait, acceptLoss, purgeDeleted bool
+	var wait, acceptLoss, acceptFull, purgeDeleted bool
 	command := &cobra.Command{
 		Use:   "decommission BROKER",
 		Short: "Drain a broker and remove it permanently",
 		Long: `Drain a broker, wait until it has no replicas, and remove it from the cluster permanently. You can
 then stop its process and delete its data directory. To add the machine back, start a broker on it
 with an empty data directory.
+
+The command is rejected if the broker is up and the others lack the disk space for its replicas.
 
 Deleted topics move last, and the command waits for them too. If nothing has moved for a minute, it
 purges those that are still on the broker, and names them.
@@ -176,7 +196,7 @@ cancel with
 				if err := checkNotNewest(c.Context(), broker, node, acceptLoss); err != nil {
 					return err
 				}
-				if err := broker.DrainNode(c.Context(), node, true); err != nil {
+				if err := setDraining(c.Context(), broker, node, true, acceptFull); err != nil {
 					return err
 				}
 				if !wait {
@@ -205,6 +225,7 @@ cancel with
 	command.Flags().BoolVar(&acceptLoss, "accept-loss", false, "remove a broker that may hold the newest records")
 	command.Flags().BoolVar(&purgeDeleted, "purge-deleted", false,
 		"do not wait for deleted topics; purge those that have not moved")
+	acceptFullDisksFlag(command, &acceptFull)
 	s.YesFlag(command)
 	return command
 }
