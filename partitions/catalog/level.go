@@ -98,7 +98,7 @@ const (
 	Renames id.Level = 25
 	// SafeDeletion makes undeletions safe for running clients, and changes when deleted data is erased.
 	SafeDeletion id.Level = 26
-	// Maintenance adds the messages between brokers that restarts, full disks and networks without UDP need.
+	// Maintenance lets brokers exchange their readiness and their leader delays.
 	Maintenance id.Level = 27
 )
 
@@ -133,7 +133,7 @@ var levels = [...]string{
 	Undo:                "undeleting and protecting topics",
 	Renames:             "undeleting topics under another name",
 	SafeDeletion:        "undeleting a topic whose name is in use, and keeping more deleted topics",
-	Maintenance:         "detecting old data directories without UDP, and reporting why repairs wait",
+	Maintenance:         "sharing readiness and leader delays between brokers",
 }
 
 // NewestLevel is the highest feature level that this release supports.
