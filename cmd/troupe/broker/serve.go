@@ -38,6 +38,12 @@ type Addresses struct {
 // the broker.
 func ServeAndNotify(ctx context.Context, c *config.Effective, problems io.Writer, ready func(Addresses) error) error {
 	terminal.OutliveReader()
+	if err := awaitMaintenance(ctx, c.Maintenance.File, c.HTTP.Address, newLog(problems, c.Log)); err != nil {
+		if errors.Is(err, ctx.Err()) {
+			return nil
+		}
+		return err
+	}
 	spareProcessors()
 	memory := limitMemory(cgroupMemory)
 	for {

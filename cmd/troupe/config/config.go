@@ -25,6 +25,8 @@ type Config struct {
 	Log      Log
 	Trace    Trace
 	Serve    Serve
+
+	Maintenance Maintenance
 }
 
 // Data configures where and how a broker stores its logs.
@@ -204,4 +206,9 @@ type Serve struct {
 	DrainTime time.Duration
 	// SizingMemory caps the memory from which defaults are derived, in bytes; 0 means no cap.
 	SizingMemory int
+}
+
+// Maintenance configures a start during planned work.
+type Maintenance struct {
+	File string // the broker does not start while this file exists
 }

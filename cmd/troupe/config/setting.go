@@ -303,6 +303,10 @@ var table = []Setting{
 		"how long after its start the broker leads only what no other can; if a restart changes its IP address, " +
 			"set this above the time for which clients cache DNS records",
 		"off", func(c *Config) any { return &c.Cluster.LeaderDelay }},
+	{"maintenance.file", "", OptionalPath,
+		"while this file exists, a starting broker waits and only answers probes, so that offline commands can run " +
+			"in its container",
+		"", func(c *Config) any { return &c.Maintenance.File }},
 }
 
 // Settings lists every setting.
