@@ -18,6 +18,7 @@ import (
 	"go.yaml.in/yaml/v3"
 
 	"troupe/cmd/troupe/local"
+	"troupe/gateway/client"
 	"troupe/simulation/testenv"
 )
 
@@ -26,6 +27,24 @@ type composeService struct {
 	Command     []string
 	Environment map[string]string
 	Ports       []string // HOST:PORT:CONTAINER_PORT
+	Healthcheck struct{ Test []string }
+
+	process *exec.Cmd // once it has started
+}
+
+// checkHealth runs the service's health check in its container.
+func (s *composeService) checkHealth() error {
+	test := s.Healthcheck.Test
+	if len(test) < 2 || test[0] != "CMD" || test[1] != "troupe" {
+		return fmt.Errorf("the image cannot run %q", test)
+	}
+	enter := []string{"--net", "--mount", "--wd", fmt.Sprint("--target=", s.process.Process.Pid), os.Args[0]}
+	command := exec.Command("nsenter", append(enter, test[2:]...)...)
+	command.Env = s.process.Env
+	if output, err := command.CombinedOutput(); err != nil {
+		return fmt.Errorf("%w: %s", err, output)
+	}
+	return nil
 }
 
 // TestComposeFile runs each service of the packaged Compose file in its own network namespace, on a
@@ -33,11 +52,11 @@ type composeService struct {
 func TestComposeFile(t *testing.T) {
 	testenv.Long(t)
 	t.Parallel()
-	testenv.Need(t, "ip")
+	testenv.Need(t, "ip", "nsenter")
 	if !ownNetwork(t) {
 		return
 	}
-	var compose struct{ Services map[string]composeService }
+	var compose struct{ Services map[string]*composeService }
 	text, err := os.ReadFile("../packages/system/compose.yaml")
 	if err == nil {
 		err = yaml.Unmarshal(text, &compose)
@@ -117,6 +136,15 @@ func TestComposeFile(t *testing.T) {
 			read += fetches.NumRecords()
 		}
 	}
+	checked := compose.Services["troupe-1"]
+	await(t, "127.0.0.1:19642", "the health check to pass", func(*client.Client) (bool, error) {
+		err := checked.checkHealth()
+		return err == nil, err
+	})
+	_ = compose.Services["troupe-3"].process.Process.Kill()
+	await(t, "127.0.0.1:19642", "the health check to fail", func(*client.Client) (bool, error) {
+		return checked.checkHealth() != nil, nil
+	})
 }
 
 func runIP(t *testing.T, arguments string) {
@@ -128,7 +156,7 @@ func runIP(t *testing.T, arguments string) {
 
 // startContainer runs a service's command with its own network and mounts, and with the hosts and
 // secret in files. The channel delivers the broker's ready event, and is closed when it exits.
-func startContainer(t *testing.T, name string, service composeService, address, files string) <-chan local.ReadyEvent {
+func startContainer(t *testing.T, name string, service *composeService, address, files string) <-chan local.ReadyEvent {
 	t.Helper()
 	const script = `read linked; files=$1 address=$2; shift 2
 		ip link set lo up; ip address add "$address/24" dev eth0; ip link set eth0 up
@@ -154,6 +182,7 @@ func startContainer(t *testing.T, name string, service composeService, address, 
 	if err := command.Start(); err != nil {
 		t.Fatal(err)
 	}
+	service.process = command
 	var log strings.Builder
 	ready := make(chan local.ReadyEvent, 1)
 	go func() {

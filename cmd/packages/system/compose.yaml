@@ -1,7 +1,7 @@
 # A three-broker Troupe cluster for development. Clients need neither TLS nor a login.
 #
 #   troupe secret new > secret     # must be readable by the image's user, 65532
-#   TROUPE_VERSION=VERSION docker compose up
+#   TROUPE_VERSION=VERSION docker compose up --wait
 #
 #                    from containers    from the host
 #   Kafka clients    troupe-1:9092      localhost:19092, :29092, :39092
@@ -16,6 +16,11 @@ x-broker: &broker
     --gateway, "0.0.0.0:9642", --http, "0.0.0.0:9645", --registry, "0.0.0.0:8081",
     --kafka, "0.0.0.0:9092", --kafka-listeners, "host=0.0.0.0:19092"]
   secrets: [secret]
+  # Passes once the whole cluster is healthy, for `up --wait` and `condition: service_healthy`.
+  healthcheck:
+    test: [CMD, troupe, cluster, status, --brokers, "3", --secret-file, /run/secrets/secret]
+    interval: 5s
+    start_period: 1m
   restart: unless-stopped
   stop_grace_period: 30s
 
