@@ -69,7 +69,7 @@ func (a *abandonedLogs) setAside(p id.Partition, r id.Replica) error {
 	if path != "" {
 		a.log.Warn("set aside a replica that a recovery abandoned; it may have the only copy of some records",
 			"partition", a.title(p), "directory", path, "retention", a.limits.AbandonedRetention.String(),
-			"next", "read it with `troupe log dump DIRECTORY --values`, or move it elsewhere to keep it")
+			"next", "read it with `troupe log dump DIRECTORY --values`, or save it with `troupe log aside export`")
 	}
 	return err
 }

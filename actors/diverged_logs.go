@@ -27,7 +27,7 @@ func (d *divergedLogs) keep(p id.Partition, r id.Replica) error {
 	if path != "" {
 		d.log.Warn("set aside a diverged replica; it may have the only copy of some records",
 			"partition", d.title(p), "directory", path,
-			"next", "read it with `troupe log dump DIRECTORY --values`, and then delete it or move it elsewhere")
+			"next", "read it with `troupe log dump DIRECTORY --values`, and then see `troupe log aside delete --help`")
 		d.listing.Lock()
 		defer d.listing.Unlock()
 		var paths []string
@@ -62,7 +62,7 @@ func (d *divergedLogs) refreshSoon() {
 func (n *Node) divergenceProblems() (all []string) {
 	if paths := n.shared.diverged.paths.Load(); paths != nil && len(*paths) > 0 {
 		all = append(all, fmt.Sprintf("diverged logs are set aside (%d, including %s), and may have the only copy of "+
-			"some records; save those with `troupe log dump`, then delete the logs or move them elsewhere",
+			"some records; save those with `troupe log dump`, then delete the logs with `troupe log aside delete`",
 			len(*paths), filepath.Dir((*paths)[0])))
 	}
 	v, count, example := n.routing.published.Load(), 0, ""

@@ -210,12 +210,11 @@ func TestNewestSnapshotReturnsTooLate(t *testing.T) {
 	if topics := must(t, "", "topic", "list", "--broker", late.Gateway); strings.Contains(topics, "lost") {
 		t.Errorf("the broker still uses its own catalog:\n%s", topics)
 	}
-	logs, _ := filepath.Glob(filepath.Join(late.data(), "aside", "*-diverged-*", "*"))
 	var dumped string
-	for _, log := range logs {
-		dumped += troupe(t, "", "log", "dump", log, "--values").out
-		if err := os.RemoveAll(filepath.Dir(log)); err != nil {
-			t.Fatal(err)
+	for _, e := range asideEntries(t, late.data()) {
+		if e.Kind == "diverged" {
+			dumped += troupe(t, "", "log", "dump", e.Log, "--values").out
+			must(t, "", "log", "aside", "delete", late.data(), e.Name, "--accept-loss")
 		}
 	}
 	for _, value := range forgotten {

@@ -20,7 +20,7 @@ import (
 // Command returns `troupe log`.
 func Command(s *cli.Session) *cobra.Command {
 	return cli.Group("log", "Inspect and repair the logs of a stopped broker",
-		logDumpCommand(s), logVerifyCommand(s), logRepairCommand(s))
+		logDumpCommand(s), logVerifyCommand(s), logRepairCommand(s), logAsideCommand(s))
 }
 
 // logs are the logs that a log command operates on.
