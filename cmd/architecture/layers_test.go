@@ -291,7 +291,7 @@ var layers = []layer{
 		"simulation/timeline", "simulation/seaweed", "cmd/internal/manual", "gateway/charset", "cmd/troupe/terminal",
 	}, brokerPackages...), libraries: []string{"github.com/spf13/cobra", "github.com/spf13/pflag"}},
 	{folder: "cmd/packages", libraries: []string{"github.com/google/rpmpack", "golang.org/x/crypto/x509roots/fallback/bundle"}, tests: []string{"cmd/released", "simulation/real"}},
-	{folder: "cmd/packages/charttest", tests: []string{"github.com/twmb/franz-go", "go.yaml.in/yaml/v3"}},
+	{folder: "cmd/packages/charttest", tests: []string{"cmd/released", "github.com/twmb/franz-go", "go.yaml.in/yaml/v3"}},
 	// A separate module, so that the broker does not depend on its libraries.
 	{folder: "cmd/peers", tests: []string{"gateway/troupetest"},
 		imports: []string{"cmd/released", "cmd/troupe/accesslog", "cmd/troupe/bench", "gateway/client", "partitions/batch", "partitions/id", "simulation/real", "simulation/seaweed", testEnv},

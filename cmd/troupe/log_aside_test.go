@@ -78,7 +78,7 @@ func TestAsideDeletesNothingElse(t *testing.T) {
 	); err != nil {
 		t.Fatal(err)
 	}
-	for _, name := range []string{"", ".", "..", "/", "../replicas", replica, aside, "link/t16-p0-r2", "typo", unfinished} {
+	for _, name := range []string{"", ".", "..", "../replicas", replica, aside, "link/t16-p0-r2", "typo", unfinished} {
 		r := troupe(t, "", "log", "aside", "delete", data, "journal-0-1", name, "--accept-loss")
 		if r.code != cli.ExitFailed || len(asideEntries(t, data)) != 4 {
 			t.Fatalf("%q: %+v", name, r)

@@ -20,6 +20,14 @@ const topic = "orders"
 // certificate.
 func (r *release) externalClient(options ...kgo.Opt) *kgo.Client {
 	r.t.Helper()
+	client, err := kgo.NewClient(append(options, r.externalOptions()...)...)
+	check(r.t, err)
+	r.t.Cleanup(client.Close)
+	return client
+}
+
+func (r *release) externalOptions() []kgo.Opt {
+	r.t.Helper()
 	pem, err := r.exec(r.brokers()[1], "cert", "client", "shop")
 	check(r.t, err)
 	certificate, err := tls.X509KeyPair([]byte(pem), []byte(pem))
@@ -35,11 +43,7 @@ func (r *release) externalClient(options ...kgo.Opt) *kgo.Client {
 		dialer := tls.Dialer{Config: &tls.Config{ServerName: host, RootCAs: roots, Certificates: []tls.Certificate{certificate}}}
 		return dialer.DialContext(ctx, network, net.JoinHostPort(ip, port))
 	}
-	client, err := kgo.NewClient(append(options, kgo.SeedBrokers("bootstrap.kafka.test:9094"), kgo.Dialer(dial),
-		kgo.MetadataMinAge(pollInterval))...)
-	check(r.t, err)
-	r.t.Cleanup(client.Close)
-	return client
+	return []kgo.Opt{kgo.SeedBrokers("bootstrap.kafka.test:9094"), kgo.Dialer(dial), kgo.MetadataMinAge(pollInterval)}
 }
 
 // route simulates DNS and load balancers. It returns a pod behind the Service that is annotated
@@ -86,7 +90,10 @@ func (r *release) produce() (stop func() int) {
 			}
 		}
 	})
-	r.t.Cleanup(producing.Wait)
+	r.t.Cleanup(func() {
+		client.Close() // a canceled context does not end an idempotent write
+		producing.Wait()
+	})
 	return func() int {
 		cancel()
 		producing.Wait()

@@ -107,9 +107,17 @@ func TestLostVolumeOfFirstPod(t *testing.T) {
 
 	r.deletePods(r.brokers()...)
 	for i := 1; i < 4; i++ {
-		r.awaitProbe(i, `"ready": true`)
+		r.awaitProbeAt(i, "/readyz?for=routing", `"ready": true`)
 	}
-	r.awaitProbe(0, "troupe cluster decommission "+predecessor)
+	r.awaitProbeAt(0, "/readyz?for=routing", "troupe cluster decommission "+predecessor)
+	await(t, "one endpoint, and no more while a broker is lost", func() error {
+		set, err := r.get("/apis/apps/v1/namespaces/" + namespace + "/statefulsets/troupe")
+		if err == nil && set.Status.ReadyReplicas != 1 {
+			err = fmt.Errorf("%d pods are ready", set.Status.ReadyReplicas)
+		}
+		return err
+	})
+	r.refuses("settings.log.level=debug", "only 1 of 4 brokers are ready")
 	r.checkRecords(records)
 
 	r.held.Store("troupe-0")

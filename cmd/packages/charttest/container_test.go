@@ -10,7 +10,12 @@ import (
 	"os/exec"
 	"path/filepath"
 	"strings"
+
+	"troupe/cmd/released"
 )
+
+// releasedTag is the tag of the last release's image. Any other has the program under test.
+const releasedTag = "released"
 
 // enclosure runs troupe as a given user in a read-only root directory. Like the image, that has no
 // shell or other tools. It has the system's libraries, for a binary that is not static. Names are
@@ -48,8 +53,14 @@ func (k *kubelet) command(ctx context.Context, pod *object, c container) (*exec.
 		problems = errors.Join(problems, err)
 		return configMap.Data
 	})
+	program := k.program
+	if strings.HasSuffix(c.Image, ":"+releasedTag) {
+		var err error
+		program, err = released.Last.Program(ctx)
+		problems = errors.Join(problems, err)
+	}
 	line := []string{"--mount", "--propagation", "private", "sh", "-ec", enclosure, "sh",
-		k.podPath(pod, "root"), fmt.Sprint(pod.Spec.SecurityContext.RunAsUser), k.program, k.hosts.Name()}
+		k.podPath(pod, "root"), fmt.Sprint(pod.Spec.SecurityContext.RunAsUser), program, k.hosts.Name()}
 	for _, m := range c.VolumeMounts {
 		line = append(line, k.podPath(pod, "volumes", m.Name), m.MountPath, map[bool]string{true: "ro", false: "rw"}[m.ReadOnly])
 	}
@@ -94,7 +105,30 @@ func (k *kubelet) prepareVolumes(pod *object) error {
 			return fmt.Errorf("volume %s: %w", v.Name, err)
 		}
 	}
-	return nil
+	return k.refreshConfigMaps(pod)
+}
+
+// refreshConfigMaps updates the files in a pod's ConfigMap volumes.
+func (k *kubelet) refreshConfigMaps(pod *object) (problems error) {
+	for _, v := range pod.Spec.Volumes {
+		if v.ConfigMap == nil {
+			continue
+		}
+		configMap, err := k.get(core + "configmaps/" + v.ConfigMap.Name)
+		if err != nil {
+			return err
+		}
+		files, _ := filepath.Glob(k.podPath(pod, "volumes", v.Name, "*"))
+		for _, file := range files {
+			if _, kept := configMap.Data[filepath.Base(file)]; !kept {
+				problems = errors.Join(problems, os.Remove(file))
+			}
+		}
+		for name, text := range configMap.Data {
+			problems = errors.Join(problems, os.WriteFile(k.podPath(pod, "volumes", v.Name, name), []byte(text), 0o644))
+		}
+	}
+	return problems
 }
 
 // filesOf returns the files of a secret or projected volume, by name.

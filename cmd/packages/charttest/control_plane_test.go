@@ -67,7 +67,7 @@ func startControlPlane(t *testing.T) *controlPlane {
 	common := []string{"--kubeconfig=" + p.kubeconfig, "--bind-address=127.0.0.1", "--secure-port=0", "--leader-elect=false"}
 	p.start("kube-controller-manager", append(common, "--root-ca-file="+caFile, "--flex-volume-plugin-dir=plugins",
 		"--pvclaimbinder-sync-period=1s", "--controllers=statefulset,job,disruption,serviceaccount,root-ca-cert-publisher,"+
-			"persistentvolume-binder,pvc-protection")...)
+			"persistentvolume-binder,pvc-protection,garbagecollector")...)
 	p.start("kube-scheduler", common...)
 	return p
 }

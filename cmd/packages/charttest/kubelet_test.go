@@ -8,8 +8,10 @@ import (
 	"math/rand/v2"
 	"net/http"
 	"os"
+	"os/exec"
 	"path/filepath"
 	"slices"
+	"strconv"
 	"sync"
 	"sync/atomic"
 	"syscall"
@@ -26,6 +28,9 @@ type kubelet struct {
 	network string // the first three bytes of the pods' addresses
 	// held names a pod that is not started, as if its node were slow. It may be allPods.
 	held atomic.Value
+	// isolated names a pod whose broker starts in a network of its own, where only probes reach it.
+	isolated atomic.Value
+	networks sync.Map // the process ID of each such broker, by pod UID
 	// maxUnready is the highest number of brokers that were unready while a pod was being deleted.
 	maxUnready atomic.Int32
 
@@ -171,8 +176,16 @@ func (k *kubelet) runContainers(ctx context.Context, pod *object) error {
 			return err
 		}
 		command.Stdout, command.Stderr = log, log
+		isolated := c.ReadinessProbe != nil && k.isolated.Load() == pod.Metadata.Name
+		if isolated {
+			command.Args = append([]string{"unshare", "--net", "sh", "-ec", `ip link set lo up; exec "$@"`, "sh"},
+				command.Args...)
+		}
 		if err := command.Start(); err != nil {
 			return err
+		}
+		if isolated {
+			k.networks.Store(pod.Metadata.UID, command.Process.Pid)
 		}
 		forget := context.AfterFunc(ctx, func() { _ = command.Process.Signal(syscall.SIGTERM) })
 		exited := make(chan error, 1)
@@ -199,7 +212,8 @@ func (k *kubelet) probeUntil(exited <-chan error, pod *object, c container) erro
 			return err
 		case <-ticker.C:
 		}
-		if status, _ := probe(pod); status != reported {
+		_ = k.refreshConfigMaps(pod) // the files outlast a deleted ConfigMap
+		if status, _ := k.probe(pod); status != reported {
 			reported = status
 			k.report(k.setStatus(pod, "Running", status == http.StatusOK))
 		}
@@ -209,12 +223,22 @@ func (k *kubelet) probeUntil(exited <-chan error, pod *object, c container) erro
 var prober = &http.Client{Timeout: 2 * time.Second, Transport: &http.Transport{DisableKeepAlives: true}}
 
 // probe returns the status and body of a pod's readiness probe, or 0 and the error.
-func probe(pod *object) (int, string) {
+func (k *kubelet) probe(pod *object) (int, string) {
 	if pod.Status.PodIP == "" {
 		return 0, "the pod has not started"
 	}
 	get := pod.Spec.Containers[0].ReadinessProbe.HTTPGet
-	resp, err := prober.Get(fmt.Sprintf("http://%s:%d%s", pod.Status.PodIP, get.Port, get.Path))
+	url := fmt.Sprintf("http://%s:%d%s", pod.Status.PodIP, get.Port, get.Path)
+	if pid, isolated := k.networks.Load(pod.Metadata.UID); isolated {
+		out, err := output(exec.Command("nsenter", "--net", fmt.Sprint("--target=", pid),
+			"curl", "--silent", "--noproxy", "*", "--max-time", "2", "--write-out", "%{http_code}", url))
+		if err != nil {
+			return 0, err.Error()
+		}
+		status, _ := strconv.Atoi(out[len(out)-3:])
+		return status, out[:len(out)-3]
+	}
+	resp, err := prober.Get(url)
 	if err != nil {
 		return 0, err.Error()
 	}

@@ -1,6 +1,7 @@
 package charttest
 
 import (
+	"cmp"
 	"regexp"
 	"slices"
 )
@@ -21,16 +22,23 @@ type object struct {
 		PodManagementPolicy      string
 		Selector                 map[string]any
 		PublishNotReadyAddresses bool
-		Ports                    []struct{ Port, TargetPort, NodePort int }
+		Ports                    []servicePort
+		Ingress                  []ingressRule
+		Resources                struct{ Requests struct{ Storage string } }
 		VolumeName               string
 	}
 	Status struct {
-		Phase, PodIP string
-		Conditions   []condition
+		Phase, PodIP, HostIP string
+		Conditions           []condition
 
-		Succeeded, Failed, DisruptionsAllowed int
+		Succeeded, Failed, DisruptionsAllowed, ReadyReplicas int
 	}
 	fields map[string]any // the whole object, if it was rendered
+}
+
+type servicePort struct {
+	Port, TargetPort, NodePort int
+	Protocol                   string
 }
 
 type condition struct{ Type, Status string }
@@ -44,7 +52,7 @@ type podSpec struct {
 }
 
 type container struct {
-	Name          string
+	Name, Image   string
 	Command, Args []string
 	Env           []struct {
 		Name, Value string
@@ -68,6 +76,7 @@ type container struct {
 type volume struct {
 	Name                  string
 	PersistentVolumeClaim *struct{ ClaimName string }
+	ConfigMap             *struct{ Name string }
 	Secret                *struct {
 		SecretName  string
 		DefaultMode uint32
@@ -120,7 +129,7 @@ var reference = regexp.MustCompile(`\$\(\w+\)`)
 func (c container) resolve(pod *object, configMap func(name string) map[string]string) (args, env []string) {
 	fields := map[string]string{
 		"metadata.name": pod.Metadata.Name, "spec.nodeName": pod.Spec.NodeName,
-		"status.podIP": pod.Status.PodIP, "status.hostIP": "127.0.0.1",
+		"status.podIP": pod.Status.PodIP, "status.hostIP": cmp.Or(pod.Status.HostIP, "127.0.0.1"),
 	}
 	for label, value := range pod.Metadata.Labels {
 		fields["metadata.labels['"+label+"']"] = value

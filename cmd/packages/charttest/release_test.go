@@ -21,11 +21,15 @@ type release struct {
 	login       []string // the flags of the troupe command in a pod
 }
 
+// shortDelay is not in cluster.yaml, which the last release's chart must accept.
+const shortDelay = "--set=leaderDelaySeconds=2"
+
 // install starts a Kubernetes cluster and installs three brokers with the values in cluster.yaml.
-func install(t *testing.T) *release {
+func install(t *testing.T, flags ...string) *release {
 	t.Helper()
 	r := prepare(t, "cluster-secret", sevenNodes...)
-	_, err := helm(t, r.kubeconfig, "install", "troupe", chart, required, values("cluster"))
+	args := []string{"install", "troupe", chart, required, values("cluster"), shortDelay}
+	_, err := helm(t, r.kubeconfig, append(args, flags...)...)
 	check(t, err)
 	r.awaitHealthy(3)
 	return r
@@ -39,7 +43,8 @@ func prepare(t *testing.T, secretName string, nodes ...string) *release {
 	if os.Getenv("TROUPE_KUBERNETES") == "" {
 		testenv.Elsewhere(t, "check-kubernetes")
 	}
-	needs(t, "helm", "etcd", "kube-apiserver", "kube-controller-manager", "kube-scheduler", "unshare", "chroot")
+	needs(t, "helm", "etcd", "kube-apiserver", "kube-controller-manager", "kube-scheduler", "unshare", "chroot",
+		"nsenter", "ip", "curl", "tar")
 	if os.Geteuid() != 0 {
 		testenv.Unsupported(t, "only root can give a container its volumes")
 	}
@@ -106,9 +111,14 @@ func (r *release) brokers() []*object {
 
 // exec runs troupe as the operator in a broker's pod, against that broker, like kubectl exec.
 func (r *release) exec(pod *object, args ...string) (string, error) {
-	c := pod.Spec.Containers[0]
 	broker := fmt.Sprintf("--broker=%s.troupe-brokers.%s.svc.cluster.local:9642", pod.Metadata.Name, namespace)
-	c.Args = slices.Concat(args, r.login, []string{broker})
+	return r.execAsIs(pod, slices.Concat(args, r.login, []string{broker})...)
+}
+
+// execAsIs runs troupe in a broker's pod with only the given arguments.
+func (r *release) execAsIs(pod *object, args ...string) (string, error) {
+	c := pod.Spec.Containers[0]
+	c.Args = args
 	ctx, cancel := context.WithTimeout(r.t.Context(), waitLimit)
 	defer cancel()
 	command, err := r.command(ctx, pod, c)
@@ -159,7 +169,7 @@ func (r *release) awaitHealthy(n int) (s status) {
 		}
 		for _, pod := range pods {
 			if !pod.ready() {
-				_, why := probe(pod)
+				_, why := r.probe(pod)
 				return fmt.Errorf("%s is not ready: %s", pod.Metadata.Name, why)
 			}
 		}
@@ -180,12 +190,21 @@ func (r *release) awaitHealthy(n int) (s status) {
 // awaitProbe waits until a broker's readiness probe mentions a text.
 func (r *release) awaitProbe(index int, want string) {
 	r.t.Helper()
+	r.awaitProbeAt(index, "", want)
+}
+
+// awaitProbeAt is awaitProbe with another path than the chart's, unless path is empty.
+func (r *release) awaitProbeAt(index int, path, want string) {
+	r.t.Helper()
 	await(r.t, fmt.Sprintf("troupe-%d to report %q", index, want), func() error {
 		pod, err := r.get(fmt.Sprint(core, "pods/troupe-", index))
 		if err != nil {
 			return err
 		}
-		if _, body := probe(pod); !strings.Contains(body, want) {
+		if path != "" {
+			pod.Spec.Containers[0].ReadinessProbe.HTTPGet.Path = path
+		}
+		if _, body := r.probe(pod); !strings.Contains(body, want) {
 			return errors.New(body)
 		}
 		return nil

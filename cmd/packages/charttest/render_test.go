@@ -133,13 +133,15 @@ func TestSettings(t *testing.T) {
 		"kafka.create_topics":           "false",
 		"http.trusted_proxies":          "192.0.2.1,198.51.100.0/24",
 		"trace.endpoint":                "http://127.0.0.1:4318",
+		"maintenance.file":              "/etc/troupe/brokers/maintenance-2",
+		"maintenance.leader_delay":      "35s",
 		"cluster.bootstrap_expect":      "0",
 		"gateway.insecure":              "false",
 		"gateway.certificate_file":      "/etc/troupe/tls/tls.crt",
 		"gateway.client_authority_file": "/etc/troupe/clients/ca.crt",
 		"gateway.names":                 "log,log.data,log.data.svc,log.data.svc.k8s.test,console.example.test,kafka.example.test",
 		"kafka.advertise":               "pod-2.log-brokers.data.svc.k8s.test:9092",
-		"kafka.advertise_listeners":     "nodes=127.0.0.1:30012,public=kafka-2.example.test:9094",
+		"kafka.advertise_listeners":     "nodes=[127.0.0.1]:30012,public=kafka-2.example.test:9094",
 	} {
 		if settings[name] != want {
 			t.Errorf("%s is %q, want %q", name, settings[name], want)
@@ -170,13 +172,15 @@ func TestExternalServices(t *testing.T) {
 }
 
 // TestBootstrap checks the fields that rule out a deadlock and a second cluster, and that neither
-// scaling nor bootstrap=false restarts the brokers.
+// scaling, maintenance nor bootstrap=false restarts the brokers.
 func TestBootstrap(t *testing.T) {
 	three := render(t)["StatefulSet/troupe"]
 	if three.Spec.PodManagementPolicy != "Parallel" {
 		t.Error("a pod's start waits for the readiness of others")
 	}
-	for flag, expect := range map[string]string{"--set=replicas=5": "5", "--set=replicas=5,bootstrap=false": "0"} {
+	for flag, expect := range map[string]string{
+		"--set=replicas=5,maintenance={0,2}": "5", "--set=replicas=5,bootstrap=false": "0",
+	} {
 		objects := render(t, flag)
 		data := objects["ConfigMap/troupe-brokers"].Data
 		if strings.Count(data["join"], ",") != 4 || data["bootstrap-expect"] != expect {

@@ -28,8 +28,10 @@ bootstrap: true
 drainedDownTo: 0
 # Allow an upgrade to restart brokers although one is not ready.
 restartWhileUnready: false
+# The numbers of the pods that start without their broker, for offline repairs with `kubectl exec`.
+maintenance: []
 
-# Each broker's volume. Kubernetes rejects changes to these values.
+# Each broker's volume. To change these values later, see "Enlarge the volumes" in KUBERNETES.md.
 storage:
   size: 100Gi
   # Defaults to the cluster's default storage class.
@@ -89,6 +91,17 @@ externalListeners: {}
 #    externalTrafficPolicy: Local
 #    firstNodePort: 30010                   # NodePort only: broker N gets this port + N
 #    bootstrapNodePort: 30009               # NodePort only
+
+# Limits connections to the brokers. Each list has NetworkPolicy peers, such as {podSelector: {}} for
+# all pods in this namespace.
+networkPolicy:
+  enabled: false
+  # Who may use the client ports, besides the chart's own pods.
+  clients: []
+  # Who else may use port 9645, which has the metrics and the console.
+  monitoring: []
+  # Who may use the external listeners. Empty means anyone.
+  external: []
 
 disruptionBudget:
   enabled: true
@@ -182,9 +195,11 @@ serviceAccount:
 podLabels: {}
 podAnnotations: {}
 priorityClassName: ""
-# The pause after each broker in a rolling update, in which clients' DNS caches expire. Older
+# How long a restarted broker avoids leading and stays unready, while clients' DNS caches expire.
+leaderDelaySeconds: 35
+# The pause after each broker in a rolling update, in which leadership returns to it. Older
 # versions of Kubernetes ignore it.
-minReadySeconds: 30
+minReadySeconds: 10
 # Keep this above twice the setting serve.drain_time.
 terminationGracePeriodSeconds: 60
 

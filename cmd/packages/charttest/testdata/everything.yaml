@@ -53,3 +53,8 @@ nodeAffinity:
   requiredDuringSchedulingIgnoredDuringExecution:
     nodeSelectorTerms: [{matchExpressions: [{key: disk, operator: Exists}]}]
 tolerations: [{key: dedicated, operator: Exists}]
+maintenance: [4]
+networkPolicy:
+  enabled: true
+  clients: [{podSelector: {matchLabels: {app: shop}}}]
+  monitoring: [{podSelector: {matchLabels: {app: prometheus}}}]

@@ -47,6 +47,7 @@ spec:
         - {name: HOST_IP, valueFrom: {fieldRef: {fieldPath: status.hostIP}}}
         - {name: BROKERS, valueFrom: {configMapKeyRef: {name: {{ $name }}-brokers, key: join}}}
         - {name: BOOTSTRAP_EXPECT, valueFrom: {configMapKeyRef: {name: {{ $name }}-brokers, key: bootstrap-expect}}}
+        {{- include "troupe.defaultSettings" . | trim | nindent 8 }}
         {{- with $tiering.secretName }}
         {{- range $key := list "AWS_ACCESS_KEY_ID" "AWS_SECRET_ACCESS_KEY" "AWS_SESSION_TOKEN" }}
         - name: {{ $key }}
@@ -61,19 +62,21 @@ spec:
       ports:
         - {name: native, containerPort: 9642}
         - {name: peer, containerPort: 9643}
-        - {name: gossip, containerPort: 9644}
+        {{- /* A client-side upgrade merges ports by number, so an entry for UDP would replace that for TCP. */}}
+        - {name: gossip, containerPort: 9644} # also UDP
         - {name: http, containerPort: 9645}
         - {name: kafka, containerPort: 9092}
         - {name: registry, containerPort: 8081}
         {{- range .Values.externalListeners }}
         - {containerPort: {{ int .port }}}
         {{- end }}
-      readinessProbe: {httpGet: {path: "/readyz?for=routing", port: 9645}, periodSeconds: 2, timeoutSeconds: 2}
+      readinessProbe: {httpGet: {path: "/readyz?for=kubernetes", port: 9645}, periodSeconds: 2, timeoutSeconds: 2}
       livenessProbe: {httpGet: {path: /healthz, port: 9645}, periodSeconds: 10, timeoutSeconds: 5, failureThreshold: 6}
       resources: {{- .Values.resources | default dict | toYaml | nindent 8 }}
       volumeMounts:
         - {name: data, mountPath: /var/lib/troupe}
         - {name: secret, mountPath: /etc/troupe/cluster, readOnly: true}
+        - {name: troupe-brokers, mountPath: /etc/troupe/brokers, readOnly: true}
         {{- if .Values.tls.secretName }}
         - {name: tls, mountPath: /etc/troupe/tls, readOnly: true}
         {{- end }}
@@ -94,6 +97,7 @@ spec:
         {{- with .Values.extraVolumeMounts }}{{ toYaml . | nindent 8 }}{{ end }}
   volumes:
     {{- include "troupe.secretVolume" . | nindent 4 }}
+    - {name: troupe-brokers, configMap: {name: {{ $name }}-brokers}}
     {{- with .Values.tls.secretName }}
     - name: tls
       secret: {secretName: {{ quote . }}, defaultMode: 288} # 0440

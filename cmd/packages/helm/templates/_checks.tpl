@@ -21,6 +21,11 @@
     {{- end }}
   {{- end }}
 {{- end }}
+{{- range .Values.maintenance }}
+  {{- if ge (int .) (int $.Values.replicas) }}
+    {{- fail (printf "maintenance lists %s-%d, but the last pod is %[1]s-%[3]d" $name (int .) (sub $.Values.replicas 1)) }}
+  {{- end }}
+{{- end }}
 {{- include "troupe.checkSettings" . }}
 {{- include "troupe.checkListeners" . }}
 {{- end }}
@@ -59,6 +64,7 @@
   "gateway.key_file" "use tls.secretName"
   "gateway.client_authority_file" "use tls.clientAuthority"
   "gateway.names" "use tls.extraNames"
+  "maintenance.file" "use maintenance"
   "kafka.advertise" "use externalListeners"
   "kafka.certificate_files" "use tlsSecretName in externalListeners"
   "kafka.key_files" "use tlsSecretName in externalListeners"
@@ -141,18 +147,38 @@ lookup finds nothing in `helm template`, so nothing is checked there.
 {{- define "troupe.checkUpgrade" -}}
 {{- $values := .root.Values }}
 {{- $name := include "troupe.name" .root }}
-{{- with lookup "apps/v1" "StatefulSet" .root.Release.Namespace $name }}
-  {{- $have := int .spec.replicas }}
-  {{- $want := int $values.replicas }}
-  {{- if and (lt $want $have) (ne (int $values.drainedDownTo) $want) }}
-    {{- fail (printf "replicas=%d would stop the brokers from %s-%d up: drain and decommission them first, then set drainedDownTo=%d" $want $name $want $want) }}
+{{- $set := lookup "apps/v1" "StatefulSet" .root.Release.Namespace $name }}
+{{- $have := dig "spec" "replicas" 0 $set | int }}
+{{- if not $set }}
+  {{- /* The pods outlive a StatefulSet that was deleted to change the storage. */}}
+  {{- with lookup "v1" "ConfigMap" .root.Release.Namespace (print $name "-brokers") }}
+    {{- $have = dig "data" "join" "" . | splitList "," | len }}
   {{- end }}
-  {{- /* An update that is stuck, or a cluster that has lost its majority, needs the upgrade to recover. */}}
+{{- end }}
+{{- $want := int $values.replicas }}
+{{- if and (lt $want $have) (ne (int $values.drainedDownTo) $want) }}
+  {{- fail (printf "replicas=%d would stop the brokers from %s-%d up: drain and decommission them first, then set drainedDownTo=%d" $want $name $want $want) }}
+{{- end }}
+{{- with $set }}
+  {{- $claim := (first .spec.volumeClaimTemplates).spec }}
+  {{- $resized := ne (include "troupe.bytes" $claim.resources.requests.storage) (include "troupe.bytes" $values.storage.size) }}
+  {{- if or $resized (ne ($claim.storageClassName | default "") ($values.storage.className | default "")) }}
+    {{- fail (printf "Kubernetes cannot change a StatefulSet's storage: run `kubectl delete statefulset %s --namespace %s --cascade=orphan`, which stops no broker, and upgrade again with no other change; only new claims get the new values" $name .metadata.namespace) }}
+  {{- end }}
+  {{- /* An update that is stuck, or a cluster in which no broker serves, needs the upgrade to recover. */}}
   {{- $ready := dig "status" "readyReplicas" 0 . | int }}
   {{- $updating := ne (dig "status" "currentRevision" "" .) (dig "status" "updateRevision" "" .) }}
   {{- $restarts := ne (dig "metadata" "annotations" "checksum/pod" "" .) $.checksum }}
-  {{- if and $restarts (lt $ready $have) (gt (mul 2 $ready) $have) (not $updating) (not $values.restartWhileUnready) }}
+  {{- if and $restarts (lt $ready $have) (gt $ready 0) (not $updating) (not $values.restartWhileUnready) }}
     {{- fail (printf "only %d of %d brokers are ready, and this upgrade would restart the others: wait for all, or set restartWhileUnready=true and accept that partitions go offline meanwhile" $ready $have) }}
   {{- end }}
 {{- end }}
+{{- end }}
+
+{{/* The bytes in a quantity. The API server rewrites quantities, such as 1.5Ti to 1536Gi. */}}
+{{- define "troupe.bytes" -}}
+{{- $units := dict "m" 1e-3 "" 1 "k" 1e3 "M" 1e6 "G" 1e9 "T" 1e12 "P" 1e15 "E" 1e18
+  "Ki" 0x1p10 "Mi" 0x1p20 "Gi" 0x1p30 "Ti" 0x1p40 "Pi" 0x1p50 "Ei" 0x1p60 }}
+{{- $number := regexFind "^[0-9.]+" . }}
+{{- mulf $number (get $units (trimPrefix $number .)) | ceil | int64 }}
 {{- end }}

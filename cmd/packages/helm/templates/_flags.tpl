@@ -36,7 +36,9 @@ still reach each other by IP address. The pod's own name is in its hosts file, s
 {{- end }}
 {{- with $l.bootstrapHost }}{{ $names = append $names . }}{{ end }}
 - --kafka-listeners={{ $listener }}=0.0.0.0:{{ int $l.port }}
-- --kafka-advertise-listeners={{ $listener }}={{ $l.host }}:{{ $port }}
+{{- /* An IPv6 address needs brackets, and an IPv4 address may have them. */}}
+{{- $host := or (eq $l.host "$(HOST_IP)") (contains ":" $l.host) | ternary (printf "[%s]" $l.host) $l.host }}
+- --kafka-advertise-listeners={{ $listener }}={{ $host }}:{{ $port }}
 {{- if $l.tlsSecretName }}
 {{- $certificates = append $certificates (printf "%s=/etc/troupe/listeners/%[1]s/tls.crt" $listener) }}
 {{- end }}
@@ -76,6 +78,23 @@ still reach each other by IP address. The pod's own name is in its hosts file, s
 {{- include "troupe.flatten" (dict "into" $settings "prefix" "" "from" .Values.settings) }}
 {{- range $setting, $value := $settings }}
 - {{ printf "--set=%s=%s" $setting $value | quote }}
+{{- end }}
+{{- end }}
+
+{{/*
+Settings that are passed as variables, as a YAML list. The value settings overrides them, and an earlier image ignores
+those of a section that it lacks. Behind a sidecar, a proxy or source NAT, all clients have one address, so only
+gateway.connections limits them.
+*/}}
+{{- define "troupe.defaultSettings" -}}
+{{- $delay := hasKey .Values "leaderDelaySeconds" | ternary .Values.leaderDelaySeconds 35 }}
+{{- $variables := dict
+  "TROUPE_GATEWAY_CONNECTIONS_PER_ADDRESS" "2147483647"
+  "TROUPE_MAINTENANCE_FILE" "/etc/troupe/brokers/maintenance-$(POD_INDEX)" }}
+{{- if int $delay }}{{ $_ := set $variables "TROUPE_MAINTENANCE_LEADER_DELAY" (printf "%ds" (int $delay)) }}{{ end }}
+{{- range .Values.extraEnv }}{{ $_ := unset $variables .name }}{{ end }}
+{{- range $name, $value := $variables }}
+- {name: {{ $name }}, value: {{ quote $value }}}
 {{- end }}
 {{- end }}
 

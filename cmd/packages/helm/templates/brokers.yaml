@@ -13,6 +13,9 @@ metadata:
 data:
   join: {{ join "," $brokers | quote }}
   bootstrap-expect: {{ ternary (len $brokers) 0 .Values.bootstrap | quote }}
+  {{- range .Values.maintenance }}
+  maintenance-{{ int . }}: "true" # that pod's maintenance.file
+  {{- end }}
 ---
 # Gives each pod its DNS name.
 apiVersion: v1
@@ -26,6 +29,6 @@ spec:
   ports:
     - {name: native, port: 9642}
     - {name: peer, port: 9643}
-    - {name: gossip, port: 9644}
-    - {name: http, port: 9645}
+    - {name: gossip, port: 9644} # also UDP, which a headless Service need not list
+    - {name: http, port: 9645, appProtocol: tcp} # also serves HTTPS, so a service mesh must not parse it
     - {name: kafka, port: 9092}

@@ -8,6 +8,6 @@ spec:
   selector: {{- include "troupe.selector" . | nindent 4 }}
   ports:
     - {name: native, port: 9642}
-    - {name: http, port: 9645}
+    - {name: http, port: 9645, appProtocol: tcp} # also serves HTTPS, so a service mesh must not parse it
     - {name: kafka, port: 9092}
     - {name: registry, port: 8081}
