@@ -88,9 +88,13 @@ func (v *visit) changeDeletedTopic() error {
 	if resp.Replaced == "" && len(p.Warnings)+len(p.Remedies) == 0 {
 		return v.redirect(p.Path + "?done=undeleted")
 	}
-	t := v.broker.Catalog().Topics.At(resp.TopicID)
-	p.ReplacedPath, p.Caveats = topicPath(resp.Replaced), append(loss.CopyCaveats(t == nil || t.Compacted()), loss.ClientAdvice)
-	p.CopyCommand = loss.CopyCommand(resp.Replaced, resp.Topic, v.brokerFlag())
+	from, to := v.broker.Catalog().Topic(id.Topic(resp.Replaced)), v.broker.Catalog().Topics.At(resp.TopicID)
+	copying := loss.Copy{
+		From: resp.Replaced, To: resp.Topic, Compacted: to == nil || to.Compacted(),
+		SameCount: from != nil && to != nil && len(from.Partitions) == len(to.Partitions),
+	}
+	p.ReplacedPath, p.Caveats = topicPath(resp.Replaced), append(copying.Caveats(), loss.ClientAdvice)
+	p.CopyCommand = copying.Command(v.brokerFlag())
 	return v.show("undeleted", &pageData{Title: "Topic undeleted", Section: "topics", Data: p})
 }
 

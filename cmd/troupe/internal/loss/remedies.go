@@ -17,7 +17,7 @@ type Remedy struct {
 }
 
 // Remedies returns the steps in the order in which to take them. former is the name that the topic had.
-// connection is as for CopyCommand.
+// connection is as for Copy.Command.
 func Remedies(done *protocol.UndeleteTopicResponse, former, connection string) (all []Remedy) {
 	a := done.Advice
 	if a == nil {

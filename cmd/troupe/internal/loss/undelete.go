@@ -10,26 +10,45 @@ import (
 // ClientAdvice says what brokers cannot do for clients after a topic was replaced.
 const ClientAdvice = "Restart franz-go and librdkafka producers; see DELETION.md."
 
-// CopyCommand returns the pipeline that appends one topic's records to another. connection is empty, or
-// flags that start with a space. Valid topic names need no quotes.
-func CopyCommand(from, to, connection string) string {
+// Copy describes how to append a replaced topic's records to the undeleted one.
+type Copy struct {
+	From, To  string
+	SameCount bool // of partitions
+	Compacted bool // To is, or may be
+}
+
+// keepsPartitions reports whether the producers' choice of partitions holds in the target. A key's hash
+// may not reproduce it: Kafka Streams writes a changelog by task.
+func (c Copy) keepsPartitions() bool { return c.SameCount || strings.HasSuffix(c.To, "-changelog") }
+
+// Command returns the pipeline. connection is empty, or flags that start with a space. Valid topic names
+// need no quotes.
+func (c Copy) Command(connection string) string {
 	command := func(verb, topic, flags string) string {
 		if strings.HasPrefix(topic, "-") {
 			return fmt.Sprintf("troupe %s %s%s -- %s", verb, flags, connection, topic)
 		}
 		return fmt.Sprintf("troupe %s %s %s%s", verb, topic, flags, connection)
 	}
-	return command("consume", from, "--until end --format json") + " | " + command("produce", to, "--format json")
+	flags := "--format json"
+	if c.keepsPartitions() {
+		flags += " --keep-partition"
+	}
+	return command("consume", c.From, "--until end --format json") + " | " + command("produce", c.To, flags)
 }
 
-// CopyCaveats returns the sentences that go with CopyCommand.
-func CopyCaveats(compacted bool) []string {
+// Caveats returns the sentences that go with Command.
+func (c Copy) Caveats() []string {
+	placement := "If the producers use librdkafka or Sarama, give troupe produce their --partitioner."
+	if c.keepsPartitions() {
+		placement = "If the producers chose partitions by key before some were added, leave out --keep-partition."
+	}
 	caveats := []string{
 		"The copies follow any newer records, and consumers that have read the originals get them again.",
-		"If the producers use librdkafka or Sarama, give troupe produce their --partitioner.",
+		placement,
 		"An ACL for the exact name does not cover the renamed topic, which its queues keep reading.",
 	}
-	if compacted {
+	if c.Compacted {
 		caveats = append(caveats, "In a compacted topic, a copy replaces a newer value of its key.")
 	}
 	return caveats

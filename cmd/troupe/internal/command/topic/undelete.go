@@ -74,11 +74,11 @@ func printUndeleted(ctx context.Context, s *cli.Session, broker *client.Client, 
 		text += " as " + done.Topic
 	}
 	if done.Replaced != "" {
-		command := loss.CopyCommand(done.Replaced, done.Topic, s.ConnectionFlags())
+		copying := planCopy(ctx, broker, done)
+		command := copying.Command(s.ConnectionFlags())
 		result["replaced"], result["copy_command"] = done.Replaced, command
-		t, err := broker.DescribeTopic(ctx, done.Topic)
 		text += fmt.Sprintf("\nThe topic that had the name is now %s. To copy its records over, run:\n\n  %s\n\n%s",
-			done.Replaced, command, strings.Join(loss.CopyCaveats(err != nil || t.Compacted), "\n"))
+			done.Replaced, command, strings.Join(copying.Caveats(), "\n"))
 	}
 	if done.Consumers != "" {
 		result["consumers"] = done.Consumers
@@ -104,6 +104,16 @@ func printUndeleted(ctx context.Context, s *cli.Session, broker *client.Client, 
 		s.Statusf("warning: %s", w)
 	}
 	return nil
+}
+
+// planCopy describes the copy after a replacement, as far as the user may describe the topics.
+func planCopy(ctx context.Context, broker *client.Client, done *client.UndeleteTopicResponse) loss.Copy {
+	c := loss.Copy{From: done.Replaced, To: done.Topic, Compacted: true}
+	if to, err := broker.DescribeTopic(ctx, c.To); err == nil {
+		from, err := broker.DescribeTopic(ctx, c.From)
+		c.Compacted, c.SameCount = to.Compacted, err == nil && len(from.Partitions) == len(to.Partitions)
+	}
+	return c
 }
 
 // explainUndelete adds the next step to the error of an undeletion.
