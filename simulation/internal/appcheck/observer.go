@@ -181,6 +181,7 @@ type unobserved interface {
 	exchange.SchemaStore
 	exchange.TierAdmin
 	exchange.Undeleter
+	exchange.DrainChecker
 	DeleteTopicAs(user string, topic id.TopicID, done func(error))
 }
 
