@@ -79,10 +79,14 @@ func replacedName(t *catalog.Topic) id.Topic {
 	return t.Name[:min(len(t.Name), catalog.MaxNameBytes-len(suffix))] + suffix
 }
 
+func (u *undeletion) reusesName() bool {
+	return slices.ContainsFunc(u.names, func(n handover.Name) bool { return n.Reused })
+}
+
 // propose goes on unless consumers are in the way. searchErr says why some may be missing.
 func (u *undeletion) propose(searchErr error) {
 	var unknown error
-	if slices.ContainsFunc(u.names, func(n handover.Name) bool { return n.Reused }) {
+	if u.reusesName() {
 		unknown = handover.CheckRecentFailures(u.session.broker, u.deleted)
 	}
 	switch consumers := u.reveal(u.consumers.String()); {
@@ -123,6 +127,9 @@ func (u *undeletion) applied(t *catalog.Topic, err error) {
 			resp.Unconfirmed = int32(unconfirmed)
 		}
 		u.consumers.Find(s.broker, u.names, func(err error) {
+			if u.reusesName() {
+				err = cmp.Or(err, u.consumers.CheckRestarts(u.deleted, s.broker.Now().Time))
+			}
 			u.advise(resp, cmp.Or(handover.CheckBrokers(s.broker), err))
 		})
 	})

@@ -71,7 +71,7 @@ func (c *Conn) closePositions() {
 }
 
 // ReadersOfOther lists the clients with a connection whose last fetch under a name was not from the given
-// topic. Connections counts only the open ones.
+// topic. Connections counts only the open ones. The history goes back to the broker's start.
 func (t *Tracker) ReadersOfOther(name id.Topic, topic id.TopicID) *protocol.ListClientsResponse {
 	list := NewList()
 	t.mu.Lock()
@@ -85,6 +85,7 @@ func (t *Tracker) ReadersOfOther(name id.Topic, topic id.TopicID) *protocol.List
 		c.positions.mu.Unlock()
 	}
 	closed, now := NewList(), t.now()
+	list.HistoryMillis = (now - t.started).Milliseconds()
 	for _, generation := range t.closedPositions.generations {
 		for p, at := range generation { // any order: sorted below
 			if p.name == name && p.topic != topic {

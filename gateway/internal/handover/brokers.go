@@ -61,12 +61,13 @@ func running(b exchange.Broker) (lanes [][]id.Node) {
 	return lanes
 }
 
+const restartReaders = "restart all consumers of the name that are not members of a group"
+
 // CheckBrokers returns an error if a broker is down. Its readers may be running, but cannot be found.
 func CheckBrokers(b exchange.Broker) error {
 	for _, n := range exchange.Brokers(b).Nodes {
 		if !n.Alive {
-			return fmt.Errorf("broker %v is down, so its readers are unknown; restart all consumers of the name "+
-				"that are not members of a group", n.Node)
+			return fmt.Errorf("broker %v is down, so its readers are unknown; %s", n.Node, restartReaders)
 		}
 	}
 	return nil
@@ -83,7 +84,7 @@ func CheckRecentFailures(b exchange.Broker, deleted id.Timestamp) error {
 		left := readerTimeout - time.Duration(n.AgeMillis)*time.Millisecond
 		if !n.Alive && n.AgeMillis >= 0 && left > 0 && n.AgeMillis < int64(b.Now().Time-deleted) {
 			return fmt.Errorf("broker %v has just gone down, so its consumers are unknown and could skip records; "+
-				"they can be named in %v, or when it is back", n.Node, left.Round(time.Second))
+				"they can be named in %v", n.Node, left.Round(time.Second))
 		}
 	}
 	return nil

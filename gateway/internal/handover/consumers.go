@@ -40,6 +40,7 @@ type Consumers struct {
 	members map[client]bool          // of groups
 	readers map[client]bool          // with or without a group
 	closed  map[client]time.Duration // readers with a closed connection, and the time since the last one
+	history map[id.Node]int64        // how far back each broker knows its readers, in milliseconds
 	search
 }
 
@@ -59,7 +60,7 @@ func (c *Consumers) Find(b exchange.Broker, names []Name, done func(error)) {
 	}
 	if c.groups == nil {
 		c.groups, c.members, c.readers = map[string]bool{}, map[client]bool{}, map[client]bool{}
-		c.closed = map[client]time.Duration{}
+		c.closed, c.history = map[client]time.Duration{}, map[id.Node]int64{}
 	}
 	next := func() { c.Find(b, names[1:], done) }
 	c.findReaders(b, names[0], func() {
@@ -69,6 +70,18 @@ func (c *Consumers) Find(b exchange.Broker, names []Name, done func(error)) {
 			next()
 		}
 	})
+}
+
+// CheckRestarts returns an error if a broker has started since a deletion. It has forgotten the readers
+// that have not fetched again, such as those that are busy with a batch.
+func (c *Consumers) CheckRestarts(deleted, now id.Timestamp) error {
+	for _, node := range slices.Sorted(maps.Keys(c.history)) {
+		if c.history[node] < int64(now-deleted) {
+			return fmt.Errorf("broker %v has started since the deletion, so its earlier readers are unknown; %s",
+				node, restartReaders)
+		}
+	}
+	return nil
 }
 
 // Groups returns the groups in order.
@@ -135,6 +148,7 @@ func (c *search) then(peer string, next func()) func(timedOut bool) {
 func (c *Consumers) findReaders(b exchange.Broker, name Name, done func()) {
 	type report struct {
 		clients []protocol.ListedClient
+		history int64
 		err     error
 	}
 	f := &fanout.Batch[id.Node, report]{
@@ -142,10 +156,10 @@ func (c *Consumers) findReaders(b exchange.Broker, name Name, done func()) {
 		Send: func(node id.Node, done func(report)) {
 			q := &protocol.UndeleteTopicRequest{Topic: string(name.Name), TopicID: name.To}
 			list := new(protocol.ListClientsResponse)
-			query(b, node, q, list, func(err error) { done(report{list.Clients, err}) })
+			query(b, node, q, list, func(err error) { done(report{list.Clients, list.HistoryMillis, err}) })
 		},
-		Collect: func(_ id.Node, r report) {
-			c.err = cmp.Or(c.err, r.err)
+		Collect: func(node id.Node, r report) {
+			c.err, c.history[node] = cmp.Or(c.err, r.err), r.history
 			for _, reader := range r.clients {
 				who, age := client{reader.ClientID, reader.Address}, time.Duration(reader.ClosedMillis)*time.Millisecond
 				if reader.Connections > 0 {

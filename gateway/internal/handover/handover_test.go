@@ -155,3 +155,15 @@ func TestStreamsHoldsPositionsInItsChangelogs(t *testing.T) {
 		}
 	}
 }
+
+func TestABrokerThatStartedSinceTheDeletionIsReported(t *testing.T) {
+	c, consumers := newCluster(), new(Consumers)
+	c.now = 10 * time.Second
+	consumers.Find(c, []Name{{Name: "orders", To: 16}}, func(error) {})
+	c.run()
+	for age, want := range map[id.Timestamp]bool{9000: false, 11_000: true} {
+		if err := consumers.CheckRestarts(0, age); (err != nil) != want {
+			t.Errorf("%d ms after the deletion: got %v", age, err)
+		}
+	}
+}
