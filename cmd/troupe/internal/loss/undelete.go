@@ -34,7 +34,11 @@ func (c Copy) Command(connection string) string {
 	if c.keepsPartitions() {
 		flags += " --keep-partition"
 	}
-	return command("consume", c.From, "--until end --format json") + " | " + command("produce", c.To, flags)
+	read := "--until end --format json"
+	if strings.HasSuffix(c.To, "-repartition") { // the changelogs have the effect of the processed records
+		read += ` --group "${APPLICATION_ID:?set it to the application.id of Kafka Streams}"`
+	}
+	return command("consume", c.From, read) + " | " + command("produce", c.To, flags)
 }
 
 // Caveats returns the sentences that go with Command.
@@ -45,6 +49,7 @@ func (c Copy) Caveats() []string {
 	}
 	caveats := []string{
 		"The copies follow any newer records, and consumers that have read the originals get them again.",
+		"To copy only what a stopped group has not processed, give troupe consume its --group.",
 		placement,
 		"An ACL for the exact name does not cover the renamed topic, which its queues keep reading.",
 	}

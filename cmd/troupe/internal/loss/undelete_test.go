@@ -16,3 +16,11 @@ func TestCopyKeepsPartitionsWhereTheyHold(t *testing.T) {
 		}
 	}
 }
+
+func TestCopyOfARepartitionTopicOmitsProcessedRecords(t *testing.T) {
+	for name, want := range map[string]bool{"orders": false, "app-counts-repartition": true} {
+		if command := (Copy{To: name}).Command(""); strings.Contains(command, " --group ") != want {
+			t.Errorf("%s: got %s", name, command)
+		}
+	}
+}
