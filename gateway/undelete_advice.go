@@ -32,7 +32,7 @@ func (u *undeletion) advise(resp *protocol.UndeleteTopicResponse, searchErr erro
 	if resp.Topic == u.request.Topic {
 		u.offsets.FindMissed(b, resp.Topic, func(missed []string) {
 			if searchErr != nil && u.reusesName() { // an unseen reader may commit for any of them
-				missed = slices.DeleteFunc(u.offsets.Groups(), func(g string) bool { return !u.offsets.HasCommit(g) })
+				missed = u.offsets.Groups()
 			}
 			a.Rewind = u.resets(a, append(missed, u.consumers.Groups()...), u.offsets.Commits)
 			u.offsets.CommitEmpty(b, func() {

@@ -61,7 +61,8 @@ func running(b exchange.Broker) (lanes [][]id.Node) {
 	return lanes
 }
 
-const restartReaders = "restart all consumers of the name that are not members of a group"
+const restartReaders = "stop all consumers of the name that are not members of a group, reset their groups " +
+	"(to the start, unless a reset is listed), and start them again"
 
 // CheckBrokers returns an error if a broker is down. Its readers may be running, but cannot be found.
 func CheckBrokers(b exchange.Broker) error {
