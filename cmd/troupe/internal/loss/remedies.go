@@ -57,7 +57,7 @@ func Remedies(done *protocol.UndeleteTopicResponse, former, connection string) (
 		"that is only paused, or it can skip records", a.Disconnected)
 	if done.Replaced != "" && strings.HasSuffix(done.Topic, "-changelog") {
 		note("Kafka Streams may have checkpoints from the replaced changelog, and would restore wrong state",
-			"stop the application, copy the records over, and delete its state.dir before you start it")
+			"stop the application, follow DELETION.md, and delete its state.dir before you start it")
 	}
 	note("The search for consumers that can skip records was incomplete", a.Incomplete)
 	return all

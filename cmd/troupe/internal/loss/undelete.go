@@ -17,10 +17,6 @@ type Copy struct {
 	Compacted bool // To is, or may be
 }
 
-// keepsPartitions reports whether the producers' choice of partitions holds in the target. A key's hash
-// may not reproduce it: Kafka Streams writes a changelog by task.
-func (c Copy) keepsPartitions() bool { return c.SameCount || strings.HasSuffix(c.To, "-changelog") }
-
 // Command returns the pipeline. connection is empty, or flags that start with a space. Valid topic names
 // need no quotes.
 func (c Copy) Command(connection string) string {
@@ -31,27 +27,25 @@ func (c Copy) Command(connection string) string {
 		return fmt.Sprintf("troupe %s %s %s%s", verb, topic, flags, connection)
 	}
 	flags := "--format json"
-	if c.keepsPartitions() {
+	if c.SameCount { // a key's hash may not reproduce the producer's choice
 		flags += " --keep-partition"
 	}
-	read := "--until end --format json"
-	if strings.HasSuffix(c.To, "-repartition") { // the changelogs have the effect of the processed records
-		read += ` --group "${APPLICATION_ID:?set it to the application.id of Kafka Streams}"`
-	}
-	return command("consume", c.From, read) + " | " + command("produce", c.To, flags)
+	return command("consume", c.From, "--until end --format json") + " | " + command("produce", c.To, flags)
 }
 
 // Caveats returns the sentences that go with Command.
 func (c Copy) Caveats() []string {
 	placement := "If the producers use librdkafka or Sarama, give troupe produce their --partitioner."
-	if c.keepsPartitions() {
+	if c.SameCount {
 		placement = "If the producers chose partitions by key before some were added, leave out --keep-partition."
 	}
 	caveats := []string{
 		"The copies follow any newer records, and consumers that have read the originals get them again.",
-		"To copy only what a stopped group has not processed, give troupe consume its --group.",
 		placement,
 		"An ACL for the exact name does not cover the renamed topic, which its queues keep reading.",
+	}
+	if strings.HasSuffix(c.To, "-changelog") || strings.HasSuffix(c.To, "-repartition") {
+		caveats = append(caveats, "For Kafka Streams, this copy can give wrong state: read DELETION.md first.")
 	}
 	if c.Compacted {
 		caveats = append(caveats, "In a compacted topic, a copy replaces a newer value of its key.")
