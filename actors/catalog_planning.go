@@ -12,8 +12,8 @@ import (
 )
 
 const (
-	// reportWait is how long a new leader of the catalog waits for capacity reports before it reassigns
-	// anything. After that, a missing report holds back only the moves for balance.
+	// reportWait is how long the catalog's leader waits for capacity reports before it reassigns anything,
+	// if it is new or a replica is lost. After that, a missing report holds back only the moves for balance.
 	reportWait = 2 * time.Second
 	// usagePause is how long, per partition, the planner keeps its usage while the catalog does not
 	// change. A new usage costs a whole plan.
@@ -59,12 +59,14 @@ func (c *catalogActor) proposeMoves() {
 		return
 	}
 	now, in := c.seams.Clock.Now().Elapsed, c.plannerInput()
-	if term := c.own.leads.Load(); term != p.term {
+	// A broker that restarts with lost replicas may be on another disk than its last report describes.
+	if term := c.own.leads.Load(); term != p.term || p.waitUntil == 0 && len(in.Lost) > 0 {
 		p.term, p.waitUntil = term, now+reportWait
 	}
 	if c.hasCurrentReports(now) {
 		p.waitUntil = 0
 	} else if now < p.waitUntil {
+		p.renewAt = 0
 		return
 	} else {
 		in.BalancingOff = true

@@ -49,7 +49,10 @@ func TestEveryBrokerSaysThatARebuildLacksRoom(t *testing.T) {
 	}
 	b.kill()
 	b.memoryOf(at(c.topic, 0)).damage = &partitions.Damage{Kind: partitions.DamageAmnesia, Reason: "no vote"}
+	c.lose = func(_, _ id.Node, frame []byte) bool { return frame[1] == frameCapacity }
 	b.start()
+	c.pass(reportWait / 4) // the leader hears of the damage before it hears of the smaller disk
+	c.lose = nil
 	c.pass(10 * time.Second)
 	for _, other := range c.brokers {
 		if got := fmt.Sprint(other.node.Cluster().Nodes); !strings.Contains(got, "the rebuild waits for disk space") {
