@@ -3,6 +3,7 @@ package gateway
 import (
 	"cmp"
 	"fmt"
+	"maps"
 	"slices"
 	"time"
 
@@ -23,6 +24,7 @@ const (
 func (u *undeletion) advise(resp *protocol.UndeleteTopicResponse, searchErr error) {
 	a, b := &protocol.UndeleteAdvice{Disconnected: u.reveal(u.consumers.Disconnected())}, u.session.broker
 	resp.Consumers, resp.Advice = u.reveal(u.consumers.String()), a
+	a.Streams, a.Deleted = u.streams(a), u.deleted
 	reply := func(err error) {
 		if err = cmp.Or(searchErr, u.offsets.Err(), err); err != nil {
 			a.Incomplete = err.Error()
@@ -54,7 +56,9 @@ func (u *undeletion) advise(resp *protocol.UndeleteTopicResponse, searchErr erro
 // restartAdvice returns a clause for the refusal if a group has no commit. Once it has stopped, nothing
 // may show that it read the topic.
 func (u *undeletion) restartAdvice() string {
-	if len(slices.DeleteFunc(u.consumers.Groups(), u.offsets.HasCommit)) == 0 {
+	if !slices.ContainsFunc(u.consumers.Groups(), func(group string) bool {
+		return !u.offsets.HasCommit(group) && u.offsets.Streams[group].Use != protocol.StreamsChangelog
+	}) {
 		return ""
 	}
 	return fmt.Sprintf("; after the undeletion, a group with no commits and auto.offset.reset=latest needs "+
@@ -86,14 +90,11 @@ func (u *undeletion) listable(a *protocol.UndeleteAdvice, groups []string) []str
 
 func (u *undeletion) resets(a *protocol.UndeleteAdvice, groups []string,
 	offsets func(group string) []protocol.OffsetCommit) (resets []protocol.GroupReset) {
-	describes := func(of catalog.ResourceType, name string) bool {
-		return u.session.identity.May(u.session.broker.Catalog().Security, catalog.OperationDescribe, of, name)
-	}
 	topic, room := string(u.command.Name), maxAdvisedOffsets
 	for _, group := range u.listable(a, groups) {
 		r := protocol.GroupReset{Group: group}
 		if list := offsets(group); len(list) <= room &&
-			describes(catalog.ResourceGroup, group) && describes(catalog.ResourceTopic, topic) {
+			u.describes(catalog.ResourceGroup, group) && u.describes(catalog.ResourceTopic, topic) {
 			for i := range list {
 				list[i].Topic = topic
 			}
@@ -102,4 +103,22 @@ func (u *undeletion) resets(a *protocol.UndeleteAdvice, groups []string,
 		resets = append(resets, r)
 	}
 	return resets
+}
+
+func (u *undeletion) describes(of catalog.ResourceType, name string) bool {
+	return u.session.identity.May(u.session.broker.Catalog().Security, catalog.OperationDescribe, of, name)
+}
+
+func (u *undeletion) streams(a *protocol.UndeleteAdvice) (apps []protocol.StreamsApplication) {
+	room, hidden := maxAdvisedOffsets, func(topic string) bool { return !u.describes(catalog.ResourceTopic, topic) }
+	for _, group := range u.listable(a, slices.Sorted(maps.Keys(u.offsets.Streams))) {
+		app := u.offsets.Streams[group]
+		room -= len(app.Processed) + len(app.Inputs)
+		if room < 0 || !u.describes(catalog.ResourceGroup, group) || hidden(string(u.command.Name)) ||
+			slices.ContainsFunc(app.Inputs, hidden) {
+			app.Processed, app.Inputs = nil, nil
+		}
+		apps = append(apps, app)
+	}
+	return apps
 }

@@ -65,18 +65,12 @@ func (u *undeletion) plan(state *catalog.State, d *catalog.DeletedTopic) error {
 		u.names = append(u.names, handover.Name{Name: name, To: d.Topic.ID, Reused: reused})
 	}
 	if other := state.Topic(name); other != nil && r.Replace {
-		u.command.Replace, u.command.KeepAs = other.ID, cmp.Or(id.Topic(r.KeepAs), replacedName(other))
+		u.command.Replace, u.command.KeepAs = other.ID, cmp.Or(id.Topic(r.KeepAs), handover.ReplacedName(other))
 		u.names = append(u.names, handover.Name{
 			Name: u.command.KeepAs, To: other.ID, Reused: state.NameReused(d, u.command.KeepAs),
 		})
 	}
 	return cmp.Or(u.command.Check(state), state.Room(int32(len(d.Topic.Partitions)), limits.Topics, limits.Partitions))
-}
-
-// replacedName returns a name that the same prefixed ACLs cover, and that no client has used.
-func replacedName(t *catalog.Topic) id.Topic {
-	suffix := id.Topic("-replaced-" + t.ID.String())
-	return t.Name[:min(len(t.Name), catalog.MaxNameBytes-len(suffix))] + suffix
 }
 
 func (u *undeletion) reusesName() bool {
@@ -86,8 +80,11 @@ func (u *undeletion) reusesName() bool {
 // propose goes on unless consumers are in the way. searchErr says why some may be missing.
 func (u *undeletion) propose(searchErr error) {
 	var unknown error
-	if u.reusesName() {
-		unknown = handover.CheckRecentFailures(u.session.broker, u.deleted)
+	if b := u.session.broker; u.reusesName() {
+		unknown = handover.CheckRecentFailures(b, u.deleted)
+		if searchErr == nil {
+			unknown = cmp.Or(unknown, u.consumers.CheckRecentRestarts(u.deleted, b.Now().Time))
+		}
 	}
 	switch consumers := u.reveal(u.consumers.String()); {
 	case u.request.AllowSkips || consumers == "" && searchErr == nil && unknown == nil:
@@ -128,7 +125,7 @@ func (u *undeletion) applied(t *catalog.Topic, err error) {
 		}
 		u.consumers.Find(s.broker, u.names, func(err error) {
 			if u.reusesName() {
-				err = cmp.Or(err, u.consumers.CheckRestarts(u.deleted, s.broker.Now().Time))
+				err = cmp.Or(err, u.consumers.CheckRestarts(u.deleted))
 			}
 			u.advise(resp, cmp.Or(handover.CheckBrokers(s.broker), err))
 		})

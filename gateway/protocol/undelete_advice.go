@@ -1,5 +1,7 @@
 package protocol
 
+import "troupe/partitions/id"
+
 // UndeleteAdvice lists the consumers that can skip records after an undeletion.
 type UndeleteAdvice struct {
 	// Rewind has the groups that may have lost their positions, with their offsets from before the change.
@@ -13,6 +15,29 @@ type UndeleteAdvice struct {
 	FormerReaders string
 	// Incomplete says why something may be missing, or is empty.
 	Incomplete string
+	// Streams has the Kafka Streams applications whose state depends on the replaced topic.
+	Streams []StreamsApplication
+	Deleted id.Timestamp // when the topic was deleted
+}
+
+// Values of StreamsApplication.Use.
+const (
+	StreamsChangelog   = "changelog"
+	StreamsRepartition = "repartition"
+	StreamsInput       = "input"
+)
+
+// StreamsApplication is a Kafka Streams application that has used a replaced topic.
+type StreamsApplication struct {
+	Group string
+	// Use is what the topic is to the application.
+	Use string
+	// Processed has its commit in each partition of the replaced topic, or 0. It is empty for a changelog,
+	// and as GroupReset.Offsets is.
+	Processed []id.Offset
+	// Inputs has, for a changelog, the topics that it reads and does not own. It is empty unless the user may
+	// describe them and the group.
+	Inputs []string
 }
 
 // GroupReset has offsets to which a group can be reset.
@@ -27,6 +52,16 @@ func (m *UndeleteAdvice) layout() []field {
 		listField("rewind", &m.Rewind, maxResponseItems), listField("uncommitted", &m.Uncommitted, maxResponseItems),
 		textField("disconnected", &m.Disconnected), textsField("former_groups", &m.FormerGroups, maxResponseItems),
 		textField("former_readers", &m.FormerReaders), textField("incomplete", &m.Incomplete),
+		listField("streams", &m.Streams, maxResponseItems), intField("deleted", &m.Deleted, 0),
+	}
+}
+
+func (m *StreamsApplication) layout() []field {
+	return []field{
+		textField("group", &m.Group), textField("use", &m.Use),
+		sliceField("processed", &m.Processed, maxResponseItems, func(w *writer, o id.Offset) { w.int(int64(o)) },
+			(*reader).offset),
+		textsField("inputs", &m.Inputs, maxResponseItems),
 	}
 }
 

@@ -139,3 +139,33 @@ func TestUndeleteNamesAGroupThatFoundNoOffsets(t *testing.T) {
 	a.ok(err)
 	a.wantResets(done.Advice.Rewind, "late orders:0=1")
 }
+
+func TestReplaceRecognizesAStoppedStreamsApplication(t *testing.T) {
+	const changelog, repartition = "app-c-changelog", "app-c-repartition"
+	a := newAccident(t, troupetest.WithTopic(changelog, 1), troupetest.WithTopic(repartition, 1))
+	conn := dialKafka(t, a.broker)
+	joined := conn.roundTrip(&kmsg.JoinGroupRequest{Version: 3, Group: "app", ProtocolType: "consumer",
+		SessionTimeoutMillis: 45_000, RebalanceTimeoutMillis: 45_000,
+		Protocols: []kmsg.JoinGroupRequestProtocol{{Name: "stream"}}}).(*kmsg.JoinGroupResponse)
+	a.ok(kerr.ErrorForCode(joined.ErrorCode))
+	conn.roundTrip(&kmsg.LeaveGroupRequest{Group: "app", MemberID: joined.MemberID})
+	a.ok(a.c.SetGroupOffsets(a.ctx, "app", map[string]map[int32]id.Offset{"orders": {0: 0}, repartition: {0: 0}}))
+	for _, step := range [][2]string{
+		{"orders", "[{app input [0 1] []}]"},
+		{repartition, "[{app repartition [0 1] []}]"},
+		{changelog, "[{app changelog [] [orders]}]"},
+	} {
+		topic := step[0]
+		a.ok(a.c.ProduceSync(a.ctx, &client.Record{Topic: topic}))
+		a.ok(a.c.DeleteTopic(a.ctx, topic))
+		a.ok(a.c.CreateTopic(a.ctx, topic, 2, nil))
+		for _, group := range []string{"app", "plain"} {
+			a.ok(a.c.SetGroupOffsets(a.ctx, group, map[string]map[int32]id.Offset{topic: {1: 1}}))
+		}
+		done, err := a.c.UndeleteTopic(a.ctx, client.UndeleteTopicRequest{Topic: topic, Replace: true})
+		a.ok(err)
+		if got := fmt.Sprint(done.Advice.Streams); got != step[1] {
+			t.Errorf("%s: got %s, want %s", topic, got, step[1])
+		}
+	}
+}

@@ -33,9 +33,9 @@ type deletedTopicRow struct {
 // undeletedPage has the next steps after an undeletion.
 type undeletedPage struct {
 	*protocol.UndeleteTopicResponse
-	Path, ReplacedPath, CopyCommand string
-	Caveats, Warnings               []string
-	Remedies                        []loss.Remedy
+	Path, ReplacedPath string
+	Caveats, Warnings  []string
+	Remedies, Choices  []loss.Remedy
 }
 
 func (v *visit) deletedTopics() error { return v.listDeletedTopics(nil, nil) }
@@ -92,9 +92,10 @@ func (v *visit) changeDeletedTopic() error {
 	copying := loss.Copy{
 		From: resp.Replaced, To: resp.Topic, Compacted: to == nil || to.Compacted(),
 		SameCount: from != nil && to != nil && len(from.Partitions) == len(to.Partitions),
+		Advice:    resp.Advice, Connection: v.brokerFlag(),
 	}
 	p.ReplacedPath, p.Caveats = topicPath(resp.Replaced), append(copying.Caveats(), loss.ClientAdvice)
-	p.CopyCommand = copying.Command(v.brokerFlag())
+	p.Choices = copying.Choices()
 	return v.show("undeleted", &pageData{Title: "Topic undeleted", Section: "topics", Data: p})
 }
 

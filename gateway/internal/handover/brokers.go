@@ -84,11 +84,15 @@ func CheckRecentFailures(b exchange.Broker, deleted id.Timestamp) error {
 	for _, n := range exchange.Brokers(b).Nodes {
 		left := readerTimeout - time.Duration(n.AgeMillis)*time.Millisecond
 		if !n.Alive && n.AgeMillis >= 0 && left > 0 && n.AgeMillis < int64(b.Now().Time-deleted) {
-			return fmt.Errorf("broker %v has just gone down, so its consumers are unknown and could skip records; "+
-				"they can be named in %v", n.Node, left.Round(time.Second))
+			return unknownReaders(n.Node, "gone down", left)
 		}
 	}
 	return nil
+}
+
+func unknownReaders(node id.Node, event string, left time.Duration) error {
+	return fmt.Errorf("broker %v has just %s, so its consumers are unknown and could skip records; "+
+		"try again in %v, when they can be named", node, event, left.Truncate(time.Second)+time.Second)
 }
 
 // query sends a query to a broker, and decodes its report into resp. A broker without a gateway leaves

@@ -24,15 +24,6 @@ const (
 	maxListedBytes = 600
 )
 
-// Name is a topic name that is about to pass to a topic.
-type Name struct {
-	Name id.Topic
-	To   id.TopicID
-	// Reused is set if another topic is known to have had the name. Then a subscription suffices to count
-	// as its consumer. Otherwise only a fetch does.
-	Reused bool
-}
-
 // Consumers collects the consumers that may have a position in another topic of a name. The zero value
 // is empty. Only one Find may run at a time.
 type Consumers struct {
@@ -40,7 +31,7 @@ type Consumers struct {
 	members map[client]bool          // of groups
 	readers map[client]bool          // with or without a group
 	closed  map[client]time.Duration // readers with a closed connection, and the time since the last one
-	history map[id.Node]int64        // how far back each broker knows its readers, in milliseconds
+	started map[id.Node]id.Timestamp // since when each broker knows its readers
 	search
 }
 
@@ -60,7 +51,7 @@ func (c *Consumers) Find(b exchange.Broker, names []Name, done func(error)) {
 	}
 	if c.groups == nil {
 		c.groups, c.members, c.readers = map[string]bool{}, map[client]bool{}, map[client]bool{}
-		c.closed, c.history = map[client]time.Duration{}, map[id.Node]int64{}
+		c.closed, c.started = map[client]time.Duration{}, map[id.Node]id.Timestamp{}
 	}
 	next := func() { c.Find(b, names[1:], done) }
 	c.findReaders(b, names[0], func() {
@@ -74,11 +65,23 @@ func (c *Consumers) Find(b exchange.Broker, names []Name, done func(error)) {
 
 // CheckRestarts returns an error if a broker has started since a deletion. It has forgotten the readers
 // that have not fetched again, such as those that are busy with a batch.
-func (c *Consumers) CheckRestarts(deleted, now id.Timestamp) error {
-	for _, node := range slices.Sorted(maps.Keys(c.history)) {
-		if c.history[node] < int64(now-deleted) {
+func (c *Consumers) CheckRestarts(deleted id.Timestamp) error {
+	for _, node := range slices.Sorted(maps.Keys(c.started)) {
+		if c.started[node] > deleted {
 			return fmt.Errorf("broker %v has started since the deletion, so its earlier readers are unknown; %s",
 				node, restartReaders)
+		}
+	}
+	return nil
+}
+
+// CheckRecentRestarts is CheckRestarts for brokers that have started so recently that their readers may
+// yet return.
+func (c *Consumers) CheckRecentRestarts(deleted, now id.Timestamp) error {
+	for _, node := range slices.Sorted(maps.Keys(c.started)) {
+		age := time.Duration(now-c.started[node]) * time.Millisecond
+		if left := readerTimeout - age; left > 0 && c.started[node] > deleted {
+			return unknownReaders(node, "started", left)
 		}
 	}
 	return nil
@@ -151,6 +154,7 @@ func (c *Consumers) findReaders(b exchange.Broker, name Name, done func()) {
 		history int64
 		err     error
 	}
+	asked := b.Now().Time // so that a slow response does not look like a restart
 	f := &fanout.Batch[id.Node, report]{
 		Window: 1,
 		Send: func(node id.Node, done func(report)) {
@@ -159,7 +163,7 @@ func (c *Consumers) findReaders(b exchange.Broker, name Name, done func()) {
 			query(b, node, q, list, func(err error) { done(report{list.Clients, list.HistoryMillis, err}) })
 		},
 		Collect: func(node id.Node, r report) {
-			c.err, c.history[node] = cmp.Or(c.err, r.err), r.history
+			c.err, c.started[node] = cmp.Or(c.err, r.err), asked-id.Timestamp(r.history)
 			for _, reader := range r.clients {
 				who, age := client{reader.ClientID, reader.Address}, time.Duration(reader.ClosedMillis)*time.Millisecond
 				if reader.Connections > 0 {
@@ -179,16 +183,6 @@ func (c *Consumers) findGroups(b exchange.Broker, name id.Topic, done func()) {
 			c.groups[g.Name], c.members[client{m.Client, m.Host}] = true, true
 		}
 	}, done)
-}
-
-// positionHolders returns the members of a group that keep positions under a name. Kafka Streams does not
-// subscribe to its changelogs, but writes their offsets to its checkpoints.
-func positionHolders(g *groups.Group, name id.Topic) []groups.Member {
-	if store, ok := strings.CutPrefix(string(name), g.Name+"-"); ok && g.Protocol == "stream" &&
-		strings.HasSuffix(store, "-changelog") {
-		return g.Members
-	}
-	return g.Consumers(name)
 }
 
 // eachGroup visits the consumer groups with at least minMembers, one at a time.

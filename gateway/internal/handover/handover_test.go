@@ -162,8 +162,13 @@ func TestABrokerThatStartedSinceTheDeletionIsReported(t *testing.T) {
 	consumers.Find(c, []Name{{Name: "orders", To: 16}}, func(error) {})
 	c.run()
 	for age, want := range map[id.Timestamp]bool{9000: false, 11_000: true} {
-		if err := consumers.CheckRestarts(0, age); (err != nil) != want {
+		if err := consumers.CheckRestarts(-age); (err != nil) != want {
 			t.Errorf("%d ms after the deletion: got %v", age, err)
+		}
+		for now, recent := range map[id.Timestamp]bool{79_000: true, 80_000: false} {
+			if err := consumers.CheckRecentRestarts(-age, now); (err != nil) != (want && recent) {
+				t.Errorf("deleted at %d, checked at %d: got %v", -age, now, err)
+			}
 		}
 	}
 }

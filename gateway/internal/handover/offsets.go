@@ -25,6 +25,8 @@ type Offsets struct {
 	topic  id.TopicID
 	groups map[string]groupOffsets
 	ends   []partitionEnd // by partition number; zero if unknown
+	// Streams has the applications whose state depends on the replaced topic, by group.
+	Streams map[string]protocol.StreamsApplication
 	search
 }
 
@@ -44,7 +46,14 @@ type partitionEnd struct {
 // It calls done on any goroutine.
 func (o *Offsets) Read(b exchange.Broker, d *catalog.DeletedTopic, replaced id.TopicID, done func()) {
 	o.topic, o.groups, o.ends = d.Topic.ID, map[string]groupOffsets{}, make([]partitionEnd, len(d.Topic.Partitions))
+	o.Streams = map[string]protocol.StreamsApplication{}
+	state := b.Catalog()
 	o.eachGroup(b, 0, func(g *groups.Group) {
+		if t := state.Topics.At(replaced); replaced != 0 && t != nil {
+			if app, depends := streamsApplication(state, g, t); depends {
+				o.Streams[g.Name] = app
+			}
+		}
 		commits, reads := map[int32]id.Offset{}, len(g.Consumers(d.Topic.Name)) > 0
 		for _, c := range g.Commits {
 			reads = reads || c.Partition.Topic == o.topic || c.Partition.Topic == replaced

@@ -17,7 +17,7 @@ type Remedy struct {
 }
 
 // Remedies returns the steps in the order in which to take them. former is the name that the topic had.
-// connection is as for Copy.Command.
+// connection is as in Copy.
 func Remedies(done *protocol.UndeleteTopicResponse, former, connection string) (all []Remedy) {
 	a := done.Advice
 	if a == nil {
@@ -55,9 +55,10 @@ func Remedies(done *protocol.UndeleteTopicResponse, former, connection string) (
 		"at its start", a.FormerReaders)
 	note("These clients have read another topic of the name. Those that you have stopped are safe, but restart any "+
 		"that is only paused, or it can skip records", a.Disconnected)
-	if done.Replaced != "" && strings.HasSuffix(done.Topic, "-changelog") {
+	logs := func(s protocol.StreamsApplication) bool { return s.Use == protocol.StreamsChangelog }
+	if slices.ContainsFunc(a.Streams, logs) {
 		note("Kafka Streams may have checkpoints from the replaced changelog, and would restore wrong state",
-			"stop the application, follow DELETION.md, and delete its state.dir before you start it")
+			"delete the state.dir of every instance before you start the application")
 	}
 	note("The search for consumers that can skip records was incomplete", a.Incomplete)
 	return all

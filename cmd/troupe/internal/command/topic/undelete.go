@@ -75,10 +75,17 @@ func printUndeleted(ctx context.Context, s *cli.Session, broker *client.Client, 
 	}
 	if done.Replaced != "" {
 		copying := planCopy(ctx, broker, done)
-		command := copying.Command(s.ConnectionFlags())
-		result["replaced"], result["copy_command"] = done.Replaced, command
-		text += fmt.Sprintf("\nThe topic that had the name is now %s. To copy its records over, run:\n\n  %s\n\n%s",
-			done.Replaced, command, strings.Join(copying.Caveats(), "\n"))
+		copying.Connection = s.ConnectionFlags()
+		choices := copying.Choices()
+		result["replaced"], result["copy_choices"] = done.Replaced, choices
+		if len(choices) == 1 && len(choices[0].Commands) == 1 {
+			result["copy_command"] = choices[0].Commands[0]
+		}
+		text += fmt.Sprintf("\nThe topic that had the name is now %s. ", done.Replaced)
+		for _, choice := range choices {
+			text += strings.Join(append([]string{choice.Text}, choice.Commands...), "\n\n  ") + "\n\n"
+		}
+		text += strings.Join(copying.Caveats(), "\n")
 	}
 	if done.Consumers != "" {
 		result["consumers"] = done.Consumers
@@ -108,7 +115,7 @@ func printUndeleted(ctx context.Context, s *cli.Session, broker *client.Client, 
 
 // planCopy describes the copy after a replacement, as far as the user may describe the topics.
 func planCopy(ctx context.Context, broker *client.Client, done *client.UndeleteTopicResponse) loss.Copy {
-	c := loss.Copy{From: done.Replaced, To: done.Topic, Compacted: true}
+	c := loss.Copy{From: done.Replaced, To: done.Topic, Compacted: true, Advice: done.Advice}
 	if to, err := broker.DescribeTopic(ctx, c.To); err == nil {
 		from, err := broker.DescribeTopic(ctx, c.From)
 		c.Compacted, c.SameCount = to.Compacted, err == nil && len(from.Partitions) == len(to.Partitions)
@@ -129,8 +136,8 @@ func explainUndelete(req client.UndeleteTopicRequest, err error) error {
 	case errors.Is(err, protocol.CodeTopicGainsReaders):
 		advice = "change the ACLs, choose another name, or add --accept-new-readers"
 	case errors.Is(err, protocol.CodeTopicHasConsumers):
-		advice = "nothing changed. Stop them, repeat this command, and start them again (a group keeps a killed " +
-			"or static member until its session ends); or add --accept-skips"
+		advice = "nothing changed. Stop the topic's consumers, repeat this command, and start them again (a group " +
+			"keeps a killed or static member until its session ends); or add --accept-skips"
 	default:
 		return explainDeleted(err)
 	}

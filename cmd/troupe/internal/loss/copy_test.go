@@ -1,0 +1,46 @@
+package loss
+
+import (
+	"strings"
+	"testing"
+
+	"github.com/google/go-cmp/cmp"
+
+	"troupe/gateway/protocol"
+	"troupe/partitions/id"
+)
+
+func TestCopyKeepsPartitionsWhereTheyHold(t *testing.T) {
+	for c, want := range map[Copy]bool{
+		{To: "orders"}:                  false,
+		{To: "orders", SameCount: true}: true,
+		{To: "users-changelog"}:         false,
+	} {
+		if command := c.Choices()[0].Commands[0]; strings.HasSuffix(command, " --keep-partition") != want {
+			t.Errorf("%+v: got %s", c, command)
+		}
+	}
+}
+
+func TestCopyRepeatsNothingForStreams(t *testing.T) {
+	const (
+		all  = "troupe consume new --until end --format json | troupe produce old --format json"
+		rest = "(troupe consume new -p 0 --from 7 --until end --format json && " +
+			"troupe consume new -p 1 --from start --until end --format json) | troupe produce old --format json"
+	)
+	for use, want := range map[string][]string{
+		protocol.StreamsInput:       {all, rest},
+		protocol.StreamsRepartition: {rest},
+		protocol.StreamsChangelog:   {all + " --keep-partition", "troupe group reset app --topic in --to 1970-01-01T00:00:01.5Z"},
+	} {
+		app := protocol.StreamsApplication{Group: "app", Use: use, Processed: []id.Offset{7, 0}, Inputs: []string{"in"}}
+		advice := &protocol.UndeleteAdvice{Streams: []protocol.StreamsApplication{app}, Deleted: 1500}
+		var got []string
+		for _, choice := range (Copy{From: "new", To: "old", Advice: advice}).Choices() {
+			got = append(got, strings.Join(choice.Commands, "; "))
+		}
+		if diff := cmp.Diff(want, got); diff != "" {
+			t.Errorf("%s (-want +got):\n%s", use, diff)
+		}
+	}
+}
