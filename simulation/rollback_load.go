@@ -302,10 +302,7 @@ func (l *rollbackLoad) read(t *rollbackTopic, wanted []*ackedBatch) {
 	request := partitions.Fetch{Offset: wanted[0].base, MaxBytes: 1 << 20}
 	l.call("read", t.partition, func(r *actors.Router, accept func(error) bool) {
 		r.Fetch(t.partition, request, func(a partitions.FetchAnswer) {
-			if errors.Is(a.Err, partitions.ErrOffsetOutOfRange) {
-				a.Err = nil
-			}
-			if !accept(a.Err) {
+			if !accept(inconclusive(&a, request.Offset)) {
 				return
 			}
 			left := wanted
@@ -320,6 +317,20 @@ func (l *rollbackLoad) read(t *rollbackTopic, wanted []*ackedBatch) {
 			l.read(t, left)
 		})
 	})
+}
+
+var errNoRecordsYet = errors.New("the fetch returned no records, although it is below the high watermark")
+
+// inconclusive returns an error if a response does not show what the partition has at an offset. A fetch
+// returns nothing if a download from the bucket takes too long, and a consumer then repeats it.
+func inconclusive(a *partitions.FetchAnswer, offset id.Offset) error {
+	switch {
+	case errors.Is(a.Err, partitions.ErrOffsetOutOfRange):
+		return nil
+	case a.Err == nil && len(a.Batches) == 0 && a.Skip == 0 && offset < a.HighWatermark:
+		return errNoRecordsYet
+	}
+	return a.Err
 }
 
 func (a *ackedBatch) equal(stored []byte) bool {
