@@ -188,6 +188,7 @@ func (r *Replica) applyEntry(e Entry) {
 		r.applyConfiguration(e, nodes, configuration)
 	case EntryGap:
 		r.settle(e.Index, nil)
+		r.becomeReady(e.Term)
 	case EntryCompaction:
 		r.checkpoint.wanted = true // the log is trimmed only up to a durable checkpoint
 		r.compactor.pointApplied(e.Index)
@@ -222,6 +223,9 @@ func (r *Replica) applyBatch(e Entry, base id.Offset) {
 func (r *Replica) becomeReady(term id.Term) {
 	if r.role != RoleLeader || term != r.term || r.ready {
 		return
+	}
+	if r.applied.next < r.segmentsEnd() {
+		return // see skipToSegmentsEnd
 	}
 	r.ready, r.trimming.compacted.elected = true, r.peers.ticks
 	r.applied.findLargeGaps(r.options.Log) // a snapshot may have omitted them

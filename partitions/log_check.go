@@ -69,7 +69,13 @@ func (c *logCheck) admit(m Message) (_ Message, ok bool) {
 	case pb.MsgPreVoteResp, pb.MsgVoteResp:
 		return m, c.countsVote(m)
 	case pb.MsgApp, pb.MsgHeartbeat, pb.MsgSnap:
-		return c.admitFromLeader(m)
+		if m, ok = c.admitFromLeader(m); !ok {
+			return m, false
+		}
+		if err := c.checkTier(m.raft); err != nil {
+			c.host.fail(err)
+			return m, false
+		}
 	}
 	return m, true
 }

@@ -359,6 +359,8 @@ func (r *Replica) Tick(now time.Duration) {
 	r.peers.tick()
 	if r.ready {
 		r.leading.commits.tick(r.applied.index)
+	} else {
+		r.skipToSegmentsEnd()
 	}
 	r.restored.tick(r.leader)
 	r.catchUp.tick(r.applied.index, r.log.last)
