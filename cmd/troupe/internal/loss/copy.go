@@ -29,7 +29,8 @@ func (c Copy) Choices() []Remedy {
 	var owner protocol.StreamsApplication
 	for _, app := range c.Advice.Streams {
 		if app.Use == protocol.StreamsInput {
-			choices = append(choices, c.remainder(app, "If no other consumer needs those, copy only the rest instead"))
+			choices = append(choices, c.remainder(app,
+				"Unless it reads the topic as a table, or another consumer needs those records, copy only the rest instead"))
 		} else if len(app.Group) > len(owner.Group) { // one application's ID can be a prefix of another's
 			owner = app
 		}
@@ -105,15 +106,17 @@ func (c Copy) command(verb, topic, flags string) string {
 // Caveats returns the sentences that go with Choices.
 func (c Copy) Caveats() []string {
 	const acl = "An ACL for the exact name does not cover the renamed topic, which its queues keep reading."
+	const keep = "Let open transactions end first, and keep the topic until a copy has ended without a warning."
 	if c.Choices()[0].Group != "" { // the topic is internal to that application
-		return []string{"Do this before you start the application.", acl}
+		return []string{"Do this before you start the application.", keep, acl}
 	}
 	placement := "If the producers use librdkafka or Sarama, give troupe produce their --partitioner."
 	if c.SameCount {
 		placement = "If the producers chose partitions by key before some were added, leave out --keep-partition."
 	}
 	caveats := []string{
-		"The copies follow any newer records, and consumers that have read the originals get them again.", placement, acl,
+		keep, "The copies follow any newer records, and consumers that have read the originals get them again.",
+		placement, acl,
 	}
 	if c.Compacted {
 		caveats = append(caveats, "In a compacted topic, a copy replaces a newer value of its key.")

@@ -53,12 +53,15 @@ func Remedies(done *protocol.UndeleteTopicResponse, former, connection string) (
 	}
 	note("These clients can skip the first records of a new topic named "+former+". Restart those without a group "+
 		"at its start", a.FormerReaders)
-	note("These clients have read another topic of the name. Those that you have stopped are safe, but restart any "+
-		"that is only paused, or it can skip records", a.Disconnected)
-	logs := func(s protocol.StreamsApplication) bool { return s.Use == protocol.StreamsChangelog }
-	if slices.ContainsFunc(a.Streams, logs) {
-		note("Kafka Streams may have checkpoints from the replaced changelog, and would restore wrong state",
+	note("These clients have read another topic of the name. Restart any that is only paused, or it can skip records",
+		a.Disconnected)
+	if readers := a.Disconnected + done.Consumers; len(a.Streams) > 0 || strings.Contains(readers, `-global-consumer"`) {
+		note("Kafka Streams may have checkpoints from the other topic, and would restore wrong state",
 			"delete the state.dir of every instance before you start the application")
+	}
+	if a.Disconnected+done.Consumers != "" || done.Replaced != "" && a.Incomplete != "" {
+		note("A restart does not help an application that stores its own positions",
+			"return it to a checkpoint from before the deletion, as with Flink or Spark, or delete its local state")
 	}
 	note("The search for consumers that can skip records was incomplete", a.Incomplete)
 	return all

@@ -1,7 +1,9 @@
 package loss
 
 import (
+	"fmt"
 	"slices"
+	"strings"
 	"testing"
 
 	"troupe/gateway/protocol"
@@ -25,5 +27,17 @@ func TestRemediesCanBePasted(t *testing.T) {
 		`troupe group reset $'a\x27\n\x1b' --topic old --to start --broker b`,
 	}; !slices.Equal(got, want) {
 		t.Errorf("got %q\nwant %q", got, want)
+	}
+}
+
+func TestRemediesCoverStoredPositions(t *testing.T) {
+	for reader, want := range map[string]string{
+		`client "app-1-global-consumer" at host`: "delete the state.dir",
+		`client "source-0" at host`:              "a checkpoint from before the deletion",
+	} {
+		done := &protocol.UndeleteTopicResponse{Advice: &protocol.UndeleteAdvice{Disconnected: reader}}
+		if got := fmt.Sprint(Remedies(done, "", "")); !strings.Contains(got, want) {
+			t.Errorf("%s: got %s, want %q", reader, got, want)
+		}
 	}
 }
