@@ -60,7 +60,7 @@ type twinEntry struct {
 	size       int64 // of the frame
 	base, next id.Offset
 	newest     id.Timestamp
-	batch      bool
+	batch, gap bool // only these have offsets
 	queue      bool
 	lost       bool // the entry is corrupt or missing, and nothing else is known
 }
@@ -149,7 +149,7 @@ func (t *Twin) append(e partitions.Entry) error {
 // note records an entry's position and checks its offset.
 func (t *Twin) note(s *twinSegment, at, size int64, e *partitions.Entry) {
 	place := placed(s.first, at, size, e)
-	if place.batch {
+	if place.batch || place.gap {
 		t.dense(place.base)
 	}
 	t.entries = append(t.entries, place)
@@ -163,10 +163,15 @@ func placed(segment id.Index, at, size int64, e *partitions.Entry) twinEntry {
 			place.base, place.next, place.newest, place.batch = h.BaseOffset, h.NextOffset(), partitions.RetentionTime(&h, e.AppendTime), true
 		}
 	}
+	if e.Type == partitions.EntryGap {
+		if g, err := partitions.ParseGap(e.Payload); err == nil {
+			place.base, place.next, place.gap = g.First, g.Next, true
+		}
+	}
 	return place
 }
 
-// dense checks that a batch starts where the previous one ends.
+// dense checks that a batch or gap starts where the previous one ends.
 func (t *Twin) dense(base id.Offset) {
 	if len(t.bases) > 0 && t.recovered.Base == nil && t.front == 0 {
 		return // the base checkpoint is invalid, so the start offset is unknown
@@ -176,7 +181,7 @@ func (t *Twin) dense(base id.Offset) {
 		if t.entries[i].lost {
 			return
 		}
-		if t.entries[i].batch {
+		if t.entries[i].batch || t.entries[i].gap {
 			due = t.entries[i].next
 			break
 		}
