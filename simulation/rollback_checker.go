@@ -274,7 +274,7 @@ func (c *forkChecker) behind() string {
 			return b.name + " does not have the newest catalog"
 		}
 	}
-	for _, p := range s.Partitions() {
+	for _, p := range storedPartitions(s) {
 		if c.stranded(p) {
 			continue
 		}
@@ -295,6 +295,17 @@ func (c *forkChecker) behind() string {
 		return fmt.Sprintf("the replicas %v are not removed", s.Doomed)
 	}
 	return ""
+}
+
+// storedPartitions lists the partitions of live topics, and of deleted ones that are kept.
+func storedPartitions(s *catalog.State) []id.Partition {
+	all := s.Partitions()
+	for d := range s.Deleted.Values() {
+		for n := range d.Topic.Partitions {
+			all = append(all, id.Partition{Topic: d.Topic.ID, Number: int32(n)})
+		}
+	}
+	return all
 }
 
 // check compares all replicas with their leaders, once none is behind.
