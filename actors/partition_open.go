@@ -96,6 +96,7 @@ func (p *replicaSpec) start(s *shared, log partitions.Log, o openRequest) (*repl
 		Demoted: s.demoted, MayCheckpoint: s.checkpoints.allow, RoundTrip: s.roundTrip, WriteTime: s.peerWriteTime,
 		Clock:     s.clocks.status,
 		Integrity: func() bool { return s.level() >= catalog.Integrity }, Restored: s.restored(p.address.partition),
+		ExtendVotes:   func() bool { return s.level() >= catalog.Maintenance },
 		Readmitted:    !s.readmission.withAll && s.readmission.active.Load(),
 		AfterTermSkip: s.afterTermSkip(p.address.partition), BackgroundReads: true,
 	}, s.seams.Clock.Now())

@@ -20,7 +20,8 @@ type Message struct {
 	mergedBytes int // of entry data, once other appends were merged into this one
 	lease       Lease
 	hint        commitHint
-	point       logPoint // see logCheck
+	point       logPoint  // see logCheck
+	ahead       id.Offset // see aheadFor
 	class       appendClass
 }
 

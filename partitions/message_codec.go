@@ -28,6 +28,8 @@ const messageVersion = 1
 //	+-------------------------------------------------------------------------------------+
 //	| with flag 4: index u64, term u64, fingerprint u64 (log_check.go)                    |
 //	+-------------------------------------------------------------------------------------+
+//	| with flag 8: segments end i64 (segments_ahead.go)                                   |
+//	+-------------------------------------------------------------------------------------+
 //
 // Flag 1: rejected. The entries follow index without gaps. Form 0 is proposed data (see raft_storage.go) or empty, and
 // form 1 a change of the configuration. Only a snapshot has a checkpoint. Heartbeats and
@@ -37,11 +39,13 @@ const (
 	entryFixed   = 8 + 1 + 4
 	hintSize     = 8 + 8
 	pointSize    = 8 + 8 + 8
+	aheadSize    = 8
 
 	flagRejected = 1
 	flagHint     = 2 // feature level 20
 	flagPoint    = 4 // feature level 20
-	knownFlags   = flagRejected | flagHint | flagPoint
+	flagAhead    = 8 // feature level 27
+	knownFlags   = flagRejected | flagHint | flagPoint | flagAhead
 
 	formNormal        = 0
 	formConfiguration = 1
@@ -58,6 +62,9 @@ func (m Message) Size() int {
 	}
 	if m.point.index != 0 {
 		n += pointSize
+	}
+	if m.ahead != 0 {
+		n += aheadSize
 	}
 	return n
 }
@@ -81,6 +88,9 @@ func (m Message) AppendWith(dst []byte, appendData func(dst, data []byte) []byte
 	if m.point.index != 0 {
 		flags |= flagPoint
 	}
+	if m.ahead != 0 {
+		flags |= flagAhead
+	}
 	dst = append(dst, messageVersion, byte(m.Kind()), flags)
 	for _, v := range [...]uint64{
 		uint64(m.From), uint64(m.To), r.GetTerm(), r.GetLogTerm(), r.GetIndex(), r.GetCommit(), r.GetRejectHint(),
@@ -103,6 +113,9 @@ func (m Message) AppendWith(dst []byte, appendData func(dst, data []byte) []byte
 	}
 	if p := m.point; flags&flagPoint != 0 {
 		dst = le.AppendUint64(le.AppendUint64(le.AppendUint64(dst, uint64(p.index)), uint64(p.term)), p.fingerprint)
+	}
+	if flags&flagAhead != 0 {
+		dst = le.AppendUint64(dst, uint64(m.ahead))
 	}
 	return dst
 }
@@ -135,6 +148,10 @@ func ParseMessage(b []byte) (Message, error) {
 	if flags&flagPoint != 0 {
 		m.point = logPoint{id.Index(d.u64()), id.Term(d.u64()), d.u64()}
 		d.short = d.short || m.point.index == 0
+	}
+	if flags&flagAhead != 0 {
+		m.ahead = id.Offset(d.u64())
+		d.short = d.short || m.ahead <= 0 || kind != KindPreVoteReply && kind != KindVoteReply
 	}
 	switch {
 	case d.short || len(d.rest) > 0 || kind == 0 || kind >= kindAfterLast || flags&^knownFlags != 0:

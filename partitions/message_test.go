@@ -12,7 +12,7 @@ import (
 	"troupe/partitions/id"
 )
 
-// sampleMessages has one message of every kind, one with a commit hint, and one with a point.
+// sampleMessages has one message of every kind, and one with each optional field.
 func sampleMessages() []Message {
 	c := &Checkpoint{Index: 40, Term: 3, Configuration: Configuration{Voters: []id.Replica{1, 2, 3}},
 		Nodes: []Placed{{1, 11}, {2, 12}, {3, 13}}, NextOffset: 90, LogStart: 10, Clock: 5}
@@ -40,7 +40,9 @@ func sampleMessages() []Message {
 	hinted.hint = commitHint{index: 3, term: 2}
 	probe := all[KindAppend-1]
 	probe.point = logPoint{7, 5, 9}
-	return append(all, hinted, probe)
+	ahead := all[KindPreVoteReply-1]
+	ahead.ahead = 15
+	return append(all, hinted, probe, ahead)
 }
 
 func TestMessagesTravelWhole(t *testing.T) {
@@ -97,6 +99,22 @@ func TestCommitHintBytes(t *testing.T) {
 	b[1] = byte(KindPreVoteReply)
 	if _, err := ParseMessage(b); !errors.Is(err, ErrMalformed) {
 		t.Errorf("a hint in a granted pre-vote: %v", err)
+	}
+}
+
+func TestSegmentsEndBytes(t *testing.T) {
+	const want = "010608" + "0100000000000000" + "0200000000000000" + "0600000000000000" + "0500000000000000" +
+		"0700000000000000" + "0600000000000000" + "0400000000000000" + "00000000" + "00000000" + "00000000" +
+		"0f00000000000000"
+	m := sampleMessages()[KindPreVoteReply-1]
+	m.ahead = 15
+	b := m.AppendTo(nil)
+	if got := hex.EncodeToString(b); got != want {
+		t.Errorf("got  %s\nwant %s", got, want)
+	}
+	b[1] = byte(KindHeartbeat)
+	if _, err := ParseMessage(b); !errors.Is(err, ErrMalformed) {
+		t.Errorf("a segments end in a heartbeat: %v", err)
 	}
 }
 

@@ -107,7 +107,7 @@ func (r *Replica) Step(from id.Node, m Message) {
 			return
 		}
 	}
-	if !r.restored.admits(m) || !r.choice.admits(m) {
+	if !r.restored.admits(m) || !r.choice.admits(m) || r.endsBefore(m.ahead) {
 		return
 	}
 	if r.followHint(m); r.failure != nil {
@@ -220,6 +220,7 @@ func (r *Replica) send(m *pb.Message) {
 		panic(&InvariantError{"Raft must send only message types that peers support", m.GetType(), nil})
 	}
 	out.hint, out.point = r.hintFor(out), r.logCheck.pointFor(m)
+	out.ahead = r.aheadFor(m)
 	r.outbox.Messages = append(r.outbox.Messages, out)
 }
 

@@ -63,6 +63,8 @@ type Options struct {
 	// Integrity reports whether the cluster is known to have reached feature level 20. It decides
 	// only what the replica sends and writes, because a peer may know the level first. nil: it has not.
 	Integrity func() bool
+	// ExtendVotes is like Integrity, for feature level 27.
+	ExtendVotes func() bool
 	// Restored is set if all brokers were restored from snapshots, which makes the first election
 	// unanimous. It reports whether a broker, which may be this one, is ready for that election.
 	Restored func(id.Node) bool

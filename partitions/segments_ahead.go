@@ -27,6 +27,37 @@ func (r *Replica) skipToSegmentsEnd() {
 	r.step(func() error { return r.node.Propose(entries...) })
 }
 
+// aheadFor returns segmentsEnd if m grants a vote or a pre-vote and the replica has not applied that far,
+// and otherwise 0. A candidate that ends before it ignores the vote. It would otherwise lead with a majority
+// that cannot follow it, and depose a replica that has the records.
+func (r *Replica) aheadFor(m *pb.Message) id.Offset {
+	grants := (m.GetType() == pb.MsgPreVoteResp || m.GetType() == pb.MsgVoteResp) && !m.GetReject()
+	if grants && r.applied.next < r.segmentsEnd() && r.options.ExtendVotes != nil && r.options.ExtendVotes() {
+		return r.segmentsEnd()
+	}
+	return 0
+}
+
+// maxEndReads bounds the entries that endsBefore reads. All but one have no records.
+const maxEndReads = 64
+
+// endsBefore reports whether both the log and the segments are known to end before an offset.
+func (r *Replica) endsBefore(end id.Offset) bool {
+	if end <= r.applied.next || end <= r.segmentsEnd() {
+		return false
+	}
+	for i := r.log.last; i > r.applied.index; i-- {
+		e, err := r.log.entry(i)
+		if err != nil || r.log.last-i == maxEndReads {
+			return false
+		}
+		if span, ok, _ := e.Span(); ok {
+			return span.Next < end
+		}
+	}
+	return true
+}
+
 // checkTier returns ErrDiverged if a leader's message contradicts the replica's tier state. The logs may
 // be equal nevertheless, because a snapshot brings that state without its entry.
 func (c *logCheck) checkTier(m *pb.Message) error {

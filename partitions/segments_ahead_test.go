@@ -10,9 +10,8 @@ import (
 )
 
 // newTierAhead returns a group whose leader is gone, and whose other logs end at offset 2. Replica 1 has
-// installed a snapshot with a tier state that ends at end. Replica 2 has gone back in time. The given one of
-// them wins the election.
-func newTierAhead(t *testing.T, end id.Offset, leader id.Replica) (*rolledBack, tier.State) {
+// installed a snapshot with a tier state that ends at end. Replica 2 has gone back in time.
+func newTierAhead(t *testing.T, end id.Offset) (*rolledBack, tier.State) {
 	g := newRolledBack(t, false)
 	log := g.members[1].log
 	g.members[1].replica.SaveCheckpoint()
@@ -25,12 +24,16 @@ func newTierAhead(t *testing.T, end id.Offset, leader id.Replica) (*rolledBack, 
 	}
 	g.crash(3)
 	g.restart(1, 2)
+	return g, base.Tier
+}
+
+// campaign lets the election timer of only one replica expire.
+func (g *rolledBack) campaign(r id.Replica) {
 	for range 2 * partitions.ElectionTicks {
-		g.members[leader].replica.Tick(moment(g.now).Elapsed)
-		g.collect(leader)
+		g.members[r].replica.Tick(moment(g.now).Elapsed)
+		g.collect(r)
 		g.settle()
 	}
-	return g, base.Tier
 }
 
 func tierState(term id.Term, end id.Offset) tier.State {
@@ -39,7 +42,8 @@ func tierState(term id.Term, end id.Offset) tier.State {
 }
 
 func TestLeaderDoesNotReuseTieredOffsets(t *testing.T) {
-	g, state := newTierAhead(t, 5, 1)
+	g, state := newTierAhead(t, 5)
+	g.campaign(1)
 	if g.write(1); g.acknowledged[5] == "" || len(g.failed) > 0 {
 		t.Fatalf("acknowledged %v with failures %v, want a record at offset 5", g.acknowledged, g.failed)
 	}
@@ -52,8 +56,28 @@ func TestLeaderDoesNotReuseTieredOffsets(t *testing.T) {
 	}
 }
 
+func TestVoteCountsOnlyForACandidateWithTheTieredRecords(t *testing.T) {
+	for unapplied, want := range map[int]id.Replica{0: 0, 2: 0, 3: 2} {
+		g, _ := newTierAhead(t, 5)
+		g.campaign(2)
+		g.crash(1)
+		for range unapplied {
+			g.produce(2)
+		}
+		g.settle()
+		g.extendVotes = true
+		g.restart(1, 2)
+		clear(g.leaders)
+		g.campaign(2)
+		if got := g.leaders[g.members[2].log.state.Term]; got != want {
+			t.Errorf("with a log that ends at offset %d: replica %d was elected, want %d", 2+unapplied, got, want)
+		}
+	}
+}
+
 func TestFollowerRejectsRecordsAtTieredOffsets(t *testing.T) {
-	g, _ := newTierAhead(t, 5, 2)
+	g, _ := newTierAhead(t, 5)
+	g.campaign(2)
 	if g.write(1); g.acknowledged[2] != "" {
 		t.Error("offset 2 is acknowledged, although replica 1 reads another record there")
 	}
@@ -61,7 +85,8 @@ func TestFollowerRejectsRecordsAtTieredOffsets(t *testing.T) {
 }
 
 func TestFollowerRejectsALowerTierEnd(t *testing.T) {
-	g, _ := newTierAhead(t, 2, 2)
+	g, _ := newTierAhead(t, 2)
+	g.campaign(2)
 	leader := g.members[2].replica
 	if _, err := leader.Tiering().Propose(tierState(leader.Status().Term, 1), moment(g.now)); err != nil {
 		t.Fatal(err)
@@ -71,7 +96,8 @@ func TestFollowerRejectsALowerTierEnd(t *testing.T) {
 }
 
 func TestFollowerRejectsASnapshotWithoutItsTieredRecords(t *testing.T) {
-	g, _ := newTierAhead(t, 5, 2)
+	g, _ := newTierAhead(t, 5)
+	g.campaign(2)
 	g.crash(1)
 	g.start(3)
 	g.write(1)
