@@ -280,6 +280,26 @@ func TestMoveToABrokerThatDiesIsTakenBack(t *testing.T) {
 	c.settled("the broker's replica erased", func(*catalog.State) bool { return true })
 }
 
+func TestSoleReplicaWithoutItsBaseSaysWhyItCannotMove(t *testing.T) {
+	c := newCluster(t, 2, Limits{})
+	victim := c.brokers[1]
+	p := at(c.create(c.brokers[0], "t", 1, victim), 0)
+	c.brokers[0].produce(p, "a")
+	victim.kill()
+	victim.memoryOf(p).baseDamaged = true
+	victim.start()
+	c.pass(3 * time.Second)
+	for _, node := range []id.Node{1, 2} {
+		command := catalog.Assign{Partition: p, Nodes: []id.Node{node}, If: catalog.AnyVersion}
+		var moved responses[error]
+		victim.node.Router().Assign(command, func(_ *catalog.Topic, err error) { moved.take(err) })
+		c.pass(3 * time.Second)
+		if got := fmt.Sprint(victim.node.Problems()); strings.Contains(got, immovableProblem) != (node != victim.id) {
+			t.Errorf("after a move to broker %d (%v): %s", node, moved.all, got)
+		}
+	}
+}
+
 // A leader whose base checkpoint is damaged keeps serving, and transfers leadership when a new
 // replica needs that checkpoint.
 func TestLeaderWithoutItsBaseHandsOver(t *testing.T) {

@@ -156,6 +156,7 @@ func (p *partition) Receive(c actor.Context) {
 		p.settings, p.assignment = m.settings, m.assignment
 		if p.running() {
 			p.configureReplica()
+			p.reportImmovable()
 		}
 		p.repair.advance()
 	case diskStateChanged:

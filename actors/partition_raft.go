@@ -158,9 +158,30 @@ func (p *partition) checkpointProblem() string {
 	if found.Base != nil || found.Newest == nil || p.seams.Peers == nil || len(p.others()) == 0 {
 		return ""
 	}
+	if p.running() && p.leadsAlone() {
+		if targets := p.assignment.Replicas; len(targets) == 1 && targets[0].Replica == p.replica {
+			return "" // its move was undone
+		}
+		return immovableProblem
+	}
 	return "serving, but the base checkpoint is damaged; if a new replica needs that checkpoint to catch up, this " +
 		"replica will transfer leadership; it cannot become the only replica until you rebuild it with " +
 		"`troupe cluster assign --replace`"
+}
+
+const immovableProblem = "serving, but the base checkpoint is damaged, so this only replica cannot be copied to " +
+	"another broker; restore that file, or back up and restore the topic (see RECOVERY-CASES.md)"
+
+func (p *partition) leadsAlone() bool {
+	s := p.current.replica.RaftStatus()
+	return s.Role == partitions.RoleLeader && s.Voters == 1 && !s.Joint
+}
+
+// reportImmovable sets or clears immovableProblem after a change of the assignment.
+func (p *partition) reportImmovable() {
+	if was := p.readProblem(); p.phase == phaseServing && p.leadsAlone() && (was == "" || was == immovableProblem) {
+		p.reportProblem(p.checkpointProblem())
+	}
 }
 
 // handOver starts a leadership transfer if the replica leads and there are other voters, and
