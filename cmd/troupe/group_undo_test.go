@@ -8,6 +8,7 @@ import (
 
 	"troupe/cmd/troupe/internal/cli"
 	"troupe/gateway/troupetest"
+	"troupe/simulation/testenv"
 )
 
 // startBilling starts a broker with the group billing, and returns its --broker flag.
@@ -93,4 +94,15 @@ func TestSuggestedCommandsKeepTheLogin(t *testing.T) {
 		{"group list", cli.ExitOK, "--group NAME" + flag},
 		{"queue describe q", cli.ExitFailed, "troupe queue list" + flag},
 	})
+}
+
+func TestGroupResetAcceptsTheOffsetAfterAMarker(t *testing.T) {
+	testenv.Long(t)
+	t.Parallel()
+	c := transactionTest{t, startBroker(t).Gateway}
+	c.run("", "topic create orders --partitions 1", cli.ExitOK)
+	c.run("a\n", "produce orders --transaction import", cli.ExitOK)
+	c.prints("consume orders -n 1", "a\n") // waits for the marker
+	c.run("", "group reset billing --offsets orders:0=2", cli.ExitOK)
+	c.run("", "group reset billing --offsets orders:0=3", cli.ExitFailed, "ends at offset 2")
 }

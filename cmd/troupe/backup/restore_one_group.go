@@ -88,10 +88,10 @@ func (r *restoration) planOffsets(ctx context.Context, t *Topic, saved []GroupOf
 	var all []GroupOffset
 	for _, p := range bounds {
 		o, found := byPartition[p.Partition]
-		switch {
-		case o.Offset > p.HighWatermark:
+		switch end := max(p.HighWatermark, p.LogEnd); { // Kafka's consumers commit beyond transaction markers
+		case o.Offset > end:
 			return nil, fmt.Errorf("%s/%d ends at offset %d, before the saved offset %d; skip the topic with --exclude-topic",
-				current.Topic, p.Partition, p.HighWatermark, o.Offset)
+				current.Topic, p.Partition, end, o.Offset)
 		case found && o.Offset < p.LogStart:
 			r.Observer.Warn(fmt.Sprintf("%s/%d no longer has offset %d; using its start, %d", current.Topic, p.Partition,
 				o.Offset, p.LogStart))

@@ -67,10 +67,10 @@ func planTopic(ctx context.Context, s *cli.Session, broker *client.Client, group
 	}
 	for _, p := range found {
 		to := wanted[p.Partition]
-		switch {
-		case to > p.HighWatermark:
+		switch end := max(p.HighWatermark, p.LogEnd); { // Kafka's consumers commit beyond transaction markers
+		case to > end:
 			return nil, fmt.Errorf("nothing was reset: %s/%d ends at offset %d, before %d; if the topic was created "+
-				"again, remove it from --offsets", topic, p.Partition, p.HighWatermark, to)
+				"again, remove it from --offsets", topic, p.Partition, end, to)
 		case to != cli.NoOffset && to < p.LogStart:
 			fmt.Fprintf(s.Problems, "%s/%d no longer has offset %d; using its start, %d\n", topic, p.Partition, to, p.LogStart)
 			to = p.LogStart
