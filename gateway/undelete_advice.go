@@ -24,7 +24,6 @@ const (
 func (u *undeletion) advise(resp *protocol.UndeleteTopicResponse, searchErr error) {
 	a, b := &protocol.UndeleteAdvice{Disconnected: u.reveal(u.consumers.Disconnected())}, u.session.broker
 	resp.Consumers, resp.Advice = u.reveal(u.consumers.String()), a
-	a.Streams, a.Deleted = u.streams(a), u.deleted
 	reply := func(err error) {
 		if err = cmp.Or(searchErr, u.offsets.Err(), err); err != nil {
 			a.Incomplete = err.Error()
@@ -32,6 +31,7 @@ func (u *undeletion) advise(resp *protocol.UndeleteTopicResponse, searchErr erro
 		u.call.reply(resp)
 	}
 	if resp.Topic == u.request.Topic {
+		a.Streams, a.Deleted = u.streams(a), u.deleted
 		u.offsets.FindMissed(b, resp.Topic, func(missed []string) {
 			if searchErr != nil && u.reusesName() { // an unseen reader may commit for any of them
 				missed = u.offsets.Groups()

@@ -15,7 +15,7 @@ type UndeleteAdvice struct {
 	FormerReaders string
 	// Incomplete says why something may be missing, or is empty.
 	Incomplete string
-	// Streams has the Kafka Streams applications whose state depends on the replaced topic.
+	// Streams has the Kafka Streams applications whose state depends on another topic of the name.
 	Streams []StreamsApplication
 	Deleted id.Timestamp // when the topic was deleted
 }
@@ -27,7 +27,7 @@ const (
 	StreamsInput       = "input"
 )
 
-// StreamsApplication is a Kafka Streams application that has used a replaced topic.
+// StreamsApplication is a Kafka Streams application that has used another topic of a name.
 type StreamsApplication struct {
 	Group string
 	// Use is what the topic is to the application.

@@ -25,7 +25,7 @@ type Offsets struct {
 	topic  id.TopicID
 	groups map[string]groupOffsets
 	ends   []partitionEnd // by partition number; zero if unknown
-	// Streams has the applications whose state depends on the replaced topic, by group.
+	// Streams has the applications whose state depends on another topic of the name, by group.
 	Streams map[string]protocol.StreamsApplication
 	search
 }
@@ -48,11 +48,10 @@ func (o *Offsets) Read(b exchange.Broker, d *catalog.DeletedTopic, replaced id.T
 	o.topic, o.groups, o.ends = d.Topic.ID, map[string]groupOffsets{}, make([]partitionEnd, len(d.Topic.Partitions))
 	o.Streams = map[string]protocol.StreamsApplication{}
 	state := b.Catalog()
+	reused := state.NameReused(d, d.Topic.Name)
 	o.eachGroup(b, 0, func(g *groups.Group) {
-		if t := state.Topics.At(replaced); replaced != 0 && t != nil {
-			if app, depends := streamsApplication(state, g, t); depends {
-				o.Streams[g.Name] = app
-			}
+		if app, depends := streamsApplication(state, g, d.Topic.Name, replaced); depends && reused {
+			o.Streams[g.Name] = app
 		}
 		commits, reads := map[int32]id.Offset{}, len(g.Consumers(d.Topic.Name)) > 0
 		for _, c := range g.Commits {

@@ -41,10 +41,11 @@ func positionHolders(g *groups.Group, name id.Topic) []groups.Member {
 	return g.Consumers(name)
 }
 
-// streamsApplication describes a group, and reports whether its state depends on a topic that is about to
-// be replaced.
-func streamsApplication(state *catalog.State, g *groups.Group, t *catalog.Topic) (protocol.StreamsApplication, bool) {
-	app := protocol.StreamsApplication{Group: g.Name, Use: streamsUse(g, t.Name)}
+// streamsApplication describes a group, and reports whether its state depends on another topic of a name.
+// replaced is that topic, or 0 if it is no longer live.
+func streamsApplication(state *catalog.State, g *groups.Group, name id.Topic,
+	replaced id.TopicID) (protocol.StreamsApplication, bool) {
+	app := protocol.StreamsApplication{Group: g.Name, Use: streamsUse(g, name)}
 	switch app.Use {
 	case "":
 		return app, false
@@ -58,6 +59,10 @@ func streamsApplication(state *catalog.State, g *groups.Group, t *catalog.Topic)
 		slices.Sort(app.Inputs)
 		app.Inputs = slices.Compact(app.Inputs)
 		return app, true
+	}
+	t := state.Topics.At(replaced)
+	if replaced == 0 || t == nil {
+		return app, false
 	}
 	app.Processed = make([]id.Offset, len(t.Partitions))
 	for _, c := range g.Commits {

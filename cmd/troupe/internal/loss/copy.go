@@ -30,7 +30,8 @@ func (c Copy) Choices() []Remedy {
 	for _, app := range c.Advice.Streams {
 		if app.Use == protocol.StreamsInput {
 			choices = append(choices, c.remainder(app,
-				"Unless it reads the topic as a table, or another consumer needs those records, copy only the rest instead"))
+				"Unless you rewind it, it reads the topic as a table, or another consumer needs those records, "+
+					"copy only the rest instead"))
 		} else if len(app.Group) > len(owner.Group) { // one application's ID can be a prefix of another's
 			owner = app
 		}
@@ -39,7 +40,7 @@ func (c Copy) Choices() []Remedy {
 	case protocol.StreamsChangelog:
 		return c.changelog(owner)
 	case protocol.StreamsRepartition:
-		return []Remedy{c.remainder(owner, "Copy only the rest")}
+		return []Remedy{c.remainder(owner, "If you rewind it, copy nothing. Otherwise copy only the rest")}
 	}
 	return choices
 }
@@ -47,7 +48,8 @@ func (c Copy) Choices() []Remedy {
 // remainder copies the records that an application has not processed.
 func (c Copy) remainder(app protocol.StreamsApplication, action string) Remedy {
 	r := Remedy{Group: app.Group, Text: fmt.Sprintf(
-		"The Kafka Streams application %q has processed some of its records, and would count copies again. %s",
+		"The Kafka Streams application %q has processed some of its records, and would count copies again. "+
+			"First undelete any of its changelogs, which tells you whether to rewind it. %s",
 		app.Group, action)}
 	if len(app.Processed) == 0 {
 		r.Text += ": each partition from the offset that `troupe group describe` shows."
@@ -61,17 +63,23 @@ func (c Copy) remainder(app protocol.StreamsApplication, action string) Remedy {
 // from before the deletion.
 func (c Copy) changelog(app protocol.StreamsApplication) []Remedy {
 	c.SameCount = true // a changelog's partition is its task's number
-	deleted := time.UnixMilli(int64(c.Advice.Deleted)).UTC().Format(time.RFC3339Nano)
 	kept := Remedy{Group: app.Group, Commands: []string{c.pipeline(nil)}, Text: fmt.Sprintf(
 		"It is a changelog of the Kafka Streams application %q. Only if that has kept its state since the deletion, "+
 			"so that its results were right, copy the records over:", app.Group)}
-	lost := Remedy{Group: app.Group, Text: "If it went on from empty state, a copy would overwrite good values. " +
-		"Copy nothing, and rewind its input topics to " + deleted + ". That is exact only if it lost all state, had " +
+	const lost = "If it went on from empty state, a copy would overwrite good values, so copy nothing."
+	return []Remedy{kept, rewind(lost, app, c.Advice.Deleted, c.Connection)}
+}
+
+// rewind makes an application process its input since a deletion again.
+func rewind(reason string, app protocol.StreamsApplication, deleted id.Timestamp, connection string) Remedy {
+	at := time.UnixMilli(int64(deleted)).UTC().Format(time.RFC3339Nano)
+	r := Remedy{Group: app.Group, Text: reason + " Rewind its input topics to " + at + ", after you have undeleted " +
+		"and fully copied any that were deleted too. That is exact only if all its stores return to that time, it had " +
 		"no lag then, and its records have current timestamps; otherwise use kafka-streams-application-reset."}
 	for _, topic := range app.Inputs {
-		lost.Commands = append(lost.Commands, resetCommand(app.Group, "--topic "+topic+" --to "+deleted+c.Connection))
+		r.Commands = append(r.Commands, resetCommand(app.Group, "--topic "+topic+" --to "+at+connection))
 	}
-	return []Remedy{kept, lost}
+	return r
 }
 
 // pipeline copies each partition from its offset in from, or everything if that is nil.

@@ -46,6 +46,13 @@ func Remedies(done *protocol.UndeleteTopicResponse, former, connection string) (
 		add(protocol.GroupReset{Group: group}, former, "can skip the first records of a new topic named "+former+". "+
 			"If it stays with that name, stop it once the topic exists, and run this")
 	}
+	for _, app := range a.Streams {
+		if app.Use == protocol.StreamsChangelog && done.Replaced == "" { // otherwise see Copy
+			reason := fmt.Sprintf("The Kafka Streams application %q may have written its newer state to another "+
+				"changelog of this name.", app.Group)
+			all = append(all, rewind(reason, app, a.Deleted, connection))
+		}
+	}
 	note := func(text, about string) {
 		if about != "" {
 			all = append(all, Remedy{Text: text + ": " + about + "."})
