@@ -31,8 +31,8 @@ type deletedTopics struct {
 	erasing bool  // this broker had doomed replicas then
 	waited  int   // measurements for which a short disk has waited for that
 
-	// restartOwed is set if the broker was readmitted below catalog.SafeDeletion, so that the catalog
-	// has not started the periods again.
+	// restartOwed is set if the broker was readmitted below catalog.SafeDeletion or with an
+	// unconfirmed clock, so that the catalog may not have started the periods again.
 	restartOwed, restarting bool
 }
 
@@ -41,6 +41,9 @@ type deletion struct {
 	command catalog.PurgeDeleted
 	seen    time.Duration
 	purging bool // the command is in flight
+	// restarted is set if this broker saw the period start again. It then ignores DeletedTopic.At,
+	// which may stem from the old clock of a restored machine.
+	restarted bool
 
 	empty      int32 // the partitions below have confirmed that they are empty
 	hasRecords bool
@@ -55,14 +58,26 @@ type markerFailures struct{ first, last time.Duration }
 
 // update follows a change of a topic in catalog.State.Deleted. was may be nil.
 func (t *deletedTopics) update(c *catalogActor, topic id.TopicID, was *catalog.DeletedTopic) {
-	switch d := c.state.Deleted.At(topic); {
-	case d == nil:
+	if d := c.state.Deleted.At(topic); d == nil {
 		delete(t.watched, topic)
-	case was == nil || was.Version != d.Version || was.At != d.At:
-		w := &deletion{command: d.Purge(), seen: c.seams.Clock.Now().Elapsed, failures: map[int32]markerFailures{}}
+	} else if w := newDeletion(was, d, c.seams.Clock.Now().Elapsed); w != nil {
 		t.watched[topic] = w
 		w.checkEmpty(c)
 	}
+}
+
+// newDeletion returns the state for a period that starts with the change from was to d, or nil if none does.
+func newDeletion(was, d *catalog.DeletedTopic, now time.Duration) *deletion {
+	same := was != nil && was.Version == d.Version
+	if same && was.At == d.At && was.Restarted == d.Restarted {
+		return nil
+	}
+	return &deletion{command: d.Purge(), seen: now, restarted: same, failures: map[int32]markerFailures{}}
+}
+
+// expired reports whether the period that began at a time has passed. trusted allows the wall clock.
+func (w *deletion) expired(at id.Timestamp, period time.Duration, now partitions.Moment, trusted bool) bool {
+	return now.Elapsed-w.seen >= period || trusted && !w.restarted && int64(now.Time-at) >= period.Milliseconds()
 }
 
 // round runs after each measurement of the disk, which also happens in a broker without peers.
@@ -76,7 +91,7 @@ func (t *deletedTopics) round(c *catalogActor, m diskMeasured) {
 	if len(t.watched) == 0 || c.halting != nil || c.broken != nil || c.state != c.routing.latest.Load() {
 		return
 	}
-	if t.restartOwed && !t.restarting && c.state.Level >= catalog.SafeDeletion {
+	if t.restartOwed && !t.restarting && c.state.Level >= catalog.SafeDeletion && c.clocks.agrees() {
 		t.restarting = true
 		c.propose(catalog.RestartDeleted{At: c.seams.Clock.Now().Time}, t)
 	}
@@ -90,7 +105,7 @@ func (t *deletedTopics) round(c *catalogActor, m diskMeasured) {
 	now, period := c.seams.Clock.Now(), c.state.DeletedRetention()
 	for topic, d := range c.state.Deleted.All() {
 		w := t.watched[topic]
-		if now.Elapsed-w.seen >= period || agreed && !t.restartOwed && int64(now.Time-d.At) >= period.Milliseconds() {
+		if w.expired(d.At, period, now, agreed && !t.restartOwed) {
 			w.purge(c, catalog.DeletedTopicRetention+" has passed")
 		}
 		w.checkEmpty(c)

@@ -104,7 +104,7 @@ type rejoining struct {
 	restart  func(error) // Options.Restart
 
 	proposing bool
-	restarts  bool        // the proposal includes catalog.RestartDeleted
+	restarts  bool        // the proposal includes catalog.RestartDeleted, from a confirmed clock
 	skipped   bool        // step 1 is complete
 	finishing atomic.Bool // the job of step 3 is queued or running
 }
@@ -163,7 +163,7 @@ func (r *rejoining) propose(c *catalogActor) {
 	if c.state.Level < catalog.Integrity {
 		command = catalog.ReserveProducers{Count: catalog.MaxReserveAtOnce}
 	}
-	r.restarts = c.state.Level >= catalog.SafeDeletion
+	r.restarts = c.state.Level >= catalog.SafeDeletion && c.clocks.agrees()
 	c.proposeAt(partitions.NoExpectation, r, command, c.restartDeleted(c.state.Level)...)
 }
 
