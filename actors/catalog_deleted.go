@@ -1,6 +1,7 @@
 package actors
 
 import (
+	"cmp"
 	"slices"
 	"time"
 
@@ -44,6 +45,7 @@ type deletion struct {
 	// restarted is set if this broker saw the period start again. It then ignores DeletedTopic.At,
 	// which may stem from the old clock of a restored machine.
 	restarted bool
+	expiredAt id.Offset // the catalog's version when this leader first saw the period end, or 0
 
 	empty      int32 // the partitions below have confirmed that they are empty
 	hasRecords bool
@@ -99,6 +101,9 @@ func (t *deletedTopics) round(c *catalogActor, m diskMeasured) {
 		t.freeDisk(c, room)
 	}
 	if !c.own.leading() {
+		for _, w := range t.watched { // any order: they are independent
+			w.expiredAt = 0
+		}
 		return
 	}
 	agreed := c.clocks.agrees() // first, so that it cannot vouch for a reading from before a correction
@@ -106,7 +111,7 @@ func (t *deletedTopics) round(c *catalogActor, m diskMeasured) {
 	for topic, d := range c.state.Deleted.All() {
 		w := t.watched[topic]
 		if w.expired(d.At, period, now, agreed && !t.restartOwed) {
-			w.purge(c, catalog.DeletedTopicRetention+" has passed")
+			w.purgeAt(c, w.expectedEnd(c.state.Version), catalog.DeletedTopicRetention+" has passed")
 		}
 		w.checkEmpty(c)
 	}
@@ -172,7 +177,21 @@ func (t *deletedTopics) purgeAll(c *catalogActor, all []*catalog.DeletedTopic, r
 	}
 }
 
+// expectedEnd returns the precondition for the purge of an expired topic. After a restore, a leader's first
+// proposal is preceded by catalog.RestartDeleted (see afterTermSkip), and must then fail. Once the catalog has
+// advanced there is no precondition, so that other commands cannot delay the purge forever.
+func (w *deletion) expectedEnd(version id.Offset) id.Offset {
+	if w.expiredAt = cmp.Or(w.expiredAt, version); version > w.expiredAt {
+		return partitions.NoExpectation
+	}
+	return version
+}
+
 func (w *deletion) purge(c *catalogActor, reason string) {
+	w.purgeAt(c, partitions.NoExpectation, reason)
+}
+
+func (w *deletion) purgeAt(c *catalogActor, end id.Offset, reason string) {
 	if w.purging {
 		return
 	}
@@ -181,7 +200,7 @@ func (w *deletion) purge(c *catalogActor, reason string) {
 	if c.state.Level >= catalog.SafeDeletion {
 		command.Reason, reason = reason, ""
 	}
-	c.propose(command, purgeDeletedProposal{w, reason})
+	c.proposeAt(end, purgeDeletedProposal{w, reason}, command)
 }
 
 type purgeDeletedProposal struct {

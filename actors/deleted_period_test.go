@@ -27,3 +27,12 @@ func TestPeriodRestartsDespiteAnOldClock(t *testing.T) {
 		}
 	}
 }
+
+func TestExpiryIsConditionalUntilTheCatalogAdvances(t *testing.T) {
+	var w deletion
+	for _, c := range []struct{ version, want id.Offset }{{7, 7}, {7, 7}, {8, partitions.NoExpectation}} {
+		if got := w.expectedEnd(c.version); got != c.want {
+			t.Errorf("at version %d: got %d, want %d", c.version, got, c.want)
+		}
+	}
+}
