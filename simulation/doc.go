@@ -118,7 +118,8 @@
 // leaders.
 //
 // Some runs then have a last phase with checkers of its own, in which disks go back to snapshots
-// (rollback.go). exemptions.go limits what the other faults excuse.
+// (rollback.go), or losses exceed what the cluster can survive (disaster.go). exemptions.go limits
+// what the other faults excuse.
 //
 // Start reading at run.go (the phases of a run), then broker.go and cluster.go (what is replaced),
 // scheduler.go (how the order of steps is drawn), disk.go and volume.go (what a crash loses;

@@ -93,6 +93,7 @@ const (
 	FaultRollback
 	FaultRestore
 	FaultTornDamage
+	FaultDisaster
 	faultKinds
 
 	firstOfSeveral = FaultSlowFrame
@@ -186,6 +187,7 @@ var faultTable = [faultKinds]struct{ name, meaning string }{
 	FaultRollback:   {"rollback", "a broker is restored from a snapshot of its disk"},
 	FaultRestore:    {"restore", "all brokers are restored from snapshots of different moments"},
 	FaultTornDamage: {"torn-damage", "a replica loses durable entries to damage that looks like a torn write"},
+	FaultDisaster:   {"disaster", "brokers, files and disk space are lost, whether or not the cluster can spare them"},
 }
 
 // String returns the fault's name.

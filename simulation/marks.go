@@ -175,6 +175,10 @@ const (
 	MarkPurgedSooner  // or for another reason
 	MarkTopicRenamed  // a topic was undeleted under another name
 	MarkTopicReplaced // a live topic gave its name to an undeleted one
+
+	MarkDisasterSurvived // a partition with a damaged replica has served after a disaster
+	MarkDisasterOffline  // one without an intact majority has not, and status said why
+	MarkDisasterFull     // a small disk has kept one from accepting writes
 	markKinds
 
 	firstMarkOfSeveral = MarkInstalled
@@ -212,6 +216,7 @@ var markNames = [markKinds]string{
 	"diverged",
 	"moved-for-space",
 	"undeleted", "purged-expired", "purged-sooner", "topic-renamed", "topic-replaced",
+	"disaster-survived", "disaster-offline", "disaster-full",
 }
 
 // String returns the mark's name.

@@ -190,6 +190,7 @@ var families = []struct {
 	{plantedInGroups, "an omitted instance id means none"},
 	{plantedInKafka, "Metadata names a dead leader that is missing from its list of brokers"},
 	{plantedInRollbacks, "a follower does not compare its log with its leader's"},
+	{plantedInDisasters, "a quarantined replica hides its damage from a fetch"},
 	{plantedInReplicas, "a quorum is the leader's own disk"},
 }
 

@@ -30,6 +30,7 @@ type rollback struct {
 	together bool
 	// readmitted has the marker that `troupe cluster readmit` leaves in a data directory.
 	readmitted map[*Broker]actors.Readmission
+	wrapDisk   func(*forkDisk) actors.Disk // may be nil
 }
 
 const (
@@ -48,16 +49,20 @@ func (w *World) testRollback() {
 	if w.over() || !chance(random, rollbackPercent) || !w.mayRollBack() || !w.plan.strike(kind, "in the last phase") {
 		return
 	}
-	x := &rollback{
-		world: w, random: random, brokers: w.cluster.present(), readmitted: map[*Broker]actors.Readmission{},
-		together: kind == FaultRestore && chance(random, 40), tiered: w.operator.catalog().TierBucket() != "",
-	}
-	random.Shuffle(len(x.brokers), func(i, j int) { x.brokers[i], x.brokers[j] = x.brokers[j], x.brokers[i] })
-	x.load, x.logs, x.deleted = newRollbackLoad(x), newForkChecker(x), &rollbackDeletions{phase: x, world: w}
+	together := kind == FaultRestore && chance(random, 40)
+	x := newRollback(w, random)
+	x.together, x.tiered = together, w.operator.catalog().TierBucket() != ""
 	w.trace.event("run", "rollback", "%s", kind.Meaning())
 	if x.setUp() && x.inject(kind) && x.recover() && x.takeOver() {
 		x.failOver()
 	}
+}
+
+func newRollback(w *World, random *rand.Rand) *rollback {
+	x := &rollback{world: w, random: random, brokers: w.cluster.present(), readmitted: map[*Broker]actors.Readmission{}}
+	random.Shuffle(len(x.brokers), func(i, j int) { x.brokers[i], x.brokers[j] = x.brokers[j], x.brokers[i] })
+	x.load, x.logs, x.deleted = newRollbackLoad(x), newForkChecker(x), &rollbackDeletions{phase: x, world: w}
+	return x
 }
 
 // mayRollBack reports whether the cluster has all its brokers and replicas.
@@ -102,6 +107,9 @@ func (x *rollback) converged() bool { return x.load.waiting() == "" && x.logs.be
 func (x *rollback) adapt(b *Broker, o *actors.Options) {
 	disk := x.logs.attach(b)
 	o.Seams.Disk, o.Watch = disk, disk.watch
+	if x.wrapDisk != nil {
+		o.Seams.Disk = x.wrapDisk(disk)
+	}
 	o.Limits.CancelAfter, o.Limits.ReplaceAfter = 0, 0 // the defaults
 	o.Readmission, o.Rejoined = x.readmitted[b], func() { delete(x.readmitted, b) }
 	instance := b.instance

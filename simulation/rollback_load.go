@@ -311,7 +311,7 @@ func (l *rollbackLoad) read(t *rollbackTopic, wanted []*ackedBatch) {
 			}
 			if len(left) == len(wanted) {
 				l.world.violate(oracle.NewViolation("lost-write",
-					"%v lacks the record that it acknowledged at offset %d, and the rollback does not explain that",
+					"%v lacks the record that it acknowledged at offset %d, and no loss of a disk explains that",
 					t.partition, left[0].base))
 			}
 			l.read(t, left)
@@ -325,7 +325,7 @@ var errNoRecordsYet = errors.New("the fetch returned no records, although it is 
 // returns nothing if a download from the bucket takes too long, and a consumer then repeats it.
 func inconclusive(a *partitions.FetchAnswer, offset id.Offset) error {
 	switch {
-	case errors.Is(a.Err, partitions.ErrOffsetOutOfRange):
+	case errors.Is(a.Err, partitions.ErrOffsetOutOfRange) && !errors.Is(a.Err, partitions.ErrDamaged):
 		return nil
 	case a.Err == nil && len(a.Batches) == 0 && a.Skip == 0 && offset < a.HighWatermark:
 		return errNoRecordsYet

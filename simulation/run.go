@@ -200,6 +200,7 @@ func (w *World) runPhases(length time.Duration) {
 	w.scheduler.Run(w.scheduler.Now()+length, w.over)
 	w.settle(admin)
 	w.testRollback()
+	w.testDisaster()
 }
 
 // settle ends the load and the faults, and checks that the cluster recovers and has kept its

@@ -22,7 +22,7 @@ type World struct {
 	root          string    // the directory of the real files; empty for the working directory
 	host          *host     // nil unless the clients run outside the scheduler
 	long          *longRun  // nil in a short run
-	rollback      *rollback // nil until that phase begins
+	rollback      *rollback // nil until a rollback or a disaster begins
 	options       Options
 	trace         *Trace
 	names         *names

@@ -1,0 +1,108 @@
+package simulation
+
+import (
+	"fmt"
+	"time"
+
+	"troupe/actors"
+	"troupe/partitions/catalog"
+	"troupe/partitions/id"
+)
+
+// disaster is the last phase of the runs without a rollback. It injects losses without asking whether
+// the cluster can survive them (disaster_faults.go), and then judges the outcome by what they have hit:
+//
+//	load ──► load, moves and losses ──► transient faults end ──► judge replicas ──► write ──► read
+//
+// A partition with an intact majority must recover, and for any other, status must say why it does not
+// (disaster_checker.go). No partition may serve a wrong or deleted record, or skip one (disaster_load.go).
+// Lost brokers stay lost, and small disks stay small.
+type disaster struct {
+	*rollback // restarts the brokers without the earlier checkers, which need a surviving history
+	topics    []*disasterTopic
+	before    *catalog.State // before the first loss
+
+	lost    map[id.Node]*Broker         // dead for good, or wiped
+	damaged map[id.Replica]id.Partition // ever, even if repaired since
+	sizes   map[*Broker]int64           // the bytes of logs that fit on a small disk
+}
+
+const (
+	disasterWarmUp = time.Second
+	disasterTime   = 4 * time.Second
+)
+
+// testDisaster runs the phase, if the seed has it.
+func (w *World) testDisaster() {
+	if w.over() || w.rollback != nil || !w.mayRollBack() || !w.plan.strike(FaultDisaster, "in the last phase") {
+		return
+	}
+	x := &disaster{
+		rollback: newRollback(w, w.streams.Named("disaster")),
+		lost:     map[id.Node]*Broker{}, damaged: map[id.Replica]id.Partition{}, sizes: map[*Broker]int64{},
+	}
+	w.trace.event("run", "disaster", "%s", FaultDisaster.Meaning())
+	x.wrapDisk = func(d *forkDisk) actors.Disk { return smallDisk{d, x.sizes} }
+	if x.prepare() && x.strike() {
+		x.judge()
+	}
+}
+
+func (x *disaster) prepare() bool {
+	if !x.setUp() {
+		return false
+	}
+	balancing := fmt.Sprint(chance(x.random, 50))
+	x.world.trace.event("operator", "balancing", "%s", balancing)
+	command := catalog.AlterSettings{Scope: catalog.ScopeCluster, Set: map[string]string{catalog.AutoBalanceEnable: balancing}}
+	x.load.call("change a setting in", catalog.Partition(), func(r *actors.Router, accept func(error) bool) {
+		r.AlterSettings(command, func(err error) { accept(err) })
+	})
+	for n, replicas := range []int{1, 3, 3, maxReplicas(min(len(x.brokers), catalog.MaxReplicas))} {
+		x.createTopic(fmt.Sprintf("exposed-%d", n), replicas)
+	}
+	if !x.reach("disaster setup", x.converged) {
+		return false
+	}
+	x.before, x.load.running = x.world.operator.catalog(), true
+	for _, t := range x.topics {
+		t.operate()
+	}
+	return x.run(disasterWarmUp)
+}
+
+// strike injects the losses, ends the other faults, and leaves time for transient problems to pass.
+func (x *disaster) strike() bool {
+	w := x.world
+	x.trouble()
+	if chance(x.random, 40) {
+		x.shrinkDisks()
+	}
+	faults := []func(*Broker){x.corrupt, x.corrupt, x.corrupt, x.corruptJournal, x.loseBroker, x.move, x.drain}
+	for range between(x.random, 1, 8) {
+		b, fault := x.brokers[x.random.IntN(len(x.brokers))], faults[x.random.IntN(len(faults))]
+		x.within(disasterTime, func() { fault(b) })
+	}
+	if !x.run(disasterTime + time.Second) {
+		return false
+	}
+	w.injecting, x.load.running = false, false
+	w.trace.event("run", "settle", "no more faults are injected")
+	w.cluster.Heal()
+	return x.run(settleTime)
+}
+
+func (x *disaster) judge() {
+	x.world.hooks.describe = hook[func() string]{func() string { return "; " + x.unexplained() }}
+	explained := func() bool { return x.unexplained() == "" }
+	if !x.reach("recovery after a disaster", explained) {
+		return
+	}
+	for _, t := range x.topics {
+		t.probe()
+	}
+	// Even the partitions that need not serve get time to respond.
+	if x.run(commandTimeout) && x.reach("service after a disaster", explained) {
+		x.countOutcomes()
+	}
+}

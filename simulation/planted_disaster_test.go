@@ -1,0 +1,24 @@
+package simulation
+
+var plantedInDisasters = []bug{
+	{
+		name:    "status omits partitions without a leader",
+		changes: []change{{"actors/node.go", `none := n.leaderless(); none != ""`, `none := n.leaderless(); false`}},
+		found:   []string{"not-live"},
+		nodes:   "3", length: "1ms", faults: "disaster,dark",
+	},
+	{
+		name:    "status omits a full disk",
+		changes: []change{{"actors/node.go", `full := n.Full(); full != ""`, `full := n.Full(); false`}},
+		found:   []string{"not-live"},
+		nodes:   "3", length: "1ms", faults: "disaster,disk-full",
+	},
+	{
+		name: "a quarantined replica hides its damage from a fetch",
+		changes: []change{
+			{"partitions/quarantine.go", "q.bounds.FetchAnswer(f.Request, q.Err())", "q.bounds.FetchAnswer(f.Request, nil)"},
+		},
+		found: []string{"lost-write"},
+		nodes: "3", length: "1ms", faults: "disaster,cut-file",
+	},
+}
