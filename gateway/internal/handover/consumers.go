@@ -154,7 +154,7 @@ func (c *Consumers) findReaders(b exchange.Broker, name Name, done func()) {
 		history int64
 		err     error
 	}
-	asked := b.Now().Time // so that a slow response does not look like a restart
+	sent := b.Now().Time // so that a slow response does not look like a restart
 	f := &fanout.Batch[id.Node, report]{
 		Window: 1,
 		Send: func(node id.Node, done func(report)) {
@@ -163,7 +163,7 @@ func (c *Consumers) findReaders(b exchange.Broker, name Name, done func()) {
 			query(b, node, q, list, func(err error) { done(report{list.Clients, list.HistoryMillis, err}) })
 		},
 		Collect: func(node id.Node, r report) {
-			c.err, c.started[node] = cmp.Or(c.err, r.err), asked-id.Timestamp(r.history)
+			c.err, c.started[node] = cmp.Or(c.err, r.err), sent-id.Timestamp(r.history)
 			for _, reader := range r.clients {
 				who, age := client{reader.ClientID, reader.Address}, time.Duration(reader.ClosedMillis)*time.Millisecond
 				if reader.Connections > 0 {
