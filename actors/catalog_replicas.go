@@ -18,6 +18,13 @@ type hostedReplica struct {
 	assignment id.Offset
 	settled    bool
 	leaving    bool
+	created    bool // it was not on the disk when it was started
+}
+
+// isGhost reports whether the replica stems from an outdated catalog, and is empty. After a restart, a broker
+// can create a replica of a purged topic that it has already reported as erased, so that it is not doomed again.
+func (h *hostedReplica) isGhost(s *catalog.State) bool {
+	return h.created && h.address.appendedBytes.Load() == 0 && s.StoredTopic(h.address.partition.Topic) == nil
 }
 
 // reconcile makes this broker's replicas match the newest state. It visits only the topics that
@@ -182,7 +189,10 @@ func (c *catalogActor) startReplica(t *catalog.Topic, number int32, replica id.R
 		address: newAddress(c.shared, c.node, at, replica), founders: a.Founders, newStateMachine: stateMachineOf(t.ID, &c.limits),
 		settings: t.Effective(), assignment: assignmentOf(a), limits: c.replicaLimits, survivor: a.Inherits(replica), create: true,
 	}
-	c.hosted[replica] = &hostedReplica{address: p.address, settings: p.settings, assignment: a.Version}
+	c.hosted[replica] = &hostedReplica{
+		address: p.address, settings: p.settings, assignment: a.Version,
+		created: p.survivor == 0 && !c.seams.Disk.Registered(replica),
+	}
 	p.address.deleted.Store(c.state.Deleted.At(t.ID) != nil)
 	c.routes.set(at, p.address)
 	c.send(c.node, spawnRequest{partition: newPartition(c.shared, p, c.self)})
@@ -212,7 +222,7 @@ func (c *catalogActor) configure(t *hostedReplica, topic *catalog.Topic, number 
 }
 
 // stopReplica stops a replica that no longer belongs here. Its files are deleted only if the
-// catalog has doomed this exact replica. An abandoned one is left to eraseDoomed.
+// catalog has doomed this exact replica, or if it is a ghost. An abandoned one is left to eraseDoomed.
 func (c *catalogActor) stopReplica(replica id.Replica) {
 	t := c.hosted[replica]
 	if replica >= c.state.NextReplica {
@@ -224,7 +234,7 @@ func (c *catalogActor) stopReplica(replica id.Replica) {
 	t.leaving = true
 	c.routes.unset(t.address)
 	_, doomed := slices.BinarySearchFunc(c.state.Doomed, replica, func(d catalog.Doomed, r id.Replica) int { return cmp.Compare(d.Replica, r) })
-	remove := doomed && !isAbandoned(c.state, t.address.partition, replica)
+	remove := (doomed || t.isGhost(c.state)) && !isAbandoned(c.state, t.address.partition, replica)
 	c.send(c.node, leaveRequest{address: t.address, leave: leave{remove: remove}})
 	c.complete(t.address.partition.Topic)
 	if t.address == c.own {

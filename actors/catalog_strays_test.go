@@ -61,3 +61,18 @@ func TestStraysAreShown(t *testing.T) {
 		t.Fatalf("a catalog that was never recovered: %q", p)
 	}
 }
+
+func TestOnlyANewAndEmptyReplicaOfAPurgedTopicIsAGhost(t *testing.T) {
+	machine := catalog.NewStateMachine()
+	machine.Apply(0, catalog.Batch(catalog.Bootstrap{Cluster: 0xc, Node: 7}, 1))
+	for _, c := range []struct {
+		topic         id.TopicID
+		bytes         int64
+		created, want bool
+	}{{99, 0, true, true}, {99, 1, true, false}, {99, 0, false, false}, {catalog.TopicID, 0, true, false}} {
+		h := &hostedReplica{address: &address{partition: id.Partition{Topic: c.topic}}, created: c.created}
+		if h.address.appendedBytes.Store(c.bytes); h.isGhost(machine.State()) != c.want {
+			t.Errorf("%+v: got %t", c, !c.want)
+		}
+	}
+}
