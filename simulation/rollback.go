@@ -193,7 +193,11 @@ func (x *rollback) recover() bool {
 	w.cluster.Heal()
 	x.load.stop()
 	if x.together && len(x.logs.moved) > 0 {
-		for end := w.scheduler.Now() + restoreWait; w.scheduler.Now() < end && !x.converged() && !w.over(); {
+		end := w.scheduler.Now() + restoreWait
+		if x.logs.moved[catalog.Partition()] { // the others begin to wait when it has a leader
+			end += restoreWait
+		}
+		for w.scheduler.Now() < end && !x.converged() && !w.over() {
 			x.run(time.Second)
 		}
 	}

@@ -80,7 +80,9 @@ func (c *tieringChecker) whyUnfinished() string {
 				return fmt.Sprintf("%v %s (log start %d, %+v, settings %v)", p, why, h.start, h.tiered().State, t.Settings)
 			}
 			listed := h.tiered().keys(p)
-			orphans = slices.DeleteFunc(orphans, func(key string) bool { return slices.Contains(listed, key) })
+			orphans = slices.DeleteFunc(orphans, func(key string) bool {
+				return slices.Contains(listed, key) || c.predatesOwner(p, key)
+			})
 		}
 	}
 	if len(orphans) > 0 {
@@ -105,6 +107,13 @@ func (c *tieringChecker) mayBeBehindBucket() bool {
 		}
 	}
 	return false
+}
+
+// predatesOwner reports whether a segment was uploaded before the upgrade that gave the bucket an owner.
+// No leader can prove that it is this cluster's, so only the operator may delete it.
+func (c *tieringChecker) predatesOwner(p id.Partition, key string) bool {
+	name, manifest, ok := tierLocation(p).ParseKey(key)
+	return ok && !manifest && name.Owner() == 0 && c.catalog.Ownership.Last().Owner > 0
 }
 
 // outlivedPurge reports whether an object appeared after its deleted topic's prefix was empty, and the
