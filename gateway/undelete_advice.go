@@ -32,6 +32,7 @@ func (u *undeletion) advise(resp *protocol.UndeleteTopicResponse, searchErr erro
 	}
 	if resp.Topic == u.request.Topic {
 		a.Streams, a.Deleted = u.streams(a), u.deleted
+		a.Queues, a.Newer = u.resets(a, u.queues, u.offsets.Ends), u.newer
 		u.offsets.FindMissed(b, resp.Topic, func(missed []string) {
 			if searchErr != nil && u.reusesName() { // an unseen reader may commit for any of them
 				missed = u.offsets.Groups()

@@ -30,11 +30,12 @@ type undeletion struct {
 	request *protocol.UndeleteTopicRequest
 	broker  exchange.Undeleter
 
-	command   catalog.UndeleteTopic
-	names     []handover.Name
-	consumers handover.Consumers
-	offsets   handover.Offsets
-	deleted   id.Timestamp
+	command       catalog.UndeleteTopic
+	names         []handover.Name
+	consumers     handover.Consumers
+	offsets       handover.Offsets
+	deleted       id.Timestamp
+	queues, newer []string // see protocol.UndeleteAdvice
 }
 
 func (s *Session) undeleteTopic(c call, r *protocol.UndeleteTopicRequest, seen exchange.CatalogView) {
@@ -61,6 +62,7 @@ func (u *undeletion) plan(state *catalog.State, d *catalog.DeletedTopic) error {
 	r, limits := u.request, &u.session.limits
 	name := cmp.Or(id.Topic(r.NewName), d.Topic.Name)
 	u.command = catalog.UndeleteTopic{Topic: d.Topic.ID, Name: name, AllowNewReaders: r.AllowNewReaders}
+	u.newer = handover.NewerDeleted(state, d)
 	if reused := state.NameReused(d, name); reused || name != d.Topic.Name {
 		u.names = append(u.names, handover.Name{Name: name, To: d.Topic.ID, Reused: reused})
 	}
@@ -115,6 +117,7 @@ func (u *undeletion) applied(t *catalog.Topic, err error) {
 	resp := &protocol.UndeleteTopicResponse{
 		Topic: string(t.Name), TopicID: t.ID, Catalog: s.broker.Catalog().Version, Replaced: string(u.command.KeepAs),
 	}
+	u.queues = handover.QueuesLeftBehind(s.broker.Catalog(), u.command.Replace, t.ID) // before their workers follow
 	if len(u.names) == 0 && len(u.offsets.Groups()) == 0 {
 		u.advise(resp, nil)
 		return

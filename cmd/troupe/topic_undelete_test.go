@@ -139,3 +139,29 @@ func TestDecommissionKeepsOrNamesDeletedTopics(t *testing.T) {
 	c.run("", "cluster decommission --purge-deleted --output json "+members[3].Node, cli.ExitOK,
 		`"purged_topics": [ { "topic": "lost"`, "purged deleted topic lost")
 }
+
+func TestTopicUndeleteNamesWhatStaysWithOtherTopics(t *testing.T) {
+	testenv.Long(t)
+	t.Parallel()
+	c := transactionTest{t, startBroker(t).Gateway}
+	for n, record := range []string{"a:old\n", "b:second\n", "c:third\n"} {
+		if n > 0 {
+			c.run("", "topic delete jobs", cli.ExitOK)
+		}
+		c.run("", "topic create jobs --partitions 1 --set cleanup.policy=compact", cli.ExitOK)
+		c.run(record, "produce jobs --key-delimiter :", cli.ExitOK)
+	}
+	c.run("", "topic delete-key jobs c --dry-run", cli.ExitOK, "may still have the key")
+	c.run("", "queue create mail --topic jobs --from end", cli.ExitOK)
+	printed := []string{
+		"queue alter mail --add-topic jobs", "queue reset mail --topic jobs -p 0 --to 1",
+		"topic undelete jobs --id t17 --as jobs-replaced-t17",
+	}
+	c.run("", "topic undelete jobs --id t16 --replace", cli.ExitOK, printed...)
+	c.run("d:late\n", "produce jobs --key-delimiter :", cli.ExitOK)
+	for _, line := range printed {
+		c.run("", line, cli.ExitOK)
+	}
+	c.run("", "queue list", cli.ExitOK, "mail jobs,jobs-replaced-t18 1 ")
+	c.prints("consume jobs-replaced-t17 --until end", "second\n")
+}

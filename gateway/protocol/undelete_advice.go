@@ -18,6 +18,10 @@ type UndeleteAdvice struct {
 	// Streams has the Kafka Streams applications whose state depends on another topic of the name.
 	Streams []StreamsApplication
 	Deleted id.Timestamp // when the topic was deleted
+	// Queues has those that read the replaced topic and not this one, with its ends before the change.
+	Queues []GroupReset
+	// Newer has the IDs, as text, of later topics of the name that are deleted too.
+	Newer []string
 }
 
 // Values of StreamsApplication.Use.
@@ -53,6 +57,7 @@ func (m *UndeleteAdvice) layout() []field {
 		textField("disconnected", &m.Disconnected), textsField("former_groups", &m.FormerGroups, maxResponseItems),
 		textField("former_readers", &m.FormerReaders), textField("incomplete", &m.Incomplete),
 		listField("streams", &m.Streams, maxResponseItems), intField("deleted", &m.Deleted, 0),
+		listField("queues", &m.Queues, maxResponseItems), textsField("newer", &m.Newer, maxResponseItems),
 	}
 }
 

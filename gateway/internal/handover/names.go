@@ -1,6 +1,7 @@
 package handover
 
 import (
+	"slices"
 	"strings"
 
 	"troupe/partitions/catalog"
@@ -26,3 +27,23 @@ func ReplacedName(t *catalog.Topic) id.Topic {
 func replacedSuffix(t *catalog.Topic) string { return "-replaced-" + t.ID.String() }
 
 func wasReplaced(t *catalog.Topic) bool { return strings.HasSuffix(string(t.Name), replacedSuffix(t)) }
+
+// QueuesLeftBehind returns the queues that read a replaced topic, and not the one that has taken its name.
+func QueuesLeftBehind(state *catalog.State, replaced, undeleted id.TopicID) (names []string) {
+	for _, name := range state.QueuesOf(replaced) {
+		if !state.Queue(name).Internal() && !slices.Contains(state.QueuesOf(undeleted), name) {
+			names = append(names, name)
+		}
+	}
+	return names
+}
+
+// NewerDeleted returns the IDs of the deleted topics that have had a name after the given one.
+func NewerDeleted(state *catalog.State, d *catalog.DeletedTopic) (ids []string) {
+	for other := range state.Deleted.Values() {
+		if other.Topic.Name == d.Topic.Name && other.Version > d.Version {
+			ids = append(ids, other.Topic.ID.String())
+		}
+	}
+	return ids
+}

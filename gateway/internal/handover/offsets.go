@@ -64,14 +64,16 @@ func (o *Offsets) Read(b exchange.Broker, d *catalog.DeletedTopic, replaced id.T
 			stopped := g.Epoch > 0 && g.Emptied >= d.At-clockSkewMillis
 			o.groups[g.Name] = groupOffsets{commits, len(g.Members) > 0 || stopped}
 		}
-	}, func() { o.readEnds(b, done) })
+	}, func() {
+		if len(o.Uncommitted())+len(state.QueuesOf(replaced)) == 0 {
+			done()
+			return
+		}
+		o.readEnds(b, done)
+	})
 }
 
 func (o *Offsets) readEnds(b exchange.Broker, done func()) {
-	if len(o.Uncommitted()) == 0 {
-		done()
-		return
-	}
 	var lanes [][]id.Partition
 	for n := range o.ends {
 		lanes = append(lanes, []id.Partition{{Topic: o.topic, Number: int32(n)}})

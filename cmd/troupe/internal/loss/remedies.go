@@ -7,6 +7,7 @@ import (
 	"strings"
 
 	"troupe/gateway/protocol"
+	"troupe/partitions/catalog"
 )
 
 // Remedy is a step that keeps consumers from skipping records after an undeletion.
@@ -53,6 +54,7 @@ func Remedies(done *protocol.UndeleteTopicResponse, former, connection string) (
 			all = append(all, rewind(reason, app, a.Deleted, connection))
 		}
 	}
+	all = append(all, leftBehind(done, connection)...)
 	note := func(text, about string) {
 		if about != "" {
 			all = append(all, Remedy{Text: text + ": " + about + "."})
@@ -74,8 +76,42 @@ func Remedies(done *protocol.UndeleteTopicResponse, former, connection string) (
 	return all
 }
 
-// resetCommand quotes a group's name for a shell. Clients choose it, so it can have control characters.
-func resetCommand(group, options string) string {
+// leftBehind returns the steps for the queues and the records that belong to other topics of the name.
+func leftBehind(done *protocol.UndeleteTopicResponse, connection string) (all []Remedy) {
+	for _, q := range done.Advice.Queues {
+		r := Remedy{Group: q.Group, Text: fmt.Sprintf("Queue %q has read only the replaced topic. To give it the new "+
+			"records of %s too, stop its workers, and run this (or reset it to the start, for the old ones as well):",
+			q.Group, done.Topic)}
+		r.Commands = []string{groupCommand("queue alter", q.Group, "--add-topic "+done.Topic+connection)}
+		reset := func(to string) {
+			r.Commands = append(r.Commands, groupCommand("queue reset", q.Group, "--topic "+done.Topic+to+connection))
+		}
+		for _, o := range q.Offsets {
+			reset(fmt.Sprintf(" -p %d --to %d", o.Partition, o.Offset))
+		}
+		if len(q.Offsets) == 0 {
+			reset(" --to start")
+		}
+		all = append(all, r)
+	}
+	for _, topic := range done.Advice.Newer {
+		suffix := "-replaced-" + topic
+		c := Copy{To: done.Topic, Connection: connection}
+		c.From = c.To[:min(len(c.To), catalog.MaxNameBytes-len(suffix))] + suffix
+		all = append(all, Remedy{
+			Text: fmt.Sprintf("A later topic of the name (%s) is deleted too. To save its records, bring it back, and "+
+				"copy them before any newer ones. The copy partitions keys as Java does:", topic),
+			Commands: []string{c.command("topic undelete", c.To, "--id "+topic+" --as "+c.From), c.pipeline(nil)},
+		})
+	}
+	return all
+}
+
+func resetCommand(group, options string) string { return groupCommand("group reset", group, options) }
+
+// groupCommand quotes the name of a group or queue for a shell. Clients choose it, so it can have control
+// characters.
+func groupCommand(verb, group, options string) string {
 	word := group
 	if quoted := strconv.Quote(group); quoted != `"`+group+`"` {
 		word = "$'" + strings.ReplaceAll(quoted[1:len(quoted)-1], "'", `\x27`) + "'"
@@ -83,7 +119,7 @@ func resetCommand(group, options string) string {
 		word = "'" + strings.ReplaceAll(group, "'", `'\''`) + "'"
 	}
 	if strings.HasPrefix(group, "-") {
-		return "troupe group reset " + options + " -- " + word
+		return "troupe " + verb + " " + options + " -- " + word
 	}
-	return "troupe group reset " + word + " " + options
+	return "troupe " + verb + " " + word + " " + options
 }

@@ -54,6 +54,10 @@ failure, it is safe to run the command again.`,
 				if err != nil {
 					return err
 				}
+				if kept, err := broker.ListDeletedTopics(c.Context(), result.Topic); err == nil && len(kept.Topics) > 0 {
+					fmt.Fprintf(s.Hints(s.Problems), "a deleted topic of this name may still have the key; to erase "+
+						"that topic, run `troupe topic purge %s`\n", result.Topic)
+				}
 				return result.print(s, arguments[1], flags.ifExists)
 			})
 		},
