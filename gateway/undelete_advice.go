@@ -111,13 +111,11 @@ func (u *undeletion) describes(of catalog.ResourceType, name string) bool {
 }
 
 func (u *undeletion) streams(a *protocol.UndeleteAdvice) (apps []protocol.StreamsApplication) {
-	room, hidden := maxAdvisedOffsets, func(topic string) bool { return !u.describes(catalog.ResourceTopic, topic) }
+	room, hidden := maxAdvisedOffsets, !u.describes(catalog.ResourceTopic, string(u.command.Name))
 	for _, group := range u.listable(a, slices.Sorted(maps.Keys(u.offsets.Streams))) {
 		app := u.offsets.Streams[group]
-		room -= len(app.Processed) + len(app.Inputs)
-		if room < 0 || !u.describes(catalog.ResourceGroup, group) || hidden(string(u.command.Name)) ||
-			slices.ContainsFunc(app.Inputs, hidden) {
-			app.Processed, app.Inputs = nil, nil
+		if room -= len(app.Processed); room < 0 || hidden || !u.describes(catalog.ResourceGroup, group) {
+			app.Processed = nil
 		}
 		apps = append(apps, app)
 	}

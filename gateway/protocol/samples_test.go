@@ -125,7 +125,7 @@ func samples() []sample {
 				Rewind:       []GroupReset{{"g", []OffsetCommit{{"old", 17, 1, 5, "m"}}}},
 				Uncommitted:  []GroupReset{{"h", []OffsetCommit{{"old", 17, 2, 7, "m"}}}},
 				Disconnected: "a", FormerGroups: []string{"i"}, FormerReaders: "b", Incomplete: "c",
-				Streams: []StreamsApplication{{"app", StreamsInput, []id.Offset{3}, []string{"in"}}}, Deleted: 9,
+				Streams: []StreamsApplication{{"app", StreamsInput, []id.Offset{3}}}, Deleted: 9,
 				Queues: []GroupReset{{"q", []OffsetCommit{{"old", 17, 2, 7, "m"}}}}, Newer: []string{"t18"},
 			}}},
 		{"PurgeDeletedTopicRequest", &PurgeDeletedTopicRequest{Topic: "orders", TopicID: 17}},

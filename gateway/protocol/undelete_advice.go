@@ -36,12 +36,9 @@ type StreamsApplication struct {
 	Group string
 	// Use is what the topic is to the application.
 	Use string
-	// Processed has its commit in each partition of the replaced topic, or 0. It is empty for a changelog,
-	// and as GroupReset.Offsets is.
+	// Processed has, for each partition of the replaced topic, the offset below which it is known to have
+	// processed all records. It is empty for a changelog, and as GroupReset.Offsets is.
 	Processed []id.Offset
-	// Inputs has, for a changelog, the topics that it reads and does not own. It is empty unless the user may
-	// describe them and the group.
-	Inputs []string
 }
 
 // GroupReset has offsets to which a group can be reset.
@@ -66,7 +63,6 @@ func (m *StreamsApplication) layout() []field {
 		textField("group", &m.Group), textField("use", &m.Use),
 		sliceField("processed", &m.Processed, maxResponseItems, func(w *writer, o id.Offset) { w.int(int64(o)) },
 			(*reader).offset),
-		textsField("inputs", &m.Inputs, maxResponseItems),
 	}
 }
 

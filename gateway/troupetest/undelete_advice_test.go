@@ -149,18 +149,18 @@ func TestReplaceRecognizesAStoppedStreamsApplication(t *testing.T) {
 		Protocols: []kmsg.JoinGroupRequestProtocol{{Name: "stream"}}}).(*kmsg.JoinGroupResponse)
 	a.ok(kerr.ErrorForCode(joined.ErrorCode))
 	conn.roundTrip(&kmsg.LeaveGroupRequest{Group: "app", MemberID: joined.MemberID})
-	a.ok(a.c.SetGroupOffsets(a.ctx, "app", map[string]map[int32]id.Offset{"orders": {0: 0}, repartition: {0: 0}}))
+	a.ok(a.c.SetGroupOffsets(a.ctx, "app", map[string]map[int32]id.Offset{"orders": {0: 2}, repartition: {0: 1}}))
 	for _, step := range [][2]string{
-		{"orders", "[{app input [0 1] []}]"},
-		{repartition, "[{app repartition [0 1] []}]"},
-		{changelog, "[{app changelog [] [orders]}]"},
+		{"orders", "[{app input [1 0]}]"},
+		{repartition, "[{app repartition [0 0]}]"}, // it may have kept its position
+		{changelog, "[{app changelog []}]"},
 	} {
 		topic := step[0]
 		a.ok(a.c.ProduceSync(a.ctx, &client.Record{Topic: topic}))
 		a.ok(a.c.DeleteTopic(a.ctx, topic))
 		a.ok(a.c.CreateTopic(a.ctx, topic, 2, nil))
 		for _, group := range []string{"app", "plain"} {
-			a.ok(a.c.SetGroupOffsets(a.ctx, group, map[string]map[int32]id.Offset{topic: {1: 1}}))
+			a.ok(a.c.SetGroupOffsets(a.ctx, group, map[string]map[int32]id.Offset{topic: {0: 1}}))
 		}
 		done, err := a.c.UndeleteTopic(a.ctx, client.UndeleteTopicRequest{Topic: topic, Replace: true})
 		a.ok(err)

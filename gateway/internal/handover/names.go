@@ -2,7 +2,6 @@ package handover
 
 import (
 	"slices"
-	"strings"
 
 	"troupe/partitions/catalog"
 	"troupe/partitions/id"
@@ -20,13 +19,9 @@ type Name struct {
 // ReplacedName returns a name for a replaced topic that the same prefixed ACLs cover, and that no client
 // has used.
 func ReplacedName(t *catalog.Topic) id.Topic {
-	suffix := replacedSuffix(t)
+	suffix := "-replaced-" + t.ID.String()
 	return t.Name[:min(len(t.Name), catalog.MaxNameBytes-len(suffix))] + id.Topic(suffix)
 }
-
-func replacedSuffix(t *catalog.Topic) string { return "-replaced-" + t.ID.String() }
-
-func wasReplaced(t *catalog.Topic) bool { return strings.HasSuffix(string(t.Name), replacedSuffix(t)) }
 
 // QueuesLeftBehind returns the queues that read a replaced topic, and not the one that has taken its name.
 func QueuesLeftBehind(state *catalog.State, replaced, undeleted id.TopicID) (names []string) {

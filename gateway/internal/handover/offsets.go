@@ -49,16 +49,20 @@ func (o *Offsets) Read(b exchange.Broker, d *catalog.DeletedTopic, replaced id.T
 	o.Streams = map[string]protocol.StreamsApplication{}
 	state := b.Catalog()
 	reused := state.NameReused(d, d.Topic.Name)
+	var other *catalog.Topic
+	if replaced != 0 {
+		other = state.Topics.At(replaced)
+	}
 	o.eachGroup(b, 0, func(g *groups.Group) {
-		if app, depends := streamsApplication(state, g, d.Topic.Name, replaced); depends && reused {
-			o.Streams[g.Name] = app
-		}
 		commits, reads := map[int32]id.Offset{}, len(g.Consumers(d.Topic.Name)) > 0
 		for _, c := range g.Commits {
 			reads = reads || c.Partition.Topic == o.topic || c.Partition.Topic == replaced
 			if c.Partition.Topic == o.topic && c.Offset >= 0 {
 				commits[c.Partition.Number] = c.Offset
 			}
+		}
+		if app, depends := streamsApplication(g, d.Topic.Name, other, commits); depends && reused {
+			o.Streams[g.Name] = app
 		}
 		if reads {
 			stopped := g.Epoch > 0 && g.Emptied >= d.At-clockSkewMillis

@@ -41,34 +41,24 @@ func positionHolders(g *groups.Group, name id.Topic) []groups.Member {
 	return g.Consumers(name)
 }
 
-// streamsApplication describes a group, and reports whether its state depends on another topic of a name.
-// replaced is that topic, or 0 if it is no longer live.
-func streamsApplication(state *catalog.State, g *groups.Group, name id.Topic,
-	replaced id.TopicID) (protocol.StreamsApplication, bool) {
+// streamsApplication describes a group, and reports whether its state depends on another topic of a deleted
+// one's name. replaced is that topic, or nil if it is no longer live. before has the group's commits in the
+// deleted topic.
+func streamsApplication(g *groups.Group, name id.Topic, replaced *catalog.Topic,
+	before map[int32]id.Offset) (protocol.StreamsApplication, bool) {
 	app := protocol.StreamsApplication{Group: g.Name, Use: streamsUse(g, name)}
-	switch app.Use {
-	case "":
-		return app, false
-	case protocol.StreamsChangelog:
-		for _, c := range g.Commits {
-			read := state.StoredTopic(c.Partition.Topic)
-			if read != nil && streamsUse(g, read.Name) == protocol.StreamsInput && !wasReplaced(read) {
-				app.Inputs = append(app.Inputs, string(read.Name))
+	if app.Use == "" || app.Use == protocol.StreamsChangelog || replaced == nil {
+		return app, app.Use == protocol.StreamsChangelog
+	}
+	app.Processed = make([]id.Offset, len(replaced.Partitions))
+	reads := false
+	for _, c := range g.Commits {
+		if n := c.Partition.Number; c.Partition.Topic == replaced.ID && int(n) < len(app.Processed) {
+			// A higher commit may continue its old position, so that it has skipped the first records.
+			if reads = true; c.Offset < before[n] {
+				app.Processed[n] = max(0, c.Offset)
 			}
 		}
-		slices.Sort(app.Inputs)
-		app.Inputs = slices.Compact(app.Inputs)
-		return app, true
 	}
-	t := state.Topics.At(replaced)
-	if replaced == 0 || t == nil {
-		return app, false
-	}
-	app.Processed = make([]id.Offset, len(t.Partitions))
-	for _, c := range g.Commits {
-		if c.Partition.Topic == t.ID && int(c.Partition.Number) < len(app.Processed) {
-			app.Processed[c.Partition.Number] = max(0, c.Offset)
-		}
-	}
-	return app, slices.Max(app.Processed) > 0
+	return app, reads
 }

@@ -2,6 +2,7 @@ package loss
 
 import (
 	"fmt"
+	"slices"
 	"strings"
 	"time"
 
@@ -52,8 +53,9 @@ func (c Copy) remainder(app protocol.StreamsApplication, action string) Remedy {
 			"First undelete any of its changelogs, which tells you whether to rewind it. %s",
 		app.Group, action)}
 	if len(app.Processed) == 0 {
-		r.Text += ": each partition from the offset that `troupe group describe` shows."
-		return r
+		r.Text += ". Its offsets are not shown to you, so this copies everything"
+	} else if slices.Contains(app.Processed, 0) {
+		r.Text += ". Partitions in which it may have skipped records are copied from their start"
 	}
 	r.Text, r.Commands = r.Text+":", []string{c.pipeline(app.Processed)}
 	return r
@@ -67,26 +69,23 @@ func (c Copy) changelog(app protocol.StreamsApplication) []Remedy {
 		"It is a changelog of the Kafka Streams application %q. Only if that has kept its state since the deletion, "+
 			"so that its results were right, copy the records over:", app.Group)}
 	const lost = "If it went on from empty state, a copy would overwrite good values, so copy nothing."
-	return []Remedy{kept, rewind(lost, app, c.Advice.Deleted, c.Connection)}
+	return []Remedy{kept, rewind(lost, app, c.Advice.Deleted)}
 }
 
-// rewind makes an application process its input since a deletion again.
-func rewind(reason string, app protocol.StreamsApplication, deleted id.Timestamp, connection string) Remedy {
-	at := time.UnixMilli(int64(deleted)).UTC().Format(time.RFC3339Nano)
-	r := Remedy{Group: app.Group, Text: reason + " Rewind its input topics to " + at + ", after you have undeleted " +
-		"and fully copied any that were deleted too. That is exact only if all its stores return to that time, it had " +
-		"no lag then, and its records have current timestamps; otherwise use kafka-streams-application-reset."}
-	for _, topic := range app.Inputs {
-		r.Commands = append(r.Commands, resetCommand(app.Group, "--topic "+topic+" --to "+at+connection))
-	}
-	return r
+// rewind says how an application regains the state that it has lost since a deletion. There is no command
+// for that: brokers do not know which input offsets go with the changelog, and a guess could skip records.
+func rewind(reason string, app protocol.StreamsApplication, deleted id.Timestamp) Remedy {
+	return Remedy{Group: app.Group, Text: reason + " The changelog has its state as of " +
+		time.UnixMilli(int64(deleted)).UTC().Format(time.RFC3339) + ". Undelete and fully copy any deleted inputs, and " +
+		"then rewind the application: with kafka-streams-application-reset if its inputs have all their history, and " +
+		"otherwise to the offsets that it had reached by then."}
 }
 
-// pipeline copies each partition from its offset in from, or everything if that is nil.
+// pipeline copies each partition from its offset in from, or everything if that is empty.
 func (c Copy) pipeline(from []id.Offset) string {
 	const read = "--until end --format json"
 	source, flags := c.command("consume", c.From, read), "--format json"
-	if from != nil {
+	if len(from) > 0 {
 		var each []string
 		for n, offset := range from {
 			start := "start" // offset 0 may be gone
@@ -114,7 +113,8 @@ func (c Copy) command(verb, topic, flags string) string {
 // Caveats returns the sentences that go with Choices.
 func (c Copy) Caveats() []string {
 	const acl = "An ACL for the exact name does not cover the renamed topic, which its queues keep reading."
-	const keep = "Let open transactions end first, and keep the topic until a copy has ended without a warning."
+	const keep = "First undelete all other topics of the accident, because a copy that fills a disk can purge them, " +
+		"and let open transactions end.\nKeep the topic until a copy has ended without a warning."
 	if c.Choices()[0].Group != "" { // the topic is internal to that application
 		return []string{"Do this before you start the application.", keep, acl}
 	}

@@ -31,10 +31,10 @@ func TestCopyRepeatsNothingForStreams(t *testing.T) {
 	for use, want := range map[string][]string{
 		protocol.StreamsInput:       {all, rest},
 		protocol.StreamsRepartition: {rest},
-		protocol.StreamsChangelog:   {all + " --keep-partition", "troupe group reset app --topic in --to 1970-01-01T00:00:01.5Z"},
+		protocol.StreamsChangelog:   {all + " --keep-partition", ""},
 	} {
-		app := protocol.StreamsApplication{Group: "app", Use: use, Processed: []id.Offset{7, 0}, Inputs: []string{"in"}}
-		advice := &protocol.UndeleteAdvice{Streams: []protocol.StreamsApplication{app}, Deleted: 1500}
+		app := protocol.StreamsApplication{Group: "app", Use: use, Processed: []id.Offset{7, 0}}
+		advice := &protocol.UndeleteAdvice{Streams: []protocol.StreamsApplication{app}}
 		var got []string
 		for _, choice := range (Copy{From: "new", To: "old", Advice: advice}).Choices() {
 			got = append(got, strings.Join(choice.Commands, "; "))

@@ -51,7 +51,7 @@ func Remedies(done *protocol.UndeleteTopicResponse, former, connection string) (
 		if app.Use == protocol.StreamsChangelog && done.Replaced == "" { // otherwise see Copy
 			reason := fmt.Sprintf("The Kafka Streams application %q may have written its newer state to another "+
 				"changelog of this name.", app.Group)
-			all = append(all, rewind(reason, app, a.Deleted, connection))
+			all = append(all, rewind(reason, app, a.Deleted))
 		}
 	}
 	all = append(all, leftBehind(done, connection)...)

@@ -43,9 +43,9 @@ func TestRemediesCoverStoredPositions(t *testing.T) {
 }
 
 func TestRemediesRewindStreamsIfItsNewerChangelogIsGone(t *testing.T) {
-	app := protocol.StreamsApplication{Group: "app", Use: protocol.StreamsChangelog, Inputs: []string{"in"}}
+	app := protocol.StreamsApplication{Group: "app", Use: protocol.StreamsChangelog}
 	done := &protocol.UndeleteTopicResponse{Advice: &protocol.UndeleteAdvice{Streams: []protocol.StreamsApplication{app}}}
-	if got := fmt.Sprint(Remedies(done, "", "")); !strings.Contains(got, "troupe group reset app --topic in --to 1970") {
+	if got := fmt.Sprint(Remedies(done, "", "")); !strings.Contains(got, "rewind the application") {
 		t.Errorf("got %s", got)
 	}
 }
