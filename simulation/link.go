@@ -183,7 +183,7 @@ func (n *Network) broken(frame []byte) (Fault, []byte) {
 	corrupted := bytes.Clone(frame)
 	switch n.random.IntN(4) {
 	case 0:
-		return FaultCutFrame, corrupted[:n.random.IntN(len(corrupted))]
+		return FaultCutFrame, truncated(corrupted, n.random.IntN(len(corrupted)))
 	case 1:
 		corrupted[0] += byte(1 + n.random.IntN(255))
 	case 2:
@@ -192,4 +192,15 @@ func (n *Network) broken(frame []byte) (Fault, []byte) {
 		return FaultOversizeFrame, append(corrupted, make([]byte, actors.MaxFrameBytes+1-len(corrupted))...)
 	}
 	return FaultForeignFrame, corrupted
+}
+
+// truncated returns the first bytes of a frame. It takes one fewer if the rest could be exactly a response's
+// optional fields (actors/frame_isolation.go). That would forge another valid response, which a real
+// connection cannot deliver, because it checks each frame's length.
+func truncated(frame []byte, length int) []byte {
+	const response, withheld, withEpoch = 3, 16, 24
+	if cut := len(frame) - length; length > 1 && frame[1] == response && (cut == withheld || cut == withEpoch) {
+		length--
+	}
+	return frame[:length]
 }
