@@ -161,7 +161,9 @@ func (x *disaster) undrained() string {
 			targets++
 		}
 	}
-	draining := func(r partitions.Placed) bool { return s.Nodes[r.Node].State == catalog.Draining }
+	draining := func(r partitions.Placed) bool {
+		return s.Nodes[r.Node] != nil && s.Nodes[r.Node].State == catalog.Draining
+	}
 	for _, p := range s.Partitions() {
 		if a, _ := s.Assignment(p); slices.ContainsFunc(a.All(), draining) && len(a.Replicas) <= targets && x.intact(p) {
 			return fmt.Sprintf("%v has not left a draining broker: %+v", p, a)
