@@ -27,12 +27,15 @@ func (c Copy) Choices() []Remedy {
 	if c.Advice == nil {
 		return choices
 	}
+	if len(c.Advice.Newer) > 0 {
+		choices[0].Text = "First copy the older records of the other deleted topics of this name. " + choices[0].Text
+	}
 	var owner protocol.StreamsApplication
 	for _, app := range c.Advice.Streams {
 		if app.Use == protocol.StreamsInput {
 			choices = append(choices, c.remainder(app,
-				"Unless you rewind it, it reads the topic as a table, or another consumer needs those records, "+
-					"copy only the rest instead"))
+				"Unless you rewind it, it reads the topic as a table or with auto.offset.reset=latest, "+
+					"or another consumer needs those records, copy only the rest instead"))
 		} else if len(app.Group) > len(owner.Group) { // one application's ID can be a prefix of another's
 			owner = app
 		}
@@ -52,8 +55,9 @@ func (c Copy) remainder(app protocol.StreamsApplication, action string) Remedy {
 		"The Kafka Streams application %q has processed some of its records, and would count copies again. "+
 			"First undelete any of its changelogs, which tells you whether to rewind it. %s",
 		app.Group, action)}
-	if len(app.Processed) == 0 {
-		r.Text += ". Its offsets are not shown to you, so this copies everything"
+	if len(app.Processed) == 0 || len(c.Advice.Newer) > 0 { // it may have kept a position from one of those
+		r.Text += ". It is not known which those are, so this copies everything"
+		app.Processed = nil
 	} else if slices.Contains(app.Processed, 0) {
 		r.Text += ". Partitions in which it may have skipped records are copied from their start"
 	}

@@ -44,3 +44,11 @@ func TestCopyRepeatsNothingForStreams(t *testing.T) {
 		}
 	}
 }
+
+func TestCopyTrustsNoCommitAfterSeveralDeletions(t *testing.T) {
+	app := protocol.StreamsApplication{Group: "app", Use: protocol.StreamsRepartition, Processed: []id.Offset{7}}
+	advice := &protocol.UndeleteAdvice{Streams: []protocol.StreamsApplication{app}, Newer: []string{"t17"}}
+	if got := (Copy{Advice: advice}).Choices()[0].Commands[0]; strings.Contains(got, "--from") {
+		t.Errorf("got %s", got)
+	}
+}

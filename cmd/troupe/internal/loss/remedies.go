@@ -41,6 +41,7 @@ func Remedies(done *protocol.UndeleteTopicResponse, former, connection string) (
 	}
 	for _, r := range a.Uncommitted {
 		add(r, done.Topic, "has no commit in some partitions of "+done.Topic+", so it can skip new records there. "+
+			"If you have deleted the group since, reset it to the start instead. "+
 			"Only if its auto.offset.reset is latest, stop it, and run this")
 	}
 	for _, group := range a.FormerGroups {
@@ -99,9 +100,10 @@ func leftBehind(done *protocol.UndeleteTopicResponse, connection string) (all []
 		c := Copy{To: done.Topic, Connection: connection}
 		c.From = c.To[:min(len(c.To), catalog.MaxNameBytes-len(suffix))] + suffix
 		all = append(all, Remedy{
-			Text: fmt.Sprintf("A later topic of the name (%s) is deleted too. To save its records, bring it back, and "+
-				"copy them before any newer ones. The copy partitions keys as Java does:", topic),
-			Commands: []string{c.command("topic undelete", c.To, "--id "+topic+" --as "+c.From), c.pipeline(nil)},
+			Text: fmt.Sprintf("A later topic of the name (%s) is deleted too, with its records and the queues that "+
+				"began on it. Bring it back, but ignore the resets that this prints, and follow \"Several deleted "+
+				"topics\" in DELETION.md:", topic),
+			Commands: []string{c.command("topic undelete", c.To, "--id "+topic+" --as "+c.From)},
 		})
 	}
 	return all
