@@ -209,8 +209,7 @@ func (r *logRepair) entriesFetched(g entriesFetched) {
 			r.trimmed = append(r.trimmed, g.from)
 		}
 		r.tries++
-		mayHave := func(n id.Node) bool { return !slices.Contains(r.trimmed, n) }
-		if len(r.trimmed) > 0 && !slices.ContainsFunc(r.host.others(), mayHave) {
+		if r.entriesGone(r.host.others()) {
 			r.host.reportProblem("quarantined, and no other replica still has the lost entries")
 			r.requestReplacement()
 		}
@@ -219,6 +218,18 @@ func (r *logRepair) entriesFetched(g entriesFetched) {
 		r.tries, r.trimmed = 0, nil
 		r.host.storeEntries(g.entries)
 	}
+}
+
+// entriesGone reports whether all other replicas have trimmed the missing entries. Once each has been tried,
+// a majority of the partition suffices, so that a lost broker cannot hold up the rebuild.
+func (r *logRepair) entriesGone(others []id.Node) bool {
+	trimmed := 0
+	for _, n := range others {
+		if slices.Contains(r.trimmed, n) {
+			trimmed++
+		}
+	}
+	return len(r.trimmed) > 0 && trimmed == len(others) || r.tries >= len(others) && 2*trimmed > len(others)+1
 }
 
 // entriesFilled handles the result of writing fetched entries to the log.
