@@ -24,6 +24,7 @@ type disaster struct {
 
 	lost    map[id.Node]*Broker         // dead for good, or wiped
 	damaged map[id.Replica]id.Partition // ever, even if repaired since
+	torn    map[id.Partition]bool       // some of its damage can look like a torn write
 	sizes   map[*Broker]int64           // the bytes of logs that fit on a small disk
 }
 
@@ -40,6 +41,7 @@ func (w *World) testDisaster() {
 	x := &disaster{
 		rollback: newRollback(w, w.streams.Named("disaster")),
 		lost:     map[id.Node]*Broker{}, damaged: map[id.Replica]id.Partition{}, sizes: map[*Broker]int64{},
+		torn: map[id.Partition]bool{},
 	}
 	w.trace.event("run", "disaster", "%s", FaultDisaster.Meaning())
 	x.wrapDisk = func(d *forkDisk) actors.Disk { return smallDisk{d, x.sizes} }

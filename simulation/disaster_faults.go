@@ -121,6 +121,7 @@ func (x *disaster) hit(b *Broker, v victim, silent bool) {
 		return
 	}
 	x.world.trace.storageEvent(b.name, "damage", "undetectable", "%v", v.partition)
+	x.torn[v.partition] = true
 	x.logs.rolledBack(b)
 	if t := x.topic(v.partition); t != nil {
 		t.tear(b)
