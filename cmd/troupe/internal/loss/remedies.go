@@ -101,8 +101,8 @@ func leftBehind(done *protocol.UndeleteTopicResponse, connection string) (all []
 		c.From = c.To[:min(len(c.To), catalog.MaxNameBytes-len(suffix))] + suffix
 		all = append(all, Remedy{
 			Text: fmt.Sprintf("A later topic of the name (%s) is deleted too, with its records and the queues that "+
-				"began on it. Bring it back, but ignore the resets that this prints, and follow \"Several deleted "+
-				"topics\" in DELETION.md:", topic),
+				"began on it. Bring it back, but ignore the resets that this prints, and follow the steps for "+
+				"several deleted topics that DELETION.md has:", topic),
 			Commands: []string{c.command("topic undelete", c.To, "--id "+topic+" --as "+c.From)},
 		})
 	}
