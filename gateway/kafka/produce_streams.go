@@ -4,6 +4,7 @@ import (
 	"errors"
 	"fmt"
 	"hash/maphash"
+	"math"
 	"sync/atomic"
 	"time"
 
@@ -92,8 +93,9 @@ func isRetried(err error) bool {
 func (s *produceStream) admit(t *catalog.Topic, h *batch.Header, byName bool) error {
 	moved := s.topic != t.ID || s.reused != t.Reused
 	undeleted := byName && t.Reused != 0 && s.used
-	follows := h.Idempotent() && s.used && h.Epoch == s.epoch &&
-		(h.FirstSequence == s.next || moved && h.FirstSequence > s.next)
+	// There is a gap if the batches in between went to another broker. Sequences wrap around.
+	gap := (h.FirstSequence - s.next) & math.MaxInt32
+	follows := h.Idempotent() && s.used && h.Epoch == s.epoch && gap < math.MaxInt32/2
 	s.topic, s.reused, s.used = t.ID, t.Reused, true
 	s.epoch, s.next = h.Epoch, batch.NextSequence(h.LastSequence(), 1)
 	if moved {

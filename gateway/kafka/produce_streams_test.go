@@ -1,6 +1,7 @@
 package kafka
 
 import (
+	"math"
 	"testing"
 	"time"
 
@@ -56,5 +57,26 @@ func BenchmarkProduceStream(b *testing.B) {
 		s := all.get(string(t.Name), 0, h.Producer)
 		s.completed(t.ID, s.admit(t, &h, true))
 		h.FirstSequence++
+	}
+}
+
+// Java sends new batches behind a retry while those in between still wait at another broker.
+func TestBatchBeyondAGapDoesNotOvertakeAFailedOne(t *testing.T) {
+	topic := &catalog.Topic{Name: "orders", ID: 16}
+	for _, first := range []int32{331, math.MaxInt32 - 1, math.MaxInt32} {
+		var s produceStream
+		send := func(n int32) error {
+			return s.admit(topic, &batch.Header{Producer: 1, FirstSequence: batch.NextSequence(first, n)}, false)
+		}
+		if err := send(0); err != nil {
+			t.Fatal(err)
+		}
+		s.completed(topic.ID, partitions.ErrNotReady)
+		if send(2) == nil {
+			t.Errorf("a later batch has overtaken sequence %d", first)
+		}
+		if err := send(0); err != nil {
+			t.Errorf("the retry of sequence %d: %v", first, err)
+		}
 	}
 }
