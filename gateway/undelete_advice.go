@@ -31,7 +31,7 @@ func (u *undeletion) advise(resp *protocol.UndeleteTopicResponse, searchErr erro
 		u.call.reply(resp)
 	}
 	if resp.Topic == u.request.Topic {
-		a.Streams, a.Deleted = u.streams(a), u.deleted
+		a.Streams, a.Deleted = u.streams(a), u.deleted.At
 		a.Queues, a.Newer = u.resets(a, u.queues, u.offsets.Ends), u.newer
 		u.offsets.FindMissed(b, resp.Topic, func(missed []string) {
 			if searchErr != nil && u.reusesName() { // an unseen reader may commit for any of them
@@ -46,6 +46,10 @@ func (u *undeletion) advise(resp *protocol.UndeleteTopicResponse, searchErr erro
 		return
 	}
 	a.Rewind = u.resets(a, u.consumers.Groups(), u.offsets.Commits)
+	if t := b.Catalog().Topic(u.deleted.Topic.Name); t != nil && t.ID < resp.TopicID {
+		reply(nil) // an older topic has the former name back, and its undeletion has advised the consumers
+		return
+	}
 	former := new(handover.Consumers)
 	former.Find(b, []handover.Name{{Name: id.Topic(u.request.Topic), Reused: true}}, func(err error) {
 		names := slices.Concat(former.Groups(), u.offsets.Groups())
@@ -64,7 +68,7 @@ func (u *undeletion) restartAdvice() string {
 	}
 	return fmt.Sprintf("; after the undeletion, a group with no commits and auto.offset.reset=latest needs "+
 		"`troupe group reset GROUP --topic %s --to %s`",
-		u.command.Name, time.UnixMilli(int64(u.deleted)).UTC().Format(time.RFC3339))
+		u.command.Name, time.UnixMilli(int64(u.deleted.At)).UTC().Format(time.RFC3339))
 }
 
 // reveal returns a description of consumers, unless the user may not list them.

@@ -34,7 +34,7 @@ type undeletion struct {
 	names         []handover.Name
 	consumers     handover.Consumers
 	offsets       handover.Offsets
-	deleted       id.Timestamp
+	deleted       *catalog.DeletedTopic
 	queues, newer []string // see protocol.UndeleteAdvice
 }
 
@@ -44,7 +44,7 @@ func (s *Session) undeleteTopic(c call, r *protocol.UndeleteTopicRequest, seen e
 		return
 	}
 	s.resolveDeleted(c, seen, r.Topic, r.TopicID, func(broker exchange.Undeleter, d *catalog.DeletedTopic) {
-		u := &undeletion{session: s, call: c, request: r, broker: broker, deleted: d.At}
+		u := &undeletion{session: s, call: c, request: r, broker: broker, deleted: d}
 		if err := u.plan(s.broker.Catalog(), d); err != nil {
 			u.fail(err)
 			return
@@ -62,12 +62,15 @@ func (u *undeletion) plan(state *catalog.State, d *catalog.DeletedTopic) error {
 	r, limits := u.request, &u.session.limits
 	name := cmp.Or(id.Topic(r.NewName), d.Topic.Name)
 	u.command = catalog.UndeleteTopic{Topic: d.Topic.ID, Name: name, AllowNewReaders: r.AllowNewReaders}
-	u.newer = handover.NewerDeleted(state, d)
+	for _, newer := range handover.NewerDeleted(state, d) {
+		u.newer = append(u.newer, newer.String())
+	}
 	if reused := state.NameReused(d, name); reused || name != d.Topic.Name {
 		u.names = append(u.names, handover.Name{Name: name, To: d.Topic.ID, Reused: reused})
 	}
 	if other := state.Topic(name); other != nil && r.Replace {
-		u.command.Replace, u.command.KeepAs = other.ID, cmp.Or(id.Topic(r.KeepAs), handover.ReplacedName(other))
+		u.command.Replace = other.ID
+		u.command.KeepAs = id.Topic(cmp.Or(r.KeepAs, protocol.ReplacedName(string(name), other.ID.String())))
 		u.names = append(u.names, handover.Name{
 			Name: u.command.KeepAs, To: other.ID, Reused: state.NameReused(d, u.command.KeepAs),
 		})
@@ -83,13 +86,14 @@ func (u *undeletion) reusesName() bool {
 func (u *undeletion) propose(searchErr error) {
 	var unknown error
 	if b := u.session.broker; u.reusesName() {
-		unknown = handover.CheckRecentFailures(b, u.deleted)
+		unknown = handover.CheckRecentFailures(b, u.deleted.At)
 		if searchErr == nil {
-			unknown = cmp.Or(unknown, u.consumers.CheckRecentRestarts(u.deleted, b.Now().Time))
+			unknown = cmp.Or(unknown, u.consumers.CheckRecentRestarts(u.deleted.At, b.Now().Time))
 		}
 	}
 	switch consumers := u.reveal(u.consumers.String()); {
 	case u.request.AllowSkips || consumers == "" && searchErr == nil && unknown == nil:
+		u.queues = handover.QueuesLeftBehind(u.session.broker.Catalog(), u.deleted, u.command.Replace)
 		u.broker.UndeleteTopic(u.command, u.applied)
 	case consumers != "":
 		u.call.reject(protocol.NewError(protocol.CodeTopicHasConsumers, "another topic has had the name, so these "+
@@ -117,7 +121,6 @@ func (u *undeletion) applied(t *catalog.Topic, err error) {
 	resp := &protocol.UndeleteTopicResponse{
 		Topic: string(t.Name), TopicID: t.ID, Catalog: s.broker.Catalog().Version, Replaced: string(u.command.KeepAs),
 	}
-	u.queues = handover.QueuesLeftBehind(s.broker.Catalog(), u.command.Replace, t.ID) // before their workers follow
 	if len(u.names) == 0 && len(u.offsets.Groups()) == 0 {
 		u.advise(resp, nil)
 		return
@@ -128,7 +131,7 @@ func (u *undeletion) applied(t *catalog.Topic, err error) {
 		}
 		u.consumers.Find(s.broker, u.names, func(err error) {
 			if u.reusesName() {
-				err = cmp.Or(err, u.consumers.CheckRestarts(u.deleted))
+				err = cmp.Or(err, u.consumers.CheckRestarts(u.deleted.At))
 			}
 			u.advise(resp, cmp.Or(handover.CheckBrokers(s.broker), err))
 		})

@@ -145,6 +145,9 @@ func TestTopicUndeleteNamesWhatStaysWithOtherTopics(t *testing.T) {
 	t.Parallel()
 	c := transactionTest{t, startBroker(t).Gateway}
 	for n, record := range []string{"a:old\n", "b:second\n", "c:third\n"} {
+		if n == 2 {
+			c.run("", "queue create post --topic jobs --from end", cli.ExitOK)
+		}
 		if n > 0 {
 			c.run("", "topic delete jobs", cli.ExitOK)
 		}
@@ -155,6 +158,7 @@ func TestTopicUndeleteNamesWhatStaysWithOtherTopics(t *testing.T) {
 	c.run("", "queue create mail --topic jobs --from end", cli.ExitOK)
 	printed := []string{
 		"queue alter mail --add-topic jobs", "queue reset mail --topic jobs -p 0 --to 1",
+		"queue alter post --add-topic jobs", "queue reset post --topic jobs -p 0 --to 1",
 		"topic undelete jobs --id t17 --as jobs-replaced-t17",
 	}
 	c.run("", "topic undelete jobs --id t16 --replace", cli.ExitOK, printed...)
@@ -162,6 +166,10 @@ func TestTopicUndeleteNamesWhatStaysWithOtherTopics(t *testing.T) {
 	for _, line := range printed {
 		c.run("", line, cli.ExitOK)
 	}
-	c.run("", "queue list", cli.ExitOK, "mail jobs,jobs-replaced-t18 1 ")
+	c.run("", "queue list", cli.ExitOK, "mail jobs,jobs-replaced-t18 1 ", "post jobs,jobs-replaced-t17 1 ")
 	c.prints("consume jobs-replaced-t17 --until end", "second\n")
+	c.run("", "topic delete jobs-replaced-t17", cli.ExitOK)
+	for _, erase := range []string{"topic delete-key jobs a", "topic delete jobs --purge"} {
+		c.run("", erase, cli.ExitOK, "topic purge jobs-replaced-t17", "topic delete jobs-replaced-t18 --purge")
+	}
 }

@@ -1,6 +1,16 @@
 package protocol
 
-import "troupe/partitions/id"
+import (
+	"troupe/partitions/catalog"
+	"troupe/partitions/id"
+)
+
+// ReplacedName returns the default name for a replaced topic, whose ID is given as text. The same prefixed
+// ACLs cover it, and no client has used it.
+func ReplacedName(topic, topicID string) string {
+	suffix := "-replaced-" + topicID
+	return topic[:min(len(topic), max(0, catalog.MaxNameBytes-len(suffix)))] + suffix
+}
 
 // UndeleteAdvice lists the consumers that can skip records after an undeletion.
 type UndeleteAdvice struct {
@@ -18,7 +28,7 @@ type UndeleteAdvice struct {
 	// Streams has the Kafka Streams applications whose state depends on another topic of the name.
 	Streams []StreamsApplication
 	Deleted id.Timestamp // when the topic was deleted
-	// Queues has those that read the replaced topic and not this one, with its ends before the change.
+	// Queues has those that read a later topic of the name and not this one, with its ends before the change.
 	Queues []GroupReset
 	// Newer has the IDs, as text, of later topics of the name that are deleted too.
 	Newer []string

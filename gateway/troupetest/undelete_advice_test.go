@@ -169,3 +169,23 @@ func TestReplaceRecognizesAStoppedStreamsApplication(t *testing.T) {
 		}
 	}
 }
+
+func TestRenamingALaterTopicLeavesTheGroupsOfTheFirstAlone(t *testing.T) {
+	a := newAccident(t)
+	a.fill(1)
+	a.ok(a.c.DeleteTopic(a.ctx, "orders"))
+	later, err := a.c.CreateTopic(a.ctx, "orders", 1, nil)
+	a.ok(err)
+	a.fill(1)
+	a.join("billing", "orders")()
+	a.ok(a.c.DeleteTopic(a.ctx, "orders"))
+	kept, err := a.c.ListDeletedTopics(a.ctx, "orders")
+	a.ok(err)
+	_, err = a.c.UndeleteTopic(a.ctx, client.UndeleteTopicRequest{Topic: "orders", TopicID: kept.Topics[0].TopicID})
+	a.ok(err)
+	done, err := a.c.UndeleteTopic(a.ctx, client.UndeleteTopicRequest{Topic: "orders", TopicID: later.TopicID, NewName: "b"})
+	a.ok(err)
+	if got := done.Advice.FormerGroups; len(got) > 0 {
+		t.Errorf("%v are told to read orders again", got)
+	}
+}

@@ -24,6 +24,16 @@ func (s *State) suspendQueues(topic id.TopicID) {
 	}
 }
 
+// SuspendedQueues returns the queues that have a position in a deleted topic.
+func (s *State) SuspendedQueues(topic id.TopicID) (names []string) {
+	for q := range s.queueIndex.suspended.Values() {
+		if q.topic == topic {
+			names = append(names, q.name)
+		}
+	}
+	return names
+}
+
 func (s *State) dropSuspended(drop func(suspendedQueue) bool) {
 	for queue, q := range s.queueIndex.suspended.All() {
 		if drop(q) {

@@ -16,28 +16,23 @@ type Name struct {
 	Reused bool
 }
 
-// ReplacedName returns a name for a replaced topic that the same prefixed ACLs cover, and that no client
-// has used.
-func ReplacedName(t *catalog.Topic) id.Topic {
-	suffix := "-replaced-" + t.ID.String()
-	return t.Name[:min(len(t.Name), catalog.MaxNameBytes-len(suffix))] + id.Topic(suffix)
-}
-
-// QueuesLeftBehind returns the queues that read a replaced topic, and not the one that has taken its name.
-func QueuesLeftBehind(state *catalog.State, replaced, undeleted id.TopicID) (names []string) {
-	for _, name := range state.QueuesOf(replaced) {
-		if !state.Queue(name).Internal() && !slices.Contains(state.QueuesOf(undeleted), name) {
-			names = append(names, name)
-		}
+// QueuesLeftBehind returns the queues that have no position in d, but one in a later topic of its name: in a
+// deleted one, or in replaced, which may be 0.
+func QueuesLeftBehind(state *catalog.State, d *catalog.DeletedTopic, replaced id.TopicID) []string {
+	names, own := slices.Clone(state.QueuesOf(replaced)), state.SuspendedQueues(d.Topic.ID)
+	for _, newer := range NewerDeleted(state, d) {
+		names = append(names, state.SuspendedQueues(newer)...)
 	}
-	return names
+	return slices.DeleteFunc(names, func(name string) bool {
+		return state.Queue(name).Internal() || slices.Contains(own, name)
+	})
 }
 
-// NewerDeleted returns the IDs of the deleted topics that have had a name after the given one.
-func NewerDeleted(state *catalog.State, d *catalog.DeletedTopic) (ids []string) {
+// NewerDeleted returns the deleted topics that have had a name after the given one.
+func NewerDeleted(state *catalog.State, d *catalog.DeletedTopic) (ids []id.TopicID) {
 	for other := range state.Deleted.Values() {
 		if other.Topic.Name == d.Topic.Name && other.Version > d.Version {
-			ids = append(ids, other.Topic.ID.String())
+			ids = append(ids, other.Topic.ID)
 		}
 	}
 	return ids

@@ -69,7 +69,7 @@ func (o *Offsets) Read(b exchange.Broker, d *catalog.DeletedTopic, replaced id.T
 			o.groups[g.Name] = groupOffsets{commits, len(g.Members) > 0 || stopped}
 		}
 	}, func() {
-		if len(o.Uncommitted())+len(state.QueuesOf(replaced)) == 0 {
+		if len(o.Uncommitted())+len(QueuesLeftBehind(state, d, replaced)) == 0 {
 			done()
 			return
 		}

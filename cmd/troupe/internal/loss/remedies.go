@@ -7,7 +7,6 @@ import (
 	"strings"
 
 	"troupe/gateway/protocol"
-	"troupe/partitions/catalog"
 )
 
 // Remedy is a step that keeps consumers from skipping records after an undeletion.
@@ -80,7 +79,7 @@ func Remedies(done *protocol.UndeleteTopicResponse, former, connection string) (
 // leftBehind returns the steps for the queues and the records that belong to other topics of the name.
 func leftBehind(done *protocol.UndeleteTopicResponse, connection string) (all []Remedy) {
 	for _, q := range done.Advice.Queues {
-		r := Remedy{Group: q.Group, Text: fmt.Sprintf("Queue %q has read only the replaced topic. To give it the new "+
+		r := Remedy{Group: q.Group, Text: fmt.Sprintf("Queue %q began on a later topic of the name. To give it the new "+
 			"records of %s too, stop its workers, and run this (or reset it to the start, for the old ones as well):",
 			q.Group, done.Topic)}
 		r.Commands = []string{groupCommand("queue alter", q.Group, "--add-topic "+done.Topic+connection)}
@@ -96,13 +95,10 @@ func leftBehind(done *protocol.UndeleteTopicResponse, connection string) (all []
 		all = append(all, r)
 	}
 	for _, topic := range done.Advice.Newer {
-		suffix := "-replaced-" + topic
-		c := Copy{To: done.Topic, Connection: connection}
-		c.From = c.To[:min(len(c.To), catalog.MaxNameBytes-len(suffix))] + suffix
+		c := Copy{From: protocol.ReplacedName(done.Topic, topic), To: done.Topic, Connection: connection}
 		all = append(all, Remedy{
-			Text: fmt.Sprintf("A later topic of the name (%s) is deleted too, with its records and the queues that "+
-				"began on it. Bring it back, but ignore the resets that this prints, and follow the steps for "+
-				"several deleted topics that DELETION.md has:", topic),
+			Text: fmt.Sprintf("A later topic of the name (%s) is deleted too. To save its records, bring it back, "+
+				"and follow the steps for several deleted topics that DELETION.md has:", topic),
 			Commands: []string{c.command("topic undelete", c.To, "--id "+topic+" --as "+c.From)},
 		})
 	}

@@ -97,7 +97,8 @@ func deleteDescribed(ctx context.Context, s *cli.Session, broker *client.Client,
 		}
 		return s.Resultf(result, "%s topic %s with %s\n", done, topic.Topic, recordsText(topic))
 	})
-	if err == nil {
+	if err == nil && f.purge {
+		hintReplaced(ctx, s, broker, topic.Topic)
 		for _, id := range earlier {
 			s.Statusf("an earlier deleted topic named %[1]s still has its records; to erase it too, run "+
 				"`troupe topic purge %[1]s --id %[2]s`", topic.Topic, id)

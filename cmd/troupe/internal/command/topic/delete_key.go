@@ -58,6 +58,7 @@ failure, it is safe to run the command again.`,
 					fmt.Fprintf(s.Hints(s.Problems), "a deleted topic of this name may still have the key; to erase "+
 						"that topic, run `troupe topic purge %s`\n", result.Topic)
 				}
+				hintReplaced(c.Context(), s, broker, result.Topic)
 				return result.print(s, arguments[1], flags.ifExists)
 			})
 		},

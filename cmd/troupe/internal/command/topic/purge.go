@@ -57,6 +57,7 @@ func purgeDeleted(ctx context.Context, s *cli.Session, broker *client.Client, na
 			}
 			done = "purged"
 		}
+		hintReplaced(ctx, s, broker, name)
 		result := map[string]any{"topic": name, "id": t.TopicID.String(), "purged": !dryRun, "losses": preview.Losses}
 		return s.Resultf(result, "%s deleted topic %s (%v)\n", done, name, t.TopicID)
 	})
