@@ -25,6 +25,7 @@ type rollbackDeletions struct {
 	requested time.Duration  // when the deletion was first requested
 	undone    bool           // it was undeleted within its period
 	lostAt    time.Duration  // when the disks were rolled back, or 0
+	resumedAt time.Duration  // when two brokers first ran after that, or 0; one cannot start a period again
 }
 
 // start deletes the topic, and undeletes it unless the rollback comes first.
@@ -55,7 +56,14 @@ func (x *rollbackDeletions) start() {
 // afterStep requires a reason for a purge. If the rollback has undone an undeletion, the period must
 // start again.
 func (x *rollbackDeletions) afterStep() {
+	running := 0
 	for _, b := range x.phase.brokers {
+		if !b.instance.over {
+			running++
+		}
+		if running == 2 && x.lostAt != 0 && x.resumedAt == 0 {
+			x.resumedAt = x.world.scheduler.Now()
+		}
 		if !b.Up() || x.requested == 0 {
 			continue
 		}
@@ -73,7 +81,7 @@ func (x *rollbackDeletions) afterStep() {
 func (x *rollbackDeletions) purged(b *Broker) {
 	w, since := x.world, x.requested
 	if x.undone {
-		since = max(since, x.lostAt)
+		since = max(since, x.lostAt, x.resumedAt)
 	}
 	behind, ahead := w.believedError(w.scheduler.Now())
 	kept := w.scheduler.Now() - since
