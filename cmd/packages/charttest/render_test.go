@@ -134,7 +134,7 @@ func TestSettings(t *testing.T) {
 		"http.trusted_proxies":          "192.0.2.1,198.51.100.0/24",
 		"trace.endpoint":                "http://127.0.0.1:4318",
 		"maintenance.file":              "/etc/troupe/brokers/maintenance-2",
-		"maintenance.leader_delay":      "35s",
+		"maintenance.leader_delay":      "65s",
 		"cluster.bootstrap_expect":      "0",
 		"gateway.insecure":              "false",
 		"gateway.certificate_file":      "/etc/troupe/tls/tls.crt",

@@ -196,7 +196,8 @@ podLabels: {}
 podAnnotations: {}
 priorityClassName: ""
 # How long a restarted broker avoids leading and stays unready, while clients' DNS caches expire.
-leaderDelaySeconds: 35
+# Those of CoreDNS and of a JVM each last 30 seconds, and add up.
+leaderDelaySeconds: 65
 # The pause after each broker in a rolling update, in which leadership returns to it. Older
 # versions of Kubernetes ignore it.
 minReadySeconds: 10

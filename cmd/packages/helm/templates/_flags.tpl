@@ -87,7 +87,7 @@ those of a section that it lacks. Behind a sidecar, a proxy or source NAT, all c
 gateway.connections limits them.
 */}}
 {{- define "troupe.defaultSettings" -}}
-{{- $delay := hasKey .Values "leaderDelaySeconds" | ternary .Values.leaderDelaySeconds 35 }}
+{{- $delay := hasKey .Values "leaderDelaySeconds" | ternary .Values.leaderDelaySeconds 65 }}
 {{- $variables := dict
   "TROUPE_GATEWAY_CONNECTIONS_PER_ADDRESS" "2147483647"
   "TROUPE_MAINTENANCE_FILE" "/etc/troupe/brokers/maintenance-$(POD_INDEX)" }}
