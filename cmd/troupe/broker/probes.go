@@ -90,8 +90,13 @@ func (p *prober) next(ctx context.Context) *probeState {
 	if p.chosen++; own != partitions.ReadyAsFallback || !isFallback(state, view) {
 		p.chosen = 0
 	}
-	if state.Level < catalog.Maintenance { // without a fallback, one absent broker could make all pods unready
-		s.pod, p.chosen = cmp.Or(p.http.waitReason(true), delayReason(view)), 0
+	if state.Level < catalog.Maintenance {
+		// Brokers do not report their readiness yet. So that an absent one cannot make all pods unready, the
+		// lowest that runs does not wait for it. An update stops no running broker after that one.
+		p.chosen = 0
+		if isLowest(state, view) {
+			s.pod = cmp.Or(p.http.waitReason(true), delayReason(view))
+		}
 	} else if p.chosen >= fallbackRounds {
 		s.pod = ""
 	}
@@ -119,17 +124,26 @@ func isolatedReason(state *catalog.State, view partitions.ClusterView, leader id
 
 // isFallback reports whether no other broker is ready, and none with a lower ordinal can be the fallback.
 func isFallback(state *catalog.State, view partitions.ClusterView) bool {
+	return !slices.ContainsFunc(view.Nodes, func(n partitions.NodeView) bool {
+		r, lower := n.Startup.Readiness, hasLowerOrdinal(state, n.Node, view.Self)
+		return n.Node != view.Self && n.Alive && (r == partitions.FullyReady || r == partitions.ReadyAsFallback && lower)
+	})
+}
+
+// isLowest reports whether no running broker has a lower ordinal.
+func isLowest(state *catalog.State, view partitions.ClusterView) bool {
+	return !slices.ContainsFunc(view.Nodes, func(n partitions.NodeView) bool {
+		return n.Alive && state.Nodes[n.Node] != nil && hasLowerOrdinal(state, n.Node, view.Self)
+	})
+}
+
+// hasLowerOrdinal compares the hosts of two brokers. Those of a StatefulSet's pods differ only in the ordinal.
+func hasLowerOrdinal(state *catalog.State, a, b id.Node) bool {
 	host := func(n id.Node) string {
 		if node := state.Nodes[n]; node != nil {
 			return node.Kafka.Host
 		}
 		return ""
 	}
-	own := host(view.Self)
-	return !slices.ContainsFunc(view.Nodes, func(n partitions.NodeView) bool {
-		// The names of a StatefulSet's pods differ only in the ordinal.
-		other, r := host(n.Node), n.Startup.Readiness
-		lower := cmp.Or(cmp.Compare(len(other), len(own)), cmp.Compare(other, own), cmp.Compare(n.Node, view.Self)) < 0
-		return n.Node != view.Self && n.Alive && (r == partitions.FullyReady || r == partitions.ReadyAsFallback && lower)
-	})
+	return cmp.Or(cmp.Compare(len(host(a)), len(host(b))), cmp.Compare(host(a), host(b)), cmp.Compare(a, b)) < 0
 }
