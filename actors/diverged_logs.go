@@ -62,7 +62,8 @@ func (d *divergedLogs) refreshSoon() {
 func (n *Node) divergenceProblems() (all []string) {
 	if paths := n.shared.diverged.paths.Load(); paths != nil && len(*paths) > 0 {
 		all = append(all, fmt.Sprintf("diverged logs are set aside (%d, including %s), and may have the only copy of "+
-			"some records; save those with `troupe log dump`, then delete the logs with `troupe log aside delete`",
+			"some records; find the logs with `troupe log aside list`, save the records with `troupe log dump`, "+
+			"then delete the logs with `troupe log aside delete`",
 			len(*paths), filepath.Dir((*paths)[0])))
 	}
 	v, count, example := n.routing.published.Load(), 0, ""

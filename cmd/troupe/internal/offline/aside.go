@@ -67,6 +67,9 @@ func ListAside(data string) ([]AsideEntry, error) {
 func FindAside(data, entry string) (AsideEntry, error) {
 	aside := filepath.Join(data, "aside")
 	name := strings.TrimPrefix(filepath.Clean(entry), aside+"/")
+	if absolute, err := filepath.Abs(aside); err == nil {
+		name = strings.TrimPrefix(name, absolute+"/")
+	}
 	if name != "." && name != ".." && !strings.Contains(name, "/") {
 		if e, err := readAside(data, name); !errors.Is(err, os.ErrNotExist) {
 			return e, err
