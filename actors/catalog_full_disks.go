@@ -17,6 +17,14 @@ func (s *shared) full(n id.Node) bool {
 	return report != nil && report.full
 }
 
+// fullFor returns partitions.Options.FullNow. Freeing a full disk needs writes to the catalog.
+func (s *shared) fullFor(p id.Partition) func(id.Node) bool {
+	if p == catalog.Partition() {
+		return nil
+	}
+	return s.full
+}
+
 // fullRecently reports whether a broker's disk is full, or was within RoomAfter. Its replicas
 // should not lead. Without that delay, leadership would flap when free space hovers around the
 // reserve.

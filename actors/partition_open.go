@@ -99,6 +99,7 @@ func (p *replicaSpec) start(s *shared, log partitions.Log, o openRequest) (*repl
 		ExtendVotes:   func() bool { return s.level() >= catalog.Maintenance },
 		Readmitted:    !s.readmission.withAll && s.readmission.active.Load(),
 		AfterTermSkip: s.afterTermSkip(p.address.partition), BackgroundReads: true,
+		FullNow: s.fullFor(p.address.partition),
 	}, s.seams.Clock.Now())
 	if errors.Is(err, partitions.ErrDamaged) {
 		l.replica, l.quarantine = nil, partitions.NewQuarantine(log, err)

@@ -24,6 +24,8 @@ type statusBroadcast struct {
 	up           map[id.Node]bool // brokers that gossip reports alive and that are reachable
 	catalog      *actor.PID       // the catalog actor, which is notified of new brokers
 	ticks        int
+
+	diskFull bool // at the last tick; a change is sent at once, because leaders use up the reserve meanwhile
 }
 
 // healthEvery is the number of ticks between two checks for problems.
@@ -57,7 +59,9 @@ func (h *statusBroadcast) tick() {
 			changed = append(changed, led{a.partition, term})
 		}
 	}
-	problemsChanged := h.ticks%healthEvery == 0 && h.refreshProblems()
+	wasFull := h.diskFull
+	h.diskFull = h.space.err() != nil
+	problemsChanged := (h.ticks%healthEvery == 0 || h.diskFull != wasFull) && h.refreshProblems()
 	for _, m := range h.members.View().Members() {
 		if !m.Alive || m.Node == h.shared.node {
 			continue

@@ -131,11 +131,13 @@ func (r *Replica) admit(p Produce) (batch.Header, error) {
 // writable returns nil if the replica is a leader that accepts batches. With reserve, it ignores a
 // full disk.
 func (r *Replica) writable(reserve bool) error {
-	err := r.serving()
-	if err == nil && r.full != nil && !reserve {
-		err = fmt.Errorf("%v: %w", r.options.Partition, r.full)
+	if err := r.serving(); err != nil || reserve {
+		return err
 	}
-	return err
+	if r.full != nil {
+		return fmt.Errorf("%v: %w", r.options.Partition, r.full)
+	}
+	return r.checkQuorumSpace()
 }
 
 // serving returns nil if the replica is a leader that serves clients.

@@ -27,8 +27,23 @@ func (g *group) setFullDisks(full ...id.Replica) {
 // elected returns how many terms have had a leader.
 func (g *group) elected() int { return len(g.leaders) }
 
-// Writes continue while another replica has free space. That one leads until the preferred leader
-// has had free space for a while.
+func TestBatchesNeedSpaceOnAQuorum(t *testing.T) {
+	g := newGroup(t, 11, 3)
+	g.assign(1, 1, 2, 3)
+	g.settle()
+	g.tick(220)
+	for _, full := range [][]id.Replica{{2}, {2, 3}, {3}} {
+		before := len(g.acknowledged)
+		g.setFullDisks(full...)
+		g.produce(1)
+		g.tick(5)
+		if stored := len(g.acknowledged) > before; stored != (len(full) == 1) {
+			t.Errorf("the disks of %v are full, and the batch was stored: %t", full, stored)
+		}
+	}
+}
+
+// Another replica with free space leads until the preferred leader has had free space for a while.
 func TestLeadershipLeavesAFullDisk(t *testing.T) {
 	g := newGroup(t, 11, 3)
 	g.assign(1, 1, 2, 3)

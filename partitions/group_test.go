@@ -125,6 +125,7 @@ func (g *group) start(r id.Replica) {
 	replica, err := partitions.New(partitions.Options{
 		Partition: id.Partition{Topic: 16}, Replica: r, Node: nodeOf(r), Log: m.log,
 		Settings: partitions.Settings{MaxBatchBytes: 1 << 20}, Limits: g.limits, CatchUp: g.quota, Full: func(n id.Node) bool { return g.full[n] },
+		FullNow: func(n id.Node) bool { return g.full[n] },
 		Demoted: func(n id.Node) partitions.DemotionCause { return g.demoted[n] },
 		Fold:    stateMachine, SerialWrites: g.serial, Congested: func(id.Node) bool { return g.congested },
 		RoundTrip:  func(id.Node) time.Duration { return g.roundTrip },

@@ -25,6 +25,8 @@ type Options struct {
 	// Full reports whether another broker's disk is full, or was recently, so that its replicas
 	// should not lead. nil: none is.
 	Full func(id.Node) bool
+	// FullNow reports whether another broker's disk is full. nil: batches may use the followers' reserves.
+	FullNow func(id.Node) bool
 	// Congested reports whether the link to another broker is busy with bulk data. nil: none is.
 	Congested func(id.Node) bool
 	// Prove makes every election wait for a successful write. It is set after the log has failed,
