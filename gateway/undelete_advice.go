@@ -31,7 +31,9 @@ func (u *undeletion) advise(resp *protocol.UndeleteTopicResponse, searchErr erro
 		u.call.reply(resp)
 	}
 	if resp.Topic == u.request.Topic {
-		a.Streams, a.Deleted = u.streams(a), u.deleted.At
+		if u.reusesName() {
+			a.Streams, a.Deleted = u.streams(a), u.deleted.At
+		}
 		a.Queues, a.Newer = u.resets(a, u.queues, u.offsets.Ends), u.newer
 		u.offsets.FindMissed(b, resp.Topic, func(missed []string) {
 			if searchErr != nil && u.reusesName() { // an unseen reader may commit for any of them

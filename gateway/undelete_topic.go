@@ -70,7 +70,7 @@ func (u *undeletion) plan(state *catalog.State, d *catalog.DeletedTopic) error {
 	}
 	if other := state.Topic(name); other != nil && r.Replace {
 		u.command.Replace = other.ID
-		u.command.KeepAs = id.Topic(cmp.Or(r.KeepAs, protocol.ReplacedName(string(name), other.ID.String())))
+		u.command.KeepAs = id.Topic(cmp.Or(r.KeepAs, catalog.ReplacedName(string(name), other.ID.String())))
 		u.names = append(u.names, handover.Name{
 			Name: u.command.KeepAs, To: other.ID, Reused: state.NameReused(d, u.command.KeepAs),
 		})

@@ -161,7 +161,7 @@ func TestTopicUndeleteNamesWhatStaysWithOtherTopics(t *testing.T) {
 		"queue alter post --add-topic jobs", "queue reset post --topic jobs -p 0 --to 1",
 		"topic undelete jobs --id t17 --as jobs-replaced-t17",
 	}
-	c.run("", "topic undelete jobs --id t16 --replace", cli.ExitOK, printed...)
+	c.run("", "topic undelete jobs --id t16 --replace", cli.ExitOK, append(printed, "reset QUEUE --topic jobs --to 2")...)
 	c.run("d:late\n", "produce jobs --key-delimiter :", cli.ExitOK)
 	for _, line := range printed {
 		c.run("", line, cli.ExitOK)

@@ -1,16 +1,6 @@
 package protocol
 
-import (
-	"troupe/partitions/catalog"
-	"troupe/partitions/id"
-)
-
-// ReplacedName returns the default name for a replaced topic, whose ID is given as text. The same prefixed
-// ACLs cover it, and no client has used it.
-func ReplacedName(topic, topicID string) string {
-	suffix := "-replaced-" + topicID
-	return topic[:min(len(topic), max(0, catalog.MaxNameBytes-len(suffix)))] + suffix
-}
+import "troupe/partitions/id"
 
 // UndeleteAdvice lists the consumers that can skip records after an undeletion.
 type UndeleteAdvice struct {
@@ -27,7 +17,7 @@ type UndeleteAdvice struct {
 	Incomplete string
 	// Streams has the Kafka Streams applications whose state depends on another topic of the name.
 	Streams []StreamsApplication
-	Deleted id.Timestamp // when the topic was deleted
+	Deleted id.Timestamp // when the topic was deleted; 0 unless another has had the name since
 	// Queues has those that read a later topic of the name and not this one, with its ends before the change.
 	Queues []GroupReset
 	// Newer has the IDs, as text, of later topics of the name that are deleted too.

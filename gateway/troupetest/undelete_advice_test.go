@@ -170,7 +170,7 @@ func TestReplaceRecognizesAStoppedStreamsApplication(t *testing.T) {
 	}
 }
 
-func TestRenamingALaterTopicLeavesTheGroupsOfTheFirstAlone(t *testing.T) {
+func TestGroupOfALaterTopicIsAdvisedOnce(t *testing.T) {
 	a := newAccident(t)
 	a.fill(1)
 	a.ok(a.c.DeleteTopic(a.ctx, "orders"))
@@ -181,9 +181,10 @@ func TestRenamingALaterTopicLeavesTheGroupsOfTheFirstAlone(t *testing.T) {
 	a.ok(a.c.DeleteTopic(a.ctx, "orders"))
 	kept, err := a.c.ListDeletedTopics(a.ctx, "orders")
 	a.ok(err)
-	_, err = a.c.UndeleteTopic(a.ctx, client.UndeleteTopicRequest{Topic: "orders", TopicID: kept.Topics[0].TopicID})
+	done, err := a.c.UndeleteTopic(a.ctx, client.UndeleteTopicRequest{Topic: "orders", TopicID: kept.Topics[0].TopicID})
 	a.ok(err)
-	done, err := a.c.UndeleteTopic(a.ctx, client.UndeleteTopicRequest{Topic: "orders", TopicID: later.TopicID, NewName: "b"})
+	a.wantResets(done.Advice.Uncommitted, "billing orders:0=1")
+	done, err = a.c.UndeleteTopic(a.ctx, client.UndeleteTopicRequest{Topic: "orders", TopicID: later.TopicID, NewName: "b"})
 	a.ok(err)
 	if got := done.Advice.FormerGroups; len(got) > 0 {
 		t.Errorf("%v are told to read orders again", got)

@@ -53,3 +53,10 @@ func (s *State) inferVacated() (vacated sorted.Map[id.Topic, id.TopicID]) {
 	}
 	return vacated
 }
+
+// ReplacedName returns the default name for a replaced topic, whose ID is given as text. The same prefixed
+// ACLs cover it, and no client has used it.
+func ReplacedName(topic, topicID string) string {
+	suffix := "-replaced-" + topicID
+	return topic[:min(len(topic), max(0, MaxNameBytes-len(suffix)))] + suffix
+}

@@ -42,8 +42,8 @@ type partitionEnd struct {
 	empty  bool      // it is also the log start
 }
 
-// Read finds the groups that subscribe to d's name, or have a commit in d or in replaced, which may be 0.
-// It calls done on any goroutine.
+// Read finds the groups that subscribe to d's name, or have a commit in d or in a later topic of the name:
+// a deleted one, or replaced, which may be 0. It calls done on any goroutine.
 func (o *Offsets) Read(b exchange.Broker, d *catalog.DeletedTopic, replaced id.TopicID, done func()) {
 	o.topic, o.groups, o.ends = d.Topic.ID, map[string]groupOffsets{}, make([]partitionEnd, len(d.Topic.Partitions))
 	o.Streams = map[string]protocol.StreamsApplication{}
@@ -53,10 +53,11 @@ func (o *Offsets) Read(b exchange.Broker, d *catalog.DeletedTopic, replaced id.T
 	if replaced != 0 {
 		other = state.Topics.At(replaced)
 	}
+	namesakes := append(NewerDeleted(state, d), o.topic, replaced)
 	o.eachGroup(b, 0, func(g *groups.Group) {
 		commits, reads := map[int32]id.Offset{}, len(g.Consumers(d.Topic.Name)) > 0
 		for _, c := range g.Commits {
-			reads = reads || c.Partition.Topic == o.topic || c.Partition.Topic == replaced
+			reads = reads || slices.Contains(namesakes, c.Partition.Topic)
 			if c.Partition.Topic == o.topic && c.Offset >= 0 {
 				commits[c.Partition.Number] = c.Offset
 			}

@@ -5,8 +5,10 @@ import (
 	"slices"
 	"strconv"
 	"strings"
+	"time"
 
 	"troupe/gateway/protocol"
+	"troupe/partitions/catalog"
 )
 
 // Remedy is a step that keeps consumers from skipping records after an undeletion.
@@ -72,6 +74,14 @@ func Remedies(done *protocol.UndeleteTopicResponse, former, connection string) (
 		note("A restart does not help an application that stores its own positions",
 			"return it to a checkpoint from before the deletion, as with Flink or Spark, or delete its local state")
 	}
+	if a.Deleted != 0 {
+		to := fmt.Sprintf("--topic %s --to %s%s",
+			done.Topic, time.UnixMilli(int64(a.Deleted)).UTC().Format(time.RFC3339), connection)
+		note("A group or queue that first started after the deletion may be unknown, and begin at the topic's end",
+			fmt.Sprintf("before you start one that is not named here, run `troupe group reset GROUP %[1]s`, or "+
+				"`troupe queue alter QUEUE --add-topic %[2]s` and `troupe queue reset QUEUE %[1]s`. Use --to start if "+
+				"it needs the older records too, or if new ones can have older timestamps", to, done.Topic+connection))
+	}
 	note("The search for consumers that can skip records was incomplete", a.Incomplete)
 	return all
 }
@@ -95,7 +105,7 @@ func leftBehind(done *protocol.UndeleteTopicResponse, connection string) (all []
 		all = append(all, r)
 	}
 	for _, topic := range done.Advice.Newer {
-		c := Copy{From: protocol.ReplacedName(done.Topic, topic), To: done.Topic, Connection: connection}
+		c := Copy{From: catalog.ReplacedName(done.Topic, topic), To: done.Topic, Connection: connection}
 		all = append(all, Remedy{
 			Text: fmt.Sprintf("A later topic of the name (%s) is deleted too. To save its records, bring it back, "+
 				"and follow the steps for several deleted topics that DELETION.md has:", topic),

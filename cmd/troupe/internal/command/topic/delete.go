@@ -97,7 +97,7 @@ func deleteDescribed(ctx context.Context, s *cli.Session, broker *client.Client,
 		}
 		return s.Resultf(result, "%s topic %s with %s\n", done, topic.Topic, recordsText(topic))
 	})
-	if err == nil && f.purge {
+	if err == nil && (f.purge || topic.UndeleteMillis == 0) {
 		hintReplaced(ctx, s, broker, topic.Topic)
 		for _, id := range earlier {
 			s.Statusf("an earlier deleted topic named %[1]s still has its records; to erase it too, run "+

@@ -56,7 +56,11 @@ to free space. If you typed the command in a terminal, it asks first.`,
 				t.durations = []string{"--before " + t.before + " means " + timeAndAge(at.Time, now)}
 			}
 			return s.WithClient(c.Context(), func(broker *client.Client) error {
-				return trimTopic(c.Context(), s, broker, arguments[0], at, t)
+				err := trimTopic(c.Context(), s, broker, arguments[0], at, t)
+				if err == nil {
+					hintReplaced(c.Context(), s, broker, arguments[0])
+				}
+				return err
 			})
 		},
 	}
