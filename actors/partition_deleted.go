@@ -4,6 +4,8 @@ import (
 	"fmt"
 
 	"troupe/partitions"
+	"troupe/partitions/catalog"
+	"troupe/partitions/id"
 )
 
 // The replicas of a deleted topic run until the catalog purges it. They replicate, repair, move and apply
@@ -21,6 +23,16 @@ func needsLiveTopic(q request) bool {
 		return true
 	}
 	return false
+}
+
+// knowsDeleted reports whether this broker knows that a topic is deleted or purged. A target that is another
+// broker may not know yet, and still announce that it leads.
+func (r *Router) knowsDeleted(topic id.TopicID, target id.Node) bool {
+	s := r.Catalog()
+	if s.Deleted.At(topic) != nil {
+		return true
+	}
+	return target != r.shared.node && topic >= catalog.FirstUserTopic && topic < s.NextTopic && s.Topics.At(topic) == nil
 }
 
 // deletionChanged ends the waits of a deleted topic's consumers.

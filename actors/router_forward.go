@@ -40,7 +40,7 @@ func (r *Router) send(p id.Partition, q forwarded) (giveUp func()) {
 func (w *routedRequest) send(q forwarded) {
 	r := w.router
 	target, a := r.target(w.partition)
-	if needsLiveTopic(q) && r.Catalog().Deleted.At(w.partition.Topic) != nil {
+	if needsLiveTopic(q) && r.knowsDeleted(w.partition.Topic, target) {
 		target = 0
 	}
 	ordered := inOrder(q)

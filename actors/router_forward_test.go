@@ -173,3 +173,23 @@ func TestNobodyIsDescribed(t *testing.T) {
 		t.Errorf("it is described as %+v", s)
 	}
 }
+
+// A broker with an old catalog still announces that it leads, and would serve the request.
+func TestPurgedTopicIsNotForwarded(t *testing.T) {
+	c := newCluster(t, 2, Limits{})
+	near, far := c.brokers[0], c.brokers[1]
+	p := at(c.create(near, "orders", 1, far), 0)
+	c.leader(p)
+	near.node.Router().DeleteTopic(p.Topic, func(error) {})
+	c.until("the purge", func() bool { return near.node.Router().Catalog().StoredTopic(p.Topic) == nil })
+	near.node.shared.leaders.learn(p, 100, far.id)
+	c.lose = func(_, _ id.Node, frame []byte) bool {
+		if kind, what := kindOf(frame); kind == frameRequest && what == reqProduce {
+			t.Error("the request was forwarded")
+		}
+		return false
+	}
+	if got := near.produce(p, "a"); !errors.Is(got.Err, partitions.ErrUnknownTopic) {
+		t.Errorf("produce: %+v", got)
+	}
+}
