@@ -77,10 +77,11 @@ func Remedies(done *protocol.UndeleteTopicResponse, former, connection string) (
 	if a.Deleted != 0 {
 		to := fmt.Sprintf("--topic %s --to %s%s",
 			done.Topic, time.UnixMilli(int64(a.Deleted)).UTC().Format(time.RFC3339), connection)
-		note("A group or queue that first started after the deletion may be unknown, and begin at the topic's end",
-			fmt.Sprintf("before you start one that is not named here, run `troupe group reset GROUP %[1]s`, or "+
-				"`troupe queue alter QUEUE --add-topic %[2]s` and `troupe queue reset QUEUE %[1]s`. Use --to start if "+
-				"it needs the older records too, or if new ones can have older timestamps", to, done.Topic+connection))
+		note("A stopped group or queue with no position in "+done.Topic+" may be unknown, and begin at its end",
+			fmt.Sprintf("only if `troupe group describe` or `troupe queue describe` shows no offset in it, run "+
+				"`troupe group reset GROUP %[1]s`, or `troupe queue alter QUEUE --add-topic %[2]s` and "+
+				"`troupe queue reset QUEUE %[1]s`, before you start it. Any other would skip its backlog. Use --to start "+
+				"if it needs the older records too, or if new ones can have older timestamps", to, done.Topic+connection))
 	}
 	note("The search for consumers that can skip records was incomplete", a.Incomplete)
 	return all
