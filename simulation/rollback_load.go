@@ -36,6 +36,7 @@ type rollbackTopic struct {
 	acked     []*ackedBatch
 	trims     bool      // its producer also deletes records, so that followers need snapshots
 	trimmed   id.Offset // the highest requested log start
+	logs      int       // on the disks that the brokers have after the rollback
 	// unsure is set if the rollback may have undone its creation.
 	unsure bool
 }
@@ -253,12 +254,15 @@ func (l *rollbackLoad) acknowledged(t *rollbackTopic, a *ackedBatch) {
 // countCopies counts the batches on a broker's disk, which will be as it is now after the rollback.
 func (l *rollbackLoad) countCopies(b *Broker) {
 	for _, t := range l.topics {
+		if l.phase.logs.reachedTerm(b, t.partition, 1) {
+			t.logs++
+		}
 		for _, a := range t.acked {
 			// A deposed leader may hold an earlier attempt at the same offset. That is another entry.
 			if !l.phase.logs.reachedTerm(b, t.partition, a.term) {
 				continue
 			}
-			if a.copies < rollbackReplicas && !a.retried && b.disk.missing(t.partition, a.base, a.bytes) == "" {
+			if !a.retried && b.disk.missing(t.partition, a.base, a.bytes) == "" {
 				a.copies++
 			}
 		}
@@ -272,7 +276,8 @@ func (l *rollbackLoad) restart() {
 	for _, t := range l.topics {
 		needed := rollbackQuorum
 		if l.phase.logs.moved[t.partition] {
-			needed++ // a quorum of the old voters, and of the new ones
+			// A quorum of the old voters, and of the new ones. Several replicas can move at once.
+			needed = max(needed+1, t.logs-rollbackQuorum+1)
 		} else if l.phase.together {
 			needed = 1
 		}
