@@ -35,6 +35,9 @@ func (x *undeleteWorkload) afterStep() {
 	x.catalog = s
 	for topic := range sorted.Differing(before.Topics, s.Topics) {
 		x.renamer.changed(before, s, topic)
+		if t := s.Topics.At(topic); t != nil && topic >= before.NextTopic {
+			x.created(t)
+		}
 		if s.StoredTopic(topic) == nil && !w.deleted[id.Partition{Topic: topic}] && !x.excused() {
 			w.violate(oracle.NewViolation("purged-early", "topic %v was erased instead of being kept", topic))
 		}
@@ -52,6 +55,16 @@ func (x *undeleteWorkload) afterStep() {
 		default:
 			x.purged(was)
 			delete(x.hidden, topic)
+		}
+	}
+}
+
+// created handles a late attempt of a creation that takes the name of a topic that was deleted by mistake.
+// Nothing undeletes that one then, and Kafka's clients reach the new one without noticing.
+func (x *undeleteWorkload) created(t *catalog.Topic) {
+	for _, old := range x.world.allTopics() {
+		if old.Name == string(t.Name) && x.catalog.Deleted.At(old.ID) != nil && !isContested(old.Name) {
+			x.world.markDeleted(old)
 		}
 	}
 }
