@@ -95,7 +95,8 @@ func (s *produceStream) admit(t *catalog.Topic, h *batch.Header, byName bool) er
 	undeleted := byName && t.Reused != 0 && s.used
 	// There is a gap if the batches in between went to another broker. Sequences wrap around.
 	gap := (h.FirstSequence - s.next) & math.MaxInt32
-	follows := h.Idempotent() && s.used && h.Epoch == s.epoch && gap < math.MaxInt32/2
+	follows := h.Idempotent() && s.used && h.Epoch == s.epoch &&
+		(gap == 0 || (moved || t.Reused != 0) && gap < math.MaxInt32/2)
 	s.topic, s.reused, s.used = t.ID, t.Reused, true
 	s.epoch, s.next = h.Epoch, batch.NextSequence(h.LastSequence(), 1)
 	if moved {

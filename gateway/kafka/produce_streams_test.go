@@ -62,7 +62,7 @@ func BenchmarkProduceStream(b *testing.B) {
 
 // Java sends new batches behind a retry while those in between still wait at another broker.
 func TestBatchBeyondAGapDoesNotOvertakeAFailedOne(t *testing.T) {
-	topic := &catalog.Topic{Name: "orders", ID: 16}
+	topic := &catalog.Topic{Name: "orders", ID: 16, Reused: 1}
 	for _, first := range []int32{331, math.MaxInt32 - 1, math.MaxInt32} {
 		var s produceStream
 		send := func(n int32) error {
