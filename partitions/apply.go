@@ -285,8 +285,9 @@ func (r *Replica) considerCheckpoint() {
 	if len(r.writes.withheld) > 0 {
 		r.submit(Write{}, pendingWrite{}) // a checkpoint must cover only entries on disk
 	}
-	c.pending, c.start = r.applied.index, r.applied.logStart
 	next := r.applied.checkpoint()
+	next.FreesDisk = r.full != nil && (r.trimming.erasure.index != 0 || r.startFreesFile())
+	c.pending, c.start = r.applied.index, r.applied.logStart
 	next.Aborted, r.tiering.saving = r.aborted, next.Tier
 	if r.extendsCheckpoints() {
 		next.setGaps(r.applied.gaps)

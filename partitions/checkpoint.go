@@ -57,6 +57,10 @@ type Checkpoint struct {
 	Renamed id.Timestamp
 	// Reuse describes the last EntryReuse.
 	Reuse NameReuse
+
+	// FreesDisk is set if a trim on a full disk waits for this checkpoint, which may then use the space that
+	// is reserved for trims. It is not encoded.
+	FreesDisk bool
 }
 
 // Configuration is Raft's ConfState: the voters and learners. Every list is sorted.

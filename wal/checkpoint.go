@@ -207,7 +207,11 @@ func (c *checkpoints) save(p *partitions.Checkpoint) error {
 	if err := c.saveAborted(p); err != nil {
 		return err
 	}
-	if err := c.write(checkpointName(p.Index), p); err != nil {
+	err := c.write(checkpointName(p.Index), p)
+	if p.FreesDisk && c.useSpare(p, err, spareBytes/4) { // the rest is for bases
+		err = c.write(checkpointName(p.Index), p)
+	}
+	if err != nil {
 		return err
 	}
 	c.indices = insertSorted(c.indices, p.Index)
@@ -231,11 +235,20 @@ func (c *checkpoints) saveBase(p *partitions.Checkpoint) error {
 // disk it uses the spare.
 func (c *checkpoints) writeFreeing(name string, p *partitions.Checkpoint) error {
 	err := c.write(name, p)
-	if errors.Is(err, errNotReplaced) && errors.Is(err, partitions.ErrDiskFull) {
-		c.spare.provide(int64(len(AppendCheckpoint(nil, c.owner, p)))+tailBytes, 0)
+	if c.useSpare(p, err, 0) {
 		err = c.write(name, p)
 	}
 	return err
+}
+
+// useSpare reports whether the write of p failed only for lack of space. If so, it releases that space from the
+// spare, but leaves at least minSize.
+func (c *checkpoints) useSpare(p *partitions.Checkpoint, err error, minSize int64) bool {
+	if !errors.Is(err, errNotReplaced) || !errors.Is(err, partitions.ErrDiskFull) {
+		return false
+	}
+	c.spare.provide(int64(len(AppendCheckpoint(nil, c.owner, p)))+tailBytes, minSize)
+	return true
 }
 
 func (c *checkpoints) write(name string, p *partitions.Checkpoint) error {

@@ -132,6 +132,11 @@ func TestFullDiskIsFreed(t *testing.T) {
 			}
 			s.commit(t, l, s.empty())
 			s.check(t, l)
+			large := s.baseAt(s.next - 1)
+			large.Fold = make([]byte, 100_000)
+			wantErr(t, l.SaveCheckpoint(large), partitions.ErrDiskFull)
+			large.FreesDisk = true
+			must(t, l.SaveCheckpoint(large))
 			must(t, l.DropFront(s.baseAt(l.segments[1].first-1)))
 			if room, err := b.directory.Space(); err != nil || room.Free < 500_000 {
 				t.Errorf("%d bytes are free (%v)", room.Free, err)

@@ -115,7 +115,7 @@ func (s *spare) spaceForReplay(measure func() (partitions.Space, error)) (partit
 }
 
 // extend preallocates space after the end of a segment if the disk is nearly full. It ignores
-// errors, which the next write will report. Half of the spare is reserved for bases, because they
+// errors, which the next write will report. Half of the spare is reserved for trims, because they
 // are what frees the disk.
 func (s *spare) extend(segment string, segmentBytes int) {
 	if s == nil || !s.scarce.Load() {
