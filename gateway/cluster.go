@@ -40,6 +40,7 @@ func describeClusterWith(b Broker, maxTopics, maxPartitions int) *protocol.Descr
 	resp.Notices = append(resp.Notices, limitNotices(state, view, maxTopics, maxPartitions)...)
 	resp.Notices = append(resp.Notices, demotionNotices(view)...)
 	resp.Notices = append(resp.Notices, diskNotices(state, view)...)
+	resp.Notices = append(resp.Notices, drainNotices(state, view)...)
 	resp.Notices = append(resp.Notices, rackNotices(state, view)...)
 	for _, l := range view.BrokenLinks {
 		resp.BrokenLinks = append(resp.BrokenLinks, protocol.BrokenLink(l))

@@ -2,6 +2,7 @@ package gateway
 
 import (
 	"fmt"
+	"slices"
 
 	"troupe/partitions"
 	"troupe/partitions/catalog"
@@ -31,6 +32,19 @@ func diskNotices(state *catalog.State, view partitions.ClusterView) (all []strin
 		}
 		all = append(all, fmt.Sprintf("the disk of broker %v is filling up: replicas use %d%% of the space "+
 			"available to them, and %s", d.Node, d.Percent, advice))
+	}
+	return all
+}
+
+// drainNotices names the draining brokers that still have replicas while another broker lacks room.
+func drainNotices(state *catalog.State, view partitions.ClusterView) (all []string) {
+	for _, n := range state.NodeIDs() {
+		lacksRoom := func(d partitions.FillingDisk) bool { return d.Node != n && !d.Deferred }
+		held := state.Held(n).Replicas
+		if state.Nodes[n].State == catalog.Draining && held > 0 && slices.ContainsFunc(view.FillingDisks, lacksRoom) {
+			all = append(all, fmt.Sprintf("broker %v is draining (replicas left: %d), and replicas that fit on no "+
+				"other broker wait for disk space", n, held))
+		}
 	}
 	return all
 }

@@ -18,3 +18,23 @@ func TestDiskNotices(t *testing.T) {
 		}
 	}
 }
+
+func TestDrainNotices(t *testing.T) {
+	for name, c := range map[string]struct {
+		state catalog.NodeState
+		disk  partitions.FillingDisk
+		want  bool
+	}{
+		"another disk fills": {catalog.Draining, partitions.FillingDisk{Node: testNode + 1}, true},
+		"its own disk fills": {catalog.Draining, partitions.FillingDisk{Node: testNode}, false},
+		"moves would help":   {catalog.Draining, partitions.FillingDisk{Node: testNode + 1, Deferred: true}, false},
+		"no drain":           {catalog.Active, partitions.FillingDisk{Node: testNode + 1}, false},
+	} {
+		state := newFakeBroker(t, topic("orders", 1)).Catalog()
+		state.Nodes[testNode].State = c.state
+		got := drainNotices(state, partitions.ClusterView{FillingDisks: []partitions.FillingDisk{c.disk}})
+		if strings.Contains(strings.Join(got, ""), "wait for disk space") != c.want {
+			t.Errorf("%s: %q", name, got)
+		}
+	}
+}
