@@ -96,9 +96,9 @@ func (p *replicaSpec) start(s *shared, log partitions.Log, o openRequest) (*repl
 		Demoted: s.demoted, MayCheckpoint: s.checkpoints.allow, RoundTrip: s.roundTrip, WriteTime: s.peerWriteTime,
 		Clock:     s.clocks.status,
 		Integrity: func() bool { return s.level() >= catalog.Integrity }, Restored: s.restored(p.address.partition),
-		ExtendVotes:   func() bool { return s.level() >= catalog.Maintenance },
-		Readmitted:    !s.readmission.withAll && s.readmission.active.Load(),
-		AfterTermSkip: s.afterTermSkip(p.address.partition), BackgroundReads: true,
+		ExtendMessages: func() bool { return s.level() >= catalog.Maintenance },
+		Readmitted:     !s.readmission.withAll && s.readmission.active.Load(),
+		AfterTermSkip:  s.afterTermSkip(p.address.partition), BackgroundReads: true,
 		FullNow: s.fullFor(p.address.partition),
 	}, s.seams.Clock.Now())
 	if errors.Is(err, partitions.ErrDamaged) {

@@ -50,8 +50,8 @@ type group struct {
 	extended bool
 	// beforeIntegrity reports that the cluster is below feature level 20.
 	beforeIntegrity bool
-	// extendVotes reports that the cluster is at feature level 27.
-	extendVotes bool
+	// extendMessages reports that the cluster is at feature level 27.
+	extendMessages bool
 	// readmitted makes replicas start with Options.Readmitted.
 	readmitted    bool
 	afterTermSkip func() []byte
@@ -131,7 +131,7 @@ func (g *group) start(r id.Replica) {
 		RoundTrip:  func(id.Node) time.Duration { return g.roundTrip },
 		WriteTime:  func(id.Node) time.Duration { return g.writeTime },
 		Readmitted: g.readmitted, AfterTermSkip: g.afterTermSkip,
-		ExtendVotes:       func() bool { return g.extendVotes },
+		ExtendMessages:    func() bool { return g.extendMessages },
 		Integrity:         func() bool { return !g.beforeIntegrity },
 		ExtendCheckpoints: func() bool { return g.extended }, FollowerReads: func() bool { return g.followerReads },
 	}, moment(g.now))

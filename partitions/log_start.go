@@ -46,12 +46,16 @@ func (r *Replica) proposeStart(d DeleteRecords, now Moment) error {
 	if before <= r.applied.logStart && d.Before != EverythingSoFar {
 		return nil
 	}
+	return r.proposeStartEntry(d.Request, before, r.entryTime(now))
+}
+
+func (r *Replica) proposeStartEntry(q Request, before id.Offset, at id.Timestamp) error {
 	payload := binary.LittleEndian.AppendUint64(nil, uint64(before))
-	index, err := r.proposeEntry(EntryLogStart, r.entryTime(now), payload)
+	index, err := r.proposeEntry(EntryLogStart, at, payload)
 	if err != nil {
 		return err
 	}
-	r.starts = append(r.starts, pendingStart{request: d.Request, index: index})
+	r.starts = append(r.starts, pendingStart{request: q, index: index})
 	r.drain()
 	return nil
 }

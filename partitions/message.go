@@ -22,6 +22,7 @@ type Message struct {
 	hint        commitHint
 	point       logPoint  // see logCheck
 	ahead       id.Offset // see aheadFor
+	start       id.Offset // see startFor
 	class       appendClass
 }
 

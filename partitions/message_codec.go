@@ -30,6 +30,8 @@ const messageVersion = 1
 //	+-------------------------------------------------------------------------------------+
 //	| with flag 8: segments end i64 (segments_ahead.go)                                   |
 //	+-------------------------------------------------------------------------------------+
+//	| with flag 16: the leader's log start i64 (trim_early.go)                            |
+//	+-------------------------------------------------------------------------------------+
 //
 // Flag 1: rejected. The entries follow index without gaps. Form 0 is proposed data (see raft_storage.go) or empty, and
 // form 1 a change of the configuration. Only a snapshot has a checkpoint. Heartbeats and
@@ -40,12 +42,14 @@ const (
 	hintSize     = 8 + 8
 	pointSize    = 8 + 8 + 8
 	aheadSize    = 8
+	startSize    = 8
 
 	flagRejected = 1
-	flagHint     = 2 // feature level 20
-	flagPoint    = 4 // feature level 20
-	flagAhead    = 8 // feature level 27
-	knownFlags   = flagRejected | flagHint | flagPoint | flagAhead
+	flagHint     = 2  // feature level 20
+	flagPoint    = 4  // feature level 20
+	flagAhead    = 8  // feature level 27
+	flagStart    = 16 // feature level 27
+	knownFlags   = flagRejected | flagHint | flagPoint | flagAhead | flagStart
 
 	formNormal        = 0
 	formConfiguration = 1
@@ -65,6 +69,9 @@ func (m Message) Size() int {
 	}
 	if m.ahead != 0 {
 		n += aheadSize
+	}
+	if m.start != 0 {
+		n += startSize
 	}
 	return n
 }
@@ -91,6 +98,9 @@ func (m Message) AppendWith(dst []byte, appendData func(dst, data []byte) []byte
 	if m.ahead != 0 {
 		flags |= flagAhead
 	}
+	if m.start != 0 {
+		flags |= flagStart
+	}
 	dst = append(dst, messageVersion, byte(m.Kind()), flags)
 	for _, v := range [...]uint64{
 		uint64(m.From), uint64(m.To), r.GetTerm(), r.GetLogTerm(), r.GetIndex(), r.GetCommit(), r.GetRejectHint(),
@@ -116,6 +126,9 @@ func (m Message) AppendWith(dst []byte, appendData func(dst, data []byte) []byte
 	}
 	if flags&flagAhead != 0 {
 		dst = le.AppendUint64(dst, uint64(m.ahead))
+	}
+	if flags&flagStart != 0 {
+		dst = le.AppendUint64(dst, uint64(m.start))
 	}
 	return dst
 }
@@ -152,6 +165,10 @@ func ParseMessage(b []byte) (Message, error) {
 	if flags&flagAhead != 0 {
 		m.ahead = id.Offset(d.u64())
 		d.short = d.short || m.ahead <= 0 || kind != KindPreVoteReply && kind != KindVoteReply
+	}
+	if flags&flagStart != 0 {
+		m.start = id.Offset(d.u64())
+		d.short = d.short || m.start <= 0 || kind != KindAppend
 	}
 	switch {
 	case d.short || len(d.rest) > 0 || kind == 0 || kind >= kindAfterLast || flags&^knownFlags != 0:

@@ -118,6 +118,22 @@ func TestSegmentsEndBytes(t *testing.T) {
 	}
 }
 
+func TestLogStartBytes(t *testing.T) {
+	const want = "010110" + "0100000000000000" + "0200000000000000" + "0600000000000000" + "0500000000000000" +
+		"0700000000000000" + "0600000000000000" + "0400000000000000" + "00000000" + "00000000" + "00000000" +
+		"0f00000000000000"
+	m := sampleMessages()[KindAppend-1]
+	m.raft.Entries, m.start = nil, 15
+	b := m.AppendTo(nil)
+	if got := hex.EncodeToString(b); got != want || len(b) != m.Size() {
+		t.Errorf("size %d\ngot  %s\nwant %s", m.Size(), got, want)
+	}
+	b[1] = byte(KindHeartbeat)
+	if _, err := ParseMessage(b); !errors.Is(err, ErrMalformed) {
+		t.Errorf("a log start in a heartbeat: %v", err)
+	}
+}
+
 func FuzzParseMessage(f *testing.F) {
 	for _, m := range sampleMessages() {
 		f.Add(m.AppendTo(nil))

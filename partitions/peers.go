@@ -93,7 +93,7 @@ func (r *Replica) Step(from id.Node, m Message) {
 		return
 	}
 	m, admitted := r.logCheck.admit(m)
-	if !admitted || r.compactor.holdsSnapshot(from, m) {
+	if !admitted || r.compactor.holdsSnapshot(from, m) || r.trimsBefore(m) {
 		return
 	}
 	if routine {
@@ -220,7 +220,7 @@ func (r *Replica) send(m *pb.Message) {
 		panic(&InvariantError{"Raft must send only message types that peers support", m.GetType(), nil})
 	}
 	out.hint, out.point = r.hintFor(out), r.logCheck.pointFor(m)
-	out.ahead = r.aheadFor(m)
+	out.ahead, out.start = r.aheadFor(m), r.startFor(out)
 	r.outbox.Messages = append(r.outbox.Messages, out)
 }
 

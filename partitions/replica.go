@@ -65,8 +65,8 @@ type Options struct {
 	// Integrity reports whether the cluster is known to have reached feature level 20. It decides
 	// only what the replica sends and writes, because a peer may know the level first. nil: it has not.
 	Integrity func() bool
-	// ExtendVotes is like Integrity, for feature level 27.
-	ExtendVotes func() bool
+	// ExtendMessages is like Integrity, for feature level 27.
+	ExtendMessages func() bool
 	// Restored is set if all brokers were restored from snapshots, which makes the first election
 	// unanimous. It reports whether a broker, which may be this one, is ready for that election.
 	Restored func(id.Node) bool
@@ -363,6 +363,7 @@ func (r *Replica) Tick(now time.Duration) {
 	r.peers.tick()
 	if r.ready {
 		r.leading.commits.tick(r.applied.index)
+		r.restoreLostStart()
 	} else {
 		r.skipToSegmentsEnd()
 	}
@@ -392,7 +393,8 @@ func (r *Replica) Tick(now time.Duration) {
 // leads it, no request, checkpoint or trim is waiting, no write is deferred, and the assignment is reached.
 func (r *Replica) Idle() bool {
 	return r.failure != nil || r.ready && r.votesAlone() && len(r.parked) == 0 && !r.writes.deferred && r.settled() && r.sealed() &&
-		!r.transactions.waiting() && r.queues.wakeAt() == queues.Never && !r.checkpoint.turn.waiting && !r.trimDelayed()
+		!r.transactions.waiting() && r.queues.wakeAt() == queues.Never && !r.checkpoint.turn.waiting && !r.trimDelayed() &&
+		!r.lostStart()
 }
 
 // StateMachine returns the partition's state machine as of the last applied entry, or nil for an

@@ -32,7 +32,7 @@ func (r *Replica) skipToSegmentsEnd() {
 // that cannot follow it, and depose a replica that has the records.
 func (r *Replica) aheadFor(m *pb.Message) id.Offset {
 	grants := (m.GetType() == pb.MsgPreVoteResp || m.GetType() == pb.MsgVoteResp) && !m.GetReject()
-	if grants && r.applied.next < r.segmentsEnd() && r.options.ExtendVotes != nil && r.options.ExtendVotes() {
+	if grants && r.applied.next < r.segmentsEnd() && r.options.ExtendMessages != nil && r.options.ExtendMessages() {
 		return r.segmentsEnd()
 	}
 	return 0

@@ -65,7 +65,7 @@ func TestVoteCountsOnlyForACandidateWithTheTieredRecords(t *testing.T) {
 			g.produce(2)
 		}
 		g.settle()
-		g.extendVotes = true
+		g.extendMessages = true
 		g.restart(1, 2)
 		clear(g.leaders)
 		g.campaign(2)

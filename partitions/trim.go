@@ -27,6 +27,7 @@ type trimming struct {
 	compacted compactedTrim
 	pace      trimPace
 	erasure   erasure
+	early     earlyTrim
 }
 
 // trimBytes bounds how much of the log one Trim drops. Appends wait while it removes the files, so
@@ -42,7 +43,7 @@ func (r *Replica) considerTrim() {
 		return
 	}
 	trim := Trim{
-		Base: t.base, Start: r.checkpoint.start, Below: r.checkpoint.saved,
+		Base: t.base, Start: max(r.checkpoint.start, t.early.start), Below: r.checkpoint.saved,
 		required: r.compactor.manifest.Through, tier: r.tiering.durable, history: r.integrity(),
 		producers: r.limits.Producers, stateMachine: r.options.Fold, extended: r.extendsCheckpoints(), gaps: r.applied.gaps,
 	}
@@ -53,9 +54,9 @@ func (r *Replica) considerTrim() {
 	}
 	erases := t.erasure.start(&trim, r.checkpoint.saved)
 	// Segments of queue entries can become obsolete while the log start stays.
-	if erases || r.checkpoint.start > t.start || t.compacted.extend(&trim, r, delay, r.full != nil) ||
+	if erases || trim.Start > t.start || t.compacted.extend(&trim, r, delay, r.full != nil) ||
 		trim.End <= trim.Start && r.checkpoint.saved > t.saved && r.hasQueueEntries() {
-		t.pending, t.start, t.saved = true, r.checkpoint.start, r.checkpoint.saved
+		t.pending, t.start, t.saved = true, trim.Start, r.checkpoint.saved
 		trim.maxIndex = trim.Below
 		trim.terms = &raftLog{first: r.log.first, last: r.log.last, base: r.log.base, terms: slices.Clone(r.log.terms)}
 		// Compaction promises to remove old values, and internal topics have size limits of their own.

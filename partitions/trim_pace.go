@@ -86,9 +86,14 @@ func (r *Replica) startFreesFile() bool {
 	if t.base == nil || start < t.awaits && r.full == nil {
 		return false
 	}
+	return r.mayDropFirst(start)
+}
+
+// mayDropFirst reports whether the first segment may be closed and applied, and end at or before start.
+func (r *Replica) mayDropFirst(start id.Offset) bool {
 	if store := r.summarizer.store; store != nil {
 		return store.MayDropFirst(start, r.applied.index)
 	}
 	end, err := r.options.Log.FrontEnd(start, r.applied.index)
-	return err != nil || end > t.base.Index // the trim reports the error
+	return err != nil || end > r.trimming.base.Index // the trim reports the error
 }

@@ -108,6 +108,13 @@ func TestTrimFreesAFullDisk(t *testing.T) {
 // or even for the entry that deletes the old ones.
 func TestTrimFreesAFullFollower(t *testing.T) {
 	testenv.Long(t)
+	t.Run("to the end", func(t *testing.T) { trimWithFullFollower(t, 1, "end") })
+	// The leader still has every entry that the follower lacks, so it sends no snapshot.
+	t.Run("within its log", func(t *testing.T) { trimWithFullFollower(t, 3, "13000") })
+}
+
+// trimWithFullFollower writes rounds of 5 MB before the disk fills, and one more afterwards.
+func trimWithFullFollower(t *testing.T, rounds int, before string) {
 	t.Setenv("TROUPE_DATA_RESERVE_BYTES", "1MiB")
 	members := cluster(t, 2)
 	full := &member{directory: smallDisk(t)}
@@ -122,11 +129,11 @@ func TestTrimFreesAFullFollower(t *testing.T) {
 	must(t, "", "topic", "create", "pets", "--replicas", "3", at)
 	awaitTopic(t, members[0].Gateway, "pets", "three replicas", fullyInSync)
 	lines := strings.Repeat(strings.Repeat("x", 1000)+"\n", 5000)
-	must(t, lines, "produce", "pets", "--compression", "none", at)
+	must(t, strings.Repeat(lines, rounds), "produce", "pets", "--compression", "none", at)
 	awaitTopic(t, members[0].Gateway, "pets", "three replicas that have caught up", fullyInSync)
 	fill(t, full.directory)
 	must(t, lines, "produce", "pets", "--compression", "none", at)
-	must(t, "", "topic", "trim", "pets", "--before", "end", at)
+	must(t, "", "topic", "trim", "pets", "--before", before, at)
 	awaitTopic(t, members[0].Gateway, "pets", "the third has caught up", fullyInSync)
 	must(t, "more\n", "produce", "pets", at)
 }
