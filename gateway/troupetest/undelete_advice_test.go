@@ -187,6 +187,6 @@ func TestGroupOfALaterTopicIsAdvisedOnce(t *testing.T) {
 	done, err = a.c.UndeleteTopic(a.ctx, client.UndeleteTopicRequest{Topic: "orders", TopicID: later.TopicID, NewName: "b"})
 	a.ok(err)
 	if got := done.Advice.FormerGroups; len(got) > 0 {
-		t.Errorf("%v are told to read orders again", got)
+		t.Errorf("groups with advice to read orders again: %v", got)
 	}
 }
