@@ -393,6 +393,22 @@ func TestRetentionInACompactedPartition(t *testing.T) {
 	}
 }
 
+func TestRetentionResumesWhenAFutureRecordIsCompacted(t *testing.T) {
+	c := newCompactingCluster(t, "cleanup.policy=compact,delete", "retention.ms=2000")
+	leader := c.leader(c.p)
+	leader.node.Router().Produce(c.p, partitions.Produce{
+		Batch: keyedBatch(t, c.now+1_800_000, 0, 1, []byte("future")), Acks: partitions.AcksQuorum,
+		ExpectEnd: partitions.NoExpectation,
+	}, func(partitions.ProduceAnswer) {})
+	c.pass(5 * time.Second)
+	c.put(0, 1, "present")
+	c.force(leader)
+	c.pass(10 * time.Second)
+	if got := c.local(leader).LogStart; got != 2 {
+		t.Errorf("log start %d, want 2", got)
+	}
+}
+
 // A consumer that is among the compacted records of an old term must not see a truncation.
 func TestEpochEndInACompactedPartition(t *testing.T) {
 	c := newCompactingCluster(t)

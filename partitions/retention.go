@@ -49,13 +49,16 @@ func RetentionTime(h *batch.Header, appended id.Timestamp) id.Timestamp {
 
 // retaining determines when the next Survey is needed.
 type retaining struct {
-	surveying bool         // a Survey is running
-	due       id.Timestamp // when the first record expires; 0 if unknown
-	dueAt     id.Offset    // the log start for which due was found
-	dueTier   id.Offset    // and the tier end
-	size      int64        // the log's size when a Survey last found nothing to delete by size
+	surveying bool          // a Survey is running
+	due       id.Timestamp  // when the first record expires; 0 if unknown
+	dueAt     id.Offset     // the log start for which due was found
+	dueWith   segmentsState // and the state of the segments
+	size      int64         // the log's size when a Survey last found nothing to delete by size
 	appended  appendMarks
 }
+
+// segmentsState changes with every upload and compaction pass.
+type segmentsState struct{ tierEnd, compacted, purged id.Offset }
 
 // reset discards results that were found under other settings.
 func (r *retaining) reset() { *r = retaining{surveying: r.surveying} }
@@ -67,7 +70,7 @@ type Survey struct {
 	byAge       bool         // records may have expired: search for the first one at or after cutoff
 	cutoff      id.Timestamp // older records may be deleted
 	from, until id.Offset    // the log start and the stable offset
-	tierEnd     id.Offset
+	segments    segmentsState
 	graced      id.Offset // the records from here on are within their grace period
 	size        int64     // the log's size if it is to be searched by size, otherwise 0
 	term        id.Term
@@ -101,9 +104,10 @@ func (r *Replica) Retain(now Moment, agreed bool) {
 	if r.retaining.surveying || len(r.starts) > 0 || s.from == s.until {
 		return
 	}
-	// Deleted records may have expired later than those that follow, and an upload limits timestamps
-	// that are in the future.
-	if s.tierEnd = r.applied.tier.End; r.retaining.dueAt != s.from || r.retaining.dueTier != s.tierEnd {
+	// Records that a trim or compaction has removed may have expired later than those that follow, and an
+	// upload limits timestamps that are in the future.
+	s.segments = segmentsState{r.applied.tier.End, r.compactor.manifest.Through, r.compactor.manifest.Purged}
+	if r.retaining.dueAt != s.from || r.retaining.dueWith != s.segments {
 		r.retaining.due = 0
 	}
 	clock := r.Believe(now).Time
@@ -173,7 +177,7 @@ func (r *Replica) Surveyed(s *Survey, now Moment) {
 		r.DeleteRecords(DeleteRecords{Before: s.keep}, now)
 	case s.Miss == nil:
 		if s.byAge {
-			r.retaining.due, r.retaining.dueAt, r.retaining.dueTier = s.due, s.from, s.tierEnd
+			r.retaining.due, r.retaining.dueAt, r.retaining.dueWith = s.due, s.from, s.segments
 		}
 		if s.size > 0 {
 			r.retaining.size = s.size
