@@ -198,11 +198,15 @@ func (t *tierTask) checkSurplus(segments []tier.Listed) {
 		}
 	}
 	t.readFooters(own, func(footers []tier.Segment, unreadable []tier.Name) {
+		waits := false
 		for _, s := range footers {
-			if t.r.tiering().Holds(s.Next) {
-				garbage = append(garbage, tierKey{name: s.Upload})
-			} else {
+			switch {
+			case !t.r.tiering().Holds(s.Next):
 				orphans = append(orphans, tierKey{name: s.Upload})
+			case t.awaitsReplacement(s):
+				waits = true
+			default:
+				garbage = append(garbage, tierKey{name: s.Upload})
 			}
 		}
 		for _, name := range unreadable {
@@ -210,10 +214,17 @@ func (t *tierTask) checkSurplus(segments []tier.Listed) {
 		}
 		t.dispose(garbage, orphans)
 		t.endSweep(nil, 0, false)
-		if len(own) == maxExamined && len(garbage) > 0 {
+		if waits || len(own) == maxExamined && len(garbage) > 0 {
 			t.r.sweeps.soon(t.r.seams.Clock.Now().Elapsed + t.r.limits.TierSweepAfter)
 		}
 	})
+}
+
+// awaitsReplacement reports whether a segment that an earlier leader has abandoned must stay until the next
+// upload. A disk snapshot may have its uncommitted entry, which a restore would commit. The restored
+// partition then needs either this segment or a newer manifest.
+func (t *tierTask) awaitsReplacement(s tier.Segment) bool {
+	return t.r.tiering().MayHaveBacklog() && s.Upload.Term < t.term && s.Next > max(t.state.End, t.logStart())
 }
 
 // dispose deletes the garbage, and reports the orphans unless the operator wants them deleted too.

@@ -102,6 +102,26 @@ func TestOnlyOwnAbandonedUploadsAreDeleted(t *testing.T) {
 	}
 }
 
+func TestAbandonedUploadStaysUntilItIsReplaced(t *testing.T) {
+	s := newSite(t, 1)
+	s.upload(1)
+	later := s.snapshot()
+	later.bucket = s.copyOfBucket()
+	later.endpoint = endpoint{firstBucket: later.bucket}
+	later.boot()
+	later.upload(1)
+
+	key := s.location().SegmentKey(tier.NewName(1, s.status().Tier.Manifest.Term, 7))
+	s.write()
+	s.crash()
+	s.bucket.objects[key] = later.bucket.objects[later.objects("segment")[1]]
+	s.boot()
+	s.until("deleted", func() bool { return s.bucket.objects[key] == nil })
+	if got := s.status().Tier; got.End != 2 || got.Orphans != 0 {
+		t.Errorf("offset 1 is in no segment: %+v", got)
+	}
+}
+
 func TestExpiryNeedsNoListing(t *testing.T) {
 	s := newSite(t, 1)
 	s.limits.TierSweepAfter = time.Hour

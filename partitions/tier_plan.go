@@ -223,6 +223,11 @@ func (t *Tiering) UploadEarly(backlog int64, interval time.Duration, now Moment)
 	return true
 }
 
+// MayHaveBacklog reports whether records wait for their upload, or the leader has yet to find that out.
+func (t *Tiering) MayHaveBacklog() bool {
+	return t.options.Settings.Tiering.Upload && (t.leader.waiting || t.leader.last.term != t.term)
+}
+
 // UploadDue reports whether StartUpload has work to do. The error says why that is not possible.
 func (t *Tiering) UploadDue(now Moment) (bool, error) {
 	l, s := &t.leader, &t.applied.tier
