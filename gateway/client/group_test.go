@@ -225,7 +225,7 @@ func TestGroupInstanceComesBackSoon(t *testing.T) {
 		if got := next(t, join(t, b.client(t), GroupInstance("one"))); !slices.Equal(got, []id.Offset{0}) {
 			t.Errorf("read %v", got)
 		}
-		b.group.taken = time.Now().Add(time.Hour)
+		b.locked(func() { b.group.taken = time.Now().Add(time.Hour) })
 		_, err := b.client(t).Group(t.Context(), "g", []string{"t"}, GroupInstance("one"))
 		if !errors.Is(err, protocol.CodeInstanceInUse) {
 			t.Errorf("joined as another instance that lives: %v", err)
