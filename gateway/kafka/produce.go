@@ -119,6 +119,9 @@ func (s *Session) produce(c *call, r *kmsg.ProduceRequest) {
 		if missing == nil {
 			topic, missing = seen.ResolveWritable(name, 0)
 		}
+		if missing != nil && r.Acks != 0 && seen.State != nil {
+			s.streams.missedTopic(seen.State, req)
+		}
 		if missing != nil && r.Version >= topicIDsFrom {
 			missing = hideName(seen, name, missing)
 		}

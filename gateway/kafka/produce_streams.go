@@ -8,6 +8,8 @@ import (
 	"sync/atomic"
 	"time"
 
+	"github.com/twmb/franz-go/pkg/kmsg"
+
 	"troupe/gateway/exchange"
 	"troupe/partitions"
 	"troupe/partitions/batch"
@@ -26,7 +28,7 @@ import (
 const maxProduceStreams = 8192
 
 // errNameMoved makes clients refresh their metadata, and retry.
-var errNameMoved = fmt.Errorf("the name has passed to another topic; retry: %w", partitions.ErrUnknownTopic)
+var errNameMoved = fmt.Errorf("a topic has been undeleted or created under this name; retry: %w", partitions.ErrUnknownTopic)
 
 // refreshTime is how long a connection stays open after errNameMoved for a batch without sequences.
 // librdkafka drops its refresh if its only connection closes first. It is short, because each retry
@@ -53,6 +55,10 @@ type produceStream struct {
 	epoch   int16
 	used    bool // there was a batch
 	closing bool // a batch without sequences was rejected, so only a new connection keeps the order
+
+	// missedBelow is the catalog's NextTopic when a batch without sequences last found no topic, or 0.
+	// A topic with a lower ID has been undeleted since, not created.
+	missedBelow id.TopicID
 
 	// Completions set these, on any goroutine.
 	failed   atomic.Bool   // a batch has failed since the client last went back
@@ -83,6 +89,23 @@ func (all *produceStreams) missed(name string, partition int32, records []byte, 
 	}
 }
 
+// missedTopic records the batches without sequences for a topic that may be deleted. Others that the
+// client has sent behind them can arrive after an undelete.
+func (all *produceStreams) missedTopic(state *catalog.State, req *kmsg.ProduceRequestTopic) {
+	name := id.Topic(req.Topic)
+	if topic, ours := topicOf(state.Cluster, req.TopicID); ours && state.Deleted.At(topic) != nil {
+		name = state.Deleted.At(topic).Topic.Name
+	}
+	if state.Topic(name) != nil {
+		return
+	}
+	for _, p := range req.Partitions {
+		if h, invalid := batch.ParseHeader(p.Records); invalid == nil && !h.Idempotent() {
+			all.get(string(name), p.Partition, h.Producer).missedBelow = state.NextTopic
+		}
+	}
+}
+
 func isRetried(err error) bool {
 	return exchange.Retriable(err) || errors.Is(err, partitions.ErrUnknownTopic)
 }
@@ -103,7 +126,7 @@ func (s *produceStream) admit(t *catalog.Topic, h *batch.Header, byName bool) er
 		s.storedIn.Store(0)
 	}
 	switch {
-	case s.closing, moved && (follows || undeleted):
+	case s.closing, t.ID < s.missedBelow, moved && (follows || undeleted):
 		return errNameMoved
 	case !follows:
 		s.failed.Store(false)

@@ -80,3 +80,46 @@ func TestBatchBeyondAGapDoesNotOvertakeAFailedOne(t *testing.T) {
 		}
 	}
 }
+
+func TestBatchDoesNotOvertakeOneThatFoundItsTopicDeleted(t *testing.T) {
+	for _, version := range []int16{9, topicIDsFrom} {
+		for _, undeleted := range []bool{true, false} {
+			b := &pausedBroker{instantBroker: instantBroker{stubBroker: newStubBroker(t, nil)}}
+			s, shared, _ := newTestSession(b)
+			topic := b.state.Topic("ab")
+			apply := func(c catalog.Command) {
+				var err error
+				if b.state, err = b.state.Try(c); err != nil {
+					t.Fatal(err)
+				}
+			}
+			send := func() {
+				r := &kmsg.ProduceRequest{Version: version, Acks: -1, Topics: []kmsg.ProduceRequestTopic{{
+					Topic: "ab", TopicID: topicUUID(b.state.Cluster, topic),
+					Partitions: []kmsg.ProduceRequestTopicPartition{{Records: batchOf(t, 1)}},
+				}}}
+				payload := kmsg.NewRequestFormatter().AppendRequest(nil, r, 1)[4:]
+				if _, err := s.Take(payload, shared.Bytes.Hold(), time.Time{}); err != nil {
+					t.Fatal(err)
+				}
+			}
+			b.state.Level = catalog.NewestLevel
+			apply(catalog.KeepDeletedTopics{})
+			apply(catalog.HideTopic{Topic: topic.ID, At: 1})
+			send()
+			if undeleted {
+				apply(catalog.UndeleteTopic{Topic: topic.ID, At: 1})
+				if send(); b.stored != 0 {
+					t.Fatalf("version %d: the second batch has overtaken the first", version)
+				}
+				s, shared, _ = newTestSession(b)
+			} else { // as in Kafka, a new topic takes the next batch
+				apply(catalog.CreateTopic{Name: "ab", Partitions: 1, Placements: catalog.PlaceOn(1, 1), At: 1})
+				topic = b.state.Topic("ab")
+			}
+			if send(); b.stored != 1 {
+				t.Errorf("version %d, undeleted %t: %d batches were stored, want 1", version, undeleted, b.stored)
+			}
+		}
+	}
+}
