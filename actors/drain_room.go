@@ -34,6 +34,13 @@ func (r *Router) CheckDrainRoom(n id.Node, done func(error)) {
 	r.submitToCatalog(&planRequest{drain: n, done: func(_ partitions.MovePlan, err error) { done(err) }})
 }
 
+// reportLag is how many measurements of a disk it takes until a write shows in the capacity reports of
+// a small cluster: one to measure the logs, one to report them, and one to spare.
+const reportLag = 3
+
+// fitsNarrowly reports whether a drain passes by so little that unreported writes could change that.
+func fitsNarrowly(room planner.DrainRoom) bool { return room.Unplaced == 0 && room.Held > room.Room/10 }
+
 // drainRoomError returns nil if a drain fits.
 func drainRoomError(room planner.DrainRoom) error {
 	if room.Unplaced == 0 {

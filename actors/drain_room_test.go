@@ -39,6 +39,25 @@ func TestCheckDrainRoom(t *testing.T) {
 	expect(partitions.ErrNotReady)
 }
 
+func TestCheckDrainRoomWaitsForNewReports(t *testing.T) {
+	c := newSizedCluster(t, 4)
+	for _, d := range c.disks {
+		d.room = 20 * testPartitionBytes
+	}
+	c.pass(4 * time.Second)
+	for _, want := range []error{nil, catalog.ErrNodeInUse} {
+		var done responses[error]
+		c.brokers[0].node.Router().CheckDrainRoom(4, done.take)
+		c.until("checked", func() bool { return len(done.all) > 0 })
+		if err := done.only(t); !errors.Is(err, want) {
+			t.Fatalf("%v, want %v", err, want)
+		}
+		for _, d := range c.disks {
+			d.room = 8 * testPartitionBytes
+		}
+	}
+}
+
 func TestEveryBrokerSaysThatARebuildLacksRoom(t *testing.T) {
 	c := newSizedCluster(t, 3)
 	b := c.brokers[(slices.Index(c.brokers, c.leader(catalog.Partition()))+1)%3]

@@ -26,6 +26,7 @@ func (r *Router) Plan(done func(partitions.MovePlan, error)) {
 // planRequest asks for the plan.
 type planRequest struct {
 	drain id.Node // if it is set, the request fails unless there is room to drain that broker
+	again bool    // the drain has passed once, narrowly
 	done  resultCompletion[partitions.MovePlan]
 }
 
@@ -109,6 +110,12 @@ func (p *previews) finish(c *catalogActor, m previewed) {
 	c.capacities.unfit.Store(new(m.unfit))
 	c.deleted.makeRoom(c, m.blocked, m.obstacles)
 	for _, q := range p.serving {
+		if !q.again && fitsNarrowly(m.drains[q.drain]) {
+			q.again = true
+			router := c.router
+			router.After(reportLag*c.limits.SpaceEvery, func() { router.submitToCatalog(q) })
+			continue
+		}
 		c.safely(func() { q.done.call(m.plan, cmp.Or(m.err, drainRoomError(m.drains[q.drain]))) })
 	}
 	p.running, p.serving = false, nil
