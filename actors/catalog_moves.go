@@ -31,6 +31,7 @@ type replicaMoves struct {
 	lost      map[id.Replica]bool         // as reported to this broker by all brokers
 	lostIn    map[id.Replica]id.Partition // has the same keys
 	away      map[id.Node]time.Duration
+	targets   unregisteredTargets
 	disks     map[id.Node]planner.DiskFull
 	levelRise planner.LevelRise
 	steps     []planner.Step // planned; the first is in flight
@@ -145,7 +146,9 @@ func (c *catalogActor) planAgain() {
 // in rounds: the clock may be set, and a broker that was paused has observed nothing.
 func (c *catalogActor) watchBrokers() {
 	p, view := &c.moves, c.moves.members.View()
-	for _, n := range c.state.NodeIDs() {
+	watched := append(c.state.NodeIDs(), p.targets.list(c.state)...)
+	maps.DeleteFunc(p.away, func(n id.Node, _ time.Duration) bool { return !slices.Contains(watched, n) })
+	for _, n := range watched {
 		m, found := view.Member(n)
 		switch _, away := p.away[n]; {
 		case found && m.Alive || c.linked(n) || c.cutOff(n):
@@ -156,6 +159,30 @@ func (c *catalogActor) watchBrokers() {
 			p.away[n] += c.limits.RoundsEvery
 		}
 	}
+}
+
+// unregisteredTargets caches the brokers that a moving partition is assigned to, but that the catalog does
+// not list. A broker can be given replicas as soon as gossip knows it, and may be lost before it is registered.
+type unregisteredTargets struct {
+	state *catalog.State // from which nodes was computed
+	nodes []id.Node
+}
+
+func (u *unregisteredTargets) list(s *catalog.State) []id.Node {
+	if u.state == s {
+		return u.nodes
+	}
+	u.state, u.nodes = s, nil
+	for t := range s.StoredTopics() {
+		for _, a := range t.Partitions {
+			for _, r := range a.Replicas {
+				if a.Moving() && s.Nodes[r.Node] == nil && !slices.Contains(u.nodes, r.Node) {
+					u.nodes = append(u.nodes, r.Node)
+				}
+			}
+		}
+	}
+	return u.nodes
 }
 
 // plannerInput returns a copy of this broker's current view of the cluster, without the usage.

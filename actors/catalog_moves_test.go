@@ -246,6 +246,28 @@ func TestDeadBrokersReplicasAreMadeAnew(t *testing.T) {
 	})
 }
 
+// A broker that was lost before it was registered cannot be decommissioned, so only the planner ends a move to it.
+func TestMoveToUnregisteredBrokerIsCanceled(t *testing.T) {
+	c := newCluster(t, 3, Limits{CancelAfter: 3 * time.Second})
+	p := at(c.create(c.brokers[0], "t", 1, c.brokers[0], c.brokers[1], c.brokers[2]), 0)
+	c.settled("registered", func(s *catalog.State) bool { return len(s.Nodes) == 3 })
+	var done responses[error]
+	c.brokers[0].node.Router().Assign(catalog.Assign{Partition: p, Nodes: []id.Node{1, 2, 9}, If: catalog.AnyVersion},
+		func(_ *catalog.Topic, err error) { done.take(err) })
+	c.until("assigned", func() bool { return len(done.all) > 0 })
+	if err := done.only(t); err != nil {
+		t.Fatal(err)
+	}
+	c.pass(2 * time.Second)
+	if !moving(c.brokers[0].node.Router().Catalog()) {
+		t.Fatal("the move was canceled before its target had time to appear")
+	}
+	c.until("canceled", func() bool {
+		s := c.brokers[0].node.Router().Catalog()
+		return !moving(s) && holding(s, p) == fmt.Sprint([]id.Node{1, 2, 3})
+	})
+}
+
 // A move to a broker that fails is canceled, long before that broker's own replicas would be
 // replaced.
 func TestMoveToABrokerThatDiesIsTakenBack(t *testing.T) {

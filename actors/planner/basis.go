@@ -16,7 +16,7 @@ type basis struct {
 	state      *catalog.State // immutable, so the same pointer is the same state
 	usage      *Usage         // likewise
 	off        bool           // Input.BalancingOff
-	brokers    []condition    // in the order of their ids
+	brokers    []condition    // the registered ones first
 	lost       map[id.Replica]bool
 	leaderless map[id.Partition]bool
 }
@@ -24,6 +24,7 @@ type basis struct {
 // condition is a broker's state, with its durations reduced to whether they have passed each
 // threshold.
 type condition struct {
+	node                              id.Node
 	available                         bool
 	away, awayToCancel, awayToReplace bool
 	full, fullToCancel                bool
@@ -34,10 +35,10 @@ func (p *Planner) basisOf(in *Input) basis {
 		state: in.State, usage: in.Usage, off: in.BalancingOff,
 		lost: maps.Clone(in.Lost), leaderless: maps.Clone(in.Leaderless),
 	}
-	for _, n := range in.State.NodeIDs() {
+	for _, n := range append(in.State.NodeIDs(), in.unregisteredAway()...) {
 		b.brokers = append(b.brokers, condition{
-			available: in.available(n),
-			away:      in.awayFor(n, 0), awayToCancel: in.awayFor(n, p.CancelAfter), awayToReplace: in.awayFor(n, p.ReplaceAfter),
+			node: n, available: in.available(n),
+			away: in.awayFor(n, 0), awayToCancel: in.awayFor(n, p.CancelAfter), awayToReplace: in.awayFor(n, p.ReplaceAfter),
 			full: in.full(n), fullToCancel: in.fullFor(n, p.CancelAfter),
 		})
 	}

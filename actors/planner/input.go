@@ -1,6 +1,7 @@
 package planner
 
 import (
+	"slices"
 	"time"
 
 	"troupe/membership"
@@ -57,6 +58,17 @@ func (in *Input) awaitsRegistration(r partitions.Placed) bool {
 func (in *Input) awayFor(n id.Node, after time.Duration) bool {
 	duration, away := in.Away[n]
 	return away && duration >= after
+}
+
+// unregisteredAway lists the brokers in Away that were never registered, ordered by id.
+func (in *Input) unregisteredAway() (all []id.Node) {
+	for n := range in.Away { // any order: sorted below
+		if in.State.Nodes[n] == nil {
+			all = append(all, n)
+		}
+	}
+	slices.Sort(all)
+	return all
 }
 
 // assignments iterates over all partitions, in order, those of deleted topics last.

@@ -8,11 +8,12 @@ import (
 	"troupe/partitions/id"
 )
 
-// lostBrokers lists the brokers that are dead, or down and draining.
+// lostBrokers lists the brokers that are dead, or down and draining. One that was never registered cannot be
+// drained, and counts as if it were.
 func (p *Planner) lostBrokers(in *Input) []id.Node {
 	lost := p.dead(in)
-	for _, n := range in.State.NodeIDs() {
-		if in.State.Nodes[n].State == catalog.Draining && in.awayFor(n, p.CancelAfter) {
+	for _, n := range append(in.State.NodeIDs(), in.unregisteredAway()...) {
+		if node := in.State.Nodes[n]; (node == nil || node.State == catalog.Draining) && in.awayFor(n, p.CancelAfter) {
 			lost = append(lost, n)
 		}
 	}

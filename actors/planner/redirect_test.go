@@ -53,6 +53,23 @@ func TestLostBrokersOfAMoveCanBeDecommissioned(t *testing.T) {
 	}
 }
 
+// The move cannot be canceled, because its source is lost too.
+func TestUnregisteredTargetIsReplaced(t *testing.T) {
+	w := movingTo(t, 1, 2, 9)
+	w.lose(3)
+	for w.round() != "" {
+		w.arrive()
+	}
+	if w.places() != "1 2 9" {
+		t.Fatalf("before its target is missed, the partition is assigned to %s", w.places())
+	}
+	w.away[9] = w.now
+	w.now += 15_000
+	if w.round(); w.places() != "1 2 4" && w.places() != "1 2 5" {
+		t.Errorf("the partition is assigned to %s", w.places())
+	}
+}
+
 // The target may be a voter by now, and a replaced replica never returns.
 func TestTargetThatMayBeNeededIsNotReplaced(t *testing.T) {
 	for name, test := range map[string]struct{ to, down []id.Node }{
