@@ -254,7 +254,9 @@ func (b *Broker) exit(err error) {
 	if tooOld {
 		b.upgrades = true // as the error message advises
 	}
-	if !b.world.injecting && !faultAtStart && !tooOld {
+	last := b.world.rollback
+	damaged := last != nil && last.mayExit != nil && last.mayExit(err)
+	if !b.world.injecting && !faultAtStart && !tooOld && !damaged {
 		b.world.violate(oracle.NewViolation("not-live", "the broker exited although no fault was injected: %v", err))
 	}
 	b.end(false)

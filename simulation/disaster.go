@@ -26,6 +26,11 @@ type disaster struct {
 	damaged map[id.Replica]id.Partition // ever, even if repaired since
 	torn    map[id.Partition]bool       // some of its damage can look like a torn write
 	sizes   map[*Broker]int64           // the bytes of logs that fit on a small disk
+
+	// A single broker does not start with a damaged catalog, which leaves little to judge. So most of its runs
+	// spare that.
+	sparesCatalog bool
+	refused       bool // it has refused to start, and has named the damage
 }
 
 const (
@@ -35,7 +40,9 @@ const (
 
 // testDisaster runs the phase, if the seed has it.
 func (w *World) testDisaster() {
-	if w.over() || w.rollback != nil || !w.mayRollBack() || !w.plan.strike(FaultDisaster, "in the last phase") {
+	// With two brokers the catalog has one replica. If that is torn, it reuses IDs that the other broker still has.
+	tooFew := w.several() && len(w.cluster.present()) < rollbackReplicas
+	if w.over() || w.rollback != nil || tooFew || !w.isWhole() || !w.plan.strike(FaultDisaster, "in the last phase") {
 		return
 	}
 	x := &disaster{
@@ -45,6 +52,7 @@ func (w *World) testDisaster() {
 	}
 	w.trace.event("run", "disaster", "%s", FaultDisaster.Meaning())
 	x.wrapDisk = func(d *forkDisk) actors.Disk { return smallDisk{d, x.sizes} }
+	x.mayExit = x.explainsExit
 	if x.prepare() && x.strike() {
 		x.judge()
 	}
@@ -60,8 +68,8 @@ func (x *disaster) prepare() bool {
 	x.load.call("change a setting in", catalog.Partition(), func(r *actors.Router, accept func(error) bool) {
 		r.AlterSettings(command, func(err error) { accept(err) })
 	})
-	for n, replicas := range []int{1, 3, 3, maxReplicas(min(len(x.brokers), catalog.MaxReplicas))} {
-		x.createTopic(fmt.Sprintf("exposed-%d", n), replicas)
+	for n, replicas := range []int{1, 3, 3, catalog.MaxReplicas} {
+		x.createTopic(fmt.Sprintf("exposed-%d", n), min(replicas, maxReplicas(len(x.brokers))))
 	}
 	if !x.reach("disaster setup", x.converged) {
 		return false
@@ -81,6 +89,9 @@ func (x *disaster) strike() bool {
 		x.shrinkDisks()
 	}
 	faults := []func(*Broker){x.corrupt, x.corrupt, x.corrupt, x.corruptJournal, x.loseBroker, x.move, x.drain}
+	if !w.several() {
+		faults, x.sparesCatalog = faults[:4], chance(x.random, 70) // the other faults need a second broker
+	}
 	for range between(x.random, 1, 8) {
 		b, fault := x.brokers[x.random.IntN(len(x.brokers))], faults[x.random.IntN(len(faults))]
 		x.within(disasterTime, func() { fault(b) })

@@ -4,6 +4,7 @@ import (
 	"cmp"
 	"errors"
 	"fmt"
+	"maps"
 	"slices"
 	"strings"
 
@@ -71,12 +72,34 @@ func (x *disaster) reports(p id.Partition, phrases ...string) bool {
 	return false
 }
 
+// orphaned reports whether a single broker has lost a partition with the torn tail of its catalog, and has
+// kept the partition's log.
+func (x *disaster) orphaned(p id.Partition) bool {
+	b := x.brokers[0]
+	if x.world.several() || !x.torn[catalog.Partition()] || !b.Up() {
+		return false
+	}
+	_, known := b.node.Router().Catalog().Assignment(p)
+	return !known && slices.Contains(slices.Collect(maps.Values(b.logs.Held())), p)
+}
+
 // beyondRepair reports whether a partition lacks an intact majority, and status shows that.
 func (x *disaster) beyondRepair(p id.Partition) bool {
+	if x.orphaned(p) {
+		return true
+	}
 	a, _ := x.catalog().Assignment(p)
 	survives := func(r partitions.Placed) bool { return x.lost[r.Node] == nil }
 	return !x.intact(p) && (!slices.ContainsFunc(a.Replicas, survives) ||
 		x.reports(p, "quarantined", "damaged", "without a leader"))
+}
+
+// explainsExit reports whether a single broker has exited because its catalog is damaged, and has said so.
+func (x *disaster) explainsExit(err error) bool {
+	explained := !x.world.several() && !x.intact(catalog.Partition()) &&
+		strings.Contains(err.Error(), "catalog partition: quarantined")
+	x.refused = x.refused || explained
+	return explained
 }
 
 // lacksRoom reports whether one of a partition's disks is small, and status says that it is in the way.
@@ -89,6 +112,9 @@ func (x *disaster) lacksRoom(p id.Partition) bool {
 // unexplained describes something that does not work although it should, or without a reason in status.
 // It returns "" if there is nothing.
 func (x *disaster) unexplained() string {
+	if x.refused && len(x.running()) == 0 {
+		return ""
+	}
 	if x.behind(catalog.Partition()) != "" && x.beyondRepair(catalog.Partition()) {
 		return x.unserved(x.needsCatalog)
 	}

@@ -59,13 +59,13 @@ func (x *disaster) expose(b *Broker) bool {
 	return true
 }
 
-// corrupt damages up to three files of the catalog and the phase's topics.
+// corrupt damages up to three files of the phase's topics and of the exposed internal ones.
 func (x *disaster) corrupt(b *Broker) {
 	if !x.expose(b) {
 		return
 	}
 	for range between(x.random, 1, 3) {
-		victims := b.filesOf(func(p id.Partition) bool { return p == catalog.Partition() || x.topic(p) != nil })
+		victims := b.filesOf(func(p id.Partition) bool { return x.topic(p) != nil || x.exposesInternal(p) })
 		if len(victims) == 0 {
 			return
 		}
@@ -80,6 +80,15 @@ func (x *disaster) corrupt(b *Broker) {
 		first, _ := unproven(before, v, low, high)
 		x.hit(b, v, first > 0 || v.name == hardStateFile && b.unprovenVote(before, v))
 	}
+}
+
+// exposesInternal reports whether p belongs to an internal topic that the phase damages. That is the catalog
+// in a cluster, and any on a single broker, where the ordinary load spares them all.
+func (x *disaster) exposesInternal(p id.Partition) bool {
+	if p == catalog.Partition() {
+		return !x.sparesCatalog
+	}
+	return !x.world.several() && p.Topic < catalog.FirstUserTopic
 }
 
 // corruptJournal removes a file of the commit journal, or damages any of its groups.

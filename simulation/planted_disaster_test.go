@@ -14,6 +14,19 @@ var plantedInDisasters = []bug{
 		nodes:   "3", length: "1ms", faults: "disaster,disk-full",
 	},
 	{
+		name: "a single broker does not say why it cannot start",
+		changes: []change{{"actors/catalog.go",
+			`fmt.Errorf("%w: catalog partition: %s", partitions.ErrUnavailable, c.own.readProblem())`, "partitions.ErrUnavailable"}},
+		found: []string{"not-live"},
+		nodes: "1", length: "1ms", faults: "disaster,cut-file",
+	},
+	{
+		name:    "status omits the damage on a single broker",
+		changes: []change{{"actors/node.go", "all, n.damageProblems(), ", "all, "}},
+		found:   []string{"not-live"},
+		nodes:   "1", length: "1ms", faults: "disaster,cut-file",
+	},
+	{
 		name: "a quarantined replica hides its damage from a fetch",
 		changes: []change{
 			{"partitions/quarantine.go", "q.bounds.FetchAnswer(f.Request, q.Err())", "q.bounds.FetchAnswer(f.Request, nil)"},

@@ -31,6 +31,7 @@ type rollback struct {
 	// readmitted has the marker that `troupe cluster readmit` leaves in a data directory.
 	readmitted map[*Broker]actors.Readmission
 	wrapDisk   func(*forkDisk) actors.Disk // may be nil
+	mayExit    func(error) bool            // reports whether a loss explains a broker's exit; may be nil
 }
 
 const (
@@ -46,7 +47,8 @@ const (
 func (w *World) testRollback() {
 	random := w.streams.Named("rollback")
 	kind := []Fault{FaultRollback, FaultRollback, FaultRestore, FaultRestore, FaultTornDamage}[random.IntN(5)]
-	if w.over() || !chance(random, rollbackPercent) || !w.mayRollBack() || !w.plan.strike(kind, "in the last phase") {
+	if w.over() || !chance(random, rollbackPercent) || len(w.cluster.present()) < rollbackReplicas || !w.isWhole() ||
+		!w.plan.strike(kind, "in the last phase") {
 		return
 	}
 	together := kind == FaultRestore && chance(random, 40)
@@ -65,12 +67,11 @@ func newRollback(w *World, random *rand.Rand) *rollback {
 	return x
 }
 
-// mayRollBack reports whether the cluster has all its brokers and replicas.
-func (w *World) mayRollBack() bool {
+// isWhole reports whether the cluster has all its brokers and replicas, as a last phase needs at its start.
+func (w *World) isWhole() bool {
 	s := w.operator.catalog()
 	damaged := func(p id.Partition) bool { return w.damageMap.unhealthy(p) > 0 }
-	return len(w.cluster.present()) >= 3 && w.long == nil &&
-		s != nil && s.Level >= catalog.Integrity && len(w.cluster.lostNodes(s)) == 0 &&
+	return w.long == nil && s != nil && s.Level >= catalog.Integrity && len(w.cluster.lostNodes(s)) == 0 &&
 		w.operator.activeBrokers() == len(w.cluster.present()) && !slices.ContainsFunc(w.livePartitions(), damaged)
 }
 

@@ -68,6 +68,9 @@ func newRollbackLoad(x *rollback) *rollbackLoad {
 	return &rollbackLoad{phase: x, world: x.world, instance: &Life{}}
 }
 
+// replicas returns the replication factor of the topics. A disaster can have a single broker.
+func (l *rollbackLoad) replicas() int { return min(rollbackReplicas, len(l.phase.brokers)) }
+
 // call repeats a request until it succeeds. An attempt passes its error to accept, which reports
 // whether the result counts.
 func (l *rollbackLoad) call(what string, p id.Partition, attempt func(r *actors.Router, accept func(error) bool)) {
@@ -166,7 +169,7 @@ func (l *rollbackLoad) createTopic() {
 	if l.running && !x.logs.afterLoss() {
 		l.unsure = append(l.unsure, command.Name)
 	}
-	for _, i := range x.random.Perm(len(x.brokers))[:rollbackReplicas] {
+	for _, i := range x.random.Perm(len(x.brokers))[:l.replicas()] {
 		command.Placements[0] = append(command.Placements[0], x.brokers[i].identity)
 	}
 	l.call("create a topic in", catalog.Partition(), func(r *actors.Router, accept func(error) bool) {
@@ -248,7 +251,7 @@ func (l *rollbackLoad) trim(t *rollbackTopic, before id.Offset) {
 func (l *rollbackLoad) acknowledged(t *rollbackTopic, a *ackedBatch) {
 	t.acked = append(t.acked, a)
 	l.world.trace.event("producer", "acknowledged", "offset %d of %v", a.base, t.partition)
-	l.world.cluster.checkHolders("a producer", rollbackQuorum, t.partition, a.base, a.bytes)
+	l.world.cluster.checkHolders("a producer", l.replicas()/2+1, t.partition, a.base, a.bytes)
 }
 
 // countCopies counts the batches on a broker's disk, which will be as it is now after the rollback.
