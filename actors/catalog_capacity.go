@@ -69,12 +69,13 @@ func (r *capacityReporter) diskMeasured(c *catalogActor, m diskMeasured) {
 
 // renew makes a new report.
 func (r *capacityReporter) renew(c *catalogActor, m diskMeasured) {
+	space, reserve := c.space.space()
 	samples := make([]capacity.Sample, 0, len(c.hosted))
 	for _, replica := range slices.Sorted(maps.Keys(c.hosted)) {
 		a := c.hosted[replica].address
 		assignment, _ := c.state.Assignment(a.partition)
 		samples = append(samples, capacity.Sample{
-			ID: replica, Partition: a.partition, Bytes: a.logBytes.Load(), Written: a.appendedBytes.Load(),
+			ID: replica, Partition: a.partition, Bytes: a.usedSpace(space.PerInode), Written: a.appendedBytes.Load(),
 			Incoming: capacity.IsIncoming(assignment, replica),
 		})
 	}
@@ -86,7 +87,7 @@ func (r *capacityReporter) renew(c *catalogActor, m diskMeasured) {
 		})
 	r.report, r.wait, r.leader = r.sampler.Report(now, samples), reportPeriod(len(samples)), 0
 	r.report.Opening = opening
-	if space, reserve := c.space.space(); !m.failed && space.Total > 0 {
+	if !m.failed && space.Total > 0 {
 		r.report.Measured, r.report.Free, r.report.FileSystem = true, max(0, space.Free-reserve), space.FileSystem
 	}
 	c.capacities.put(c.shared.node, r.report, now)
@@ -110,6 +111,19 @@ func (r *capacityReporter) send(c *catalogActor) {
 		r.turn++
 		others[r.turn%len(others)].post(encodedFrame(capacityFrame(r.report)))
 	}
+}
+
+// replicaInodes is about how many inodes a replica needs besides its segments: for its directory, its hard
+// state and two checkpoints.
+const replicaInodes = 4
+
+// usedSpace returns how much of partitions.Space.Free the replica takes, or 0 if its log has not been opened.
+func (a *address) usedSpace(perInode int64) int64 {
+	bytes := a.logBytes.Load()
+	if bytes == 0 {
+		return bytes
+	}
+	return max(bytes, (replicaInodes+a.segments.Load())*perInode)
 }
 
 // countAppended adds to address.appendedBytes.

@@ -14,7 +14,8 @@ import (
 // sizedDisk has room for a number of bytes above its reserve. Other files take most of it.
 type sizedDisk struct {
 	*memoryDisk
-	room int64
+	room     int64
+	perInode int64
 }
 
 func (d *sizedDisk) Space() (partitions.Space, error) {
@@ -24,7 +25,7 @@ func (d *sizedDisk) Space() (partitions.Space, error) {
 			free -= int64(len(e.Payload))
 		}
 	}
-	return partitions.Space{Free: partitions.DefaultReserve(1<<30) + free, Total: 1 << 30}, nil
+	return partitions.Space{Free: partitions.DefaultReserve(1<<30) + free, Total: 1 << 30, PerInode: d.perInode}, nil
 }
 
 // planPool holds back the planner's jobs while its cluster says so.

@@ -98,7 +98,7 @@ func (t *deletedTopics) round(c *catalogActor, m diskMeasured) {
 		c.propose(catalog.RestartDeleted{At: c.seams.Clock.Now().Time}, t)
 	}
 	if !m.failed && space.Total > 0 && c.fence.err() == nil {
-		t.freeDisk(c, room)
+		t.freeDisk(c, room, space.PerInode)
 	}
 	if !c.own.leading() {
 		for _, w := range t.watched { // any order: they are independent
@@ -137,12 +137,12 @@ func (t *deletedTopics) purgeSurplus(c *catalogActor) {
 }
 
 // freeDisk purges topics before this disk is full. A stalled disk is no reason.
-func (t *deletedTopics) freeDisk(c *catalogActor, room diskRoom) {
+func (t *deletedTopics) freeDisk(c *catalogActor, room diskRoom, perInode int64) {
 	outdated := t.erasing
 	t.erasing = slices.ContainsFunc(c.state.Doomed, func(d catalog.Doomed) bool { return d.Node == c.shared.node })
 	room.deleted = map[id.TopicID]int64{}
 	for _, a := range c.routing.published.Load().addresses() {
-		bytes := a.logBytes.Load()
+		bytes := a.usedSpace(perInode)
 		if room.stored += bytes; a.deleted.Load() {
 			room.deleted[a.partition.Topic] += bytes
 		}

@@ -47,7 +47,8 @@ func drainRoomError(room planner.DrainRoom) error {
 		return nil
 	}
 	return fmt.Errorf("not enough disk space: its replicas hold %s, the other running brokers have room for %s, and "+
-		"replicas of %s would fit on none of them that may take their partitions; add a broker, enlarge the disks or "+
-		"delete records, or pass --accept-full-disks to move what fits, which can block producers: %w",
+		"replicas of %s would fit on none of them that may take their partitions, beside any other drains; add a "+
+		"broker, enlarge the disks or delete records, or pass --accept-full-disks to move what fits, which can block "+
+		"producers: %w",
 		partitions.SizeText(room.Held), partitions.SizeText(room.Room), partitions.SizeText(room.Unplaced), catalog.ErrNodeInUse)
 }

@@ -39,6 +39,23 @@ func TestCheckDrainRoom(t *testing.T) {
 	expect(partitions.ErrNotReady)
 }
 
+// The replicas' bytes would fit in either case.
+func TestCheckDrainRoomCountsInodes(t *testing.T) {
+	for inodes, want := range map[int64]error{4: catalog.ErrNodeInUse, 400: nil} {
+		c := newSizedCluster(t, 4)
+		for _, d := range c.disks {
+			d.room, d.perInode = inodes<<20, 1<<20
+		}
+		c.pass(4 * time.Second)
+		var done responses[error]
+		c.brokers[0].node.Router().CheckDrainRoom(4, done.take)
+		c.until("checked", func() bool { return len(done.all) > 0 })
+		if err := done.only(t); !errors.Is(err, want) {
+			t.Errorf("%d free inodes: %v, want %v", inodes, err, want)
+		}
+	}
+}
+
 func TestCheckDrainRoomWaitsForNewReports(t *testing.T) {
 	c := newSizedCluster(t, 4)
 	for _, d := range c.disks {

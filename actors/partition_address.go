@@ -22,6 +22,7 @@ type address struct {
 	ticking         atomic.Bool   // the replica needs ticks
 	cached          atomic.Int64  // bytes that the replica can drop from its cache
 	logBytes        atomic.Int64  // the size of the log at the last measureLog
+	segments        atomic.Int64  // and its number of segments
 	resized         atomic.Bool   // that size may have changed
 	appendedBytes   atomic.Int64  // a running total of the entries' payloads
 	tierBacklog     atomic.Int64  // see partitions.TierStatus.Backlog

@@ -19,13 +19,15 @@ type (
 		turn uint64
 		at   partitions.ScrubPosition
 	}
-	// measureLog asks it to update address.logBytes.
+	// measureLog asks it to update address.logBytes and address.segments.
 	measureLog struct{ unlogged }
 )
 
 func (p *partition) measureLog() {
 	if p.running() {
-		p.logBytes.Store(p.current.log.Size().Bytes)
+		size := p.current.log.Size()
+		p.logBytes.Store(size.Bytes)
+		p.segments.Store(int64(size.Segments))
 	}
 }
 

@@ -14,6 +14,8 @@ type Space struct {
 	// FileSystem is the same for all brokers that share this free space. It is 0 if unknown.
 	FileSystem uint64
 	Limit      SpaceLimit // what bounds Free
+	// PerInode is how much of Free each free inode stands for, if they are scarce. Otherwise it is 0.
+	PerInode int64
 }
 
 // MaxDiskBytes is the most that a disk counts as, so that sums and percentages cannot overflow.

@@ -11,6 +11,9 @@ import (
 const (
 	// inodeBytes is how much a free inode can store: the smallest default segment.
 	inodeBytes = defaultSegmentBytes * 7 / 8
+	// With this much free space for each free inode, small replicas use up the inodes first. It is 16 times
+	// ext4's default.
+	scarceInodeBytes = 256 << 10
 	// After a write was refused, the disk counts as full until it grants this much.
 	resumeFiles = 4
 	resumeBytes = 8 << 20
@@ -47,7 +50,9 @@ func (d *Directory) usableSpace() (partitions.Space, error) {
 	s, inodes := spaceOf(d.path, stat), uint64(stat.Ffree)
 	// File systems without a limit report no inodes at all, or none that is free.
 	if stat.Files > 0 && inodes < uint64(s.Free/inodeBytes) && (inodes > 0 || isDiskFull(d.spare.probe(1, 0))) {
-		s.Free, s.Limit = int64(inodes)*inodeBytes, partitions.SpaceInodes
+		s.Free, s.Limit, s.PerInode = int64(inodes)*inodeBytes, partitions.SpaceInodes, inodeBytes
+	} else if inodes > 0 && inodes <= uint64(s.Free/scarceInodeBytes) {
+		s.PerInode = s.Free / int64(inodes)
 	}
 	// statfs omits most quotas. If it shows little space, a probe would only take the rest.
 	if s.Free >= 2*resumeBytes && d.spare.refused.Load() {

@@ -113,3 +113,17 @@ func TestDiskAtItsQuotaIsFreed(t *testing.T) {
 	wantSpace(t, b.directory, partitions.SpaceBlocks, 100<<20, 1<<30)
 	must(t, b.directory.Close())
 }
+
+func TestScarceInodesHaveAShareOfTheFreeSpace(t *testing.T) {
+	for options, want := range map[string][2]int64{
+		"size=400m,nr_inodes=100":   {inodeBytes, inodeBytes},
+		"size=400m,nr_inodes=800":   {scarceInodeBytes, 1 << 20},
+		"size=400m,nr_inodes=25600": {0, 0},
+	} {
+		b, l, _ := filledLog(t, smallDisk(t, options))
+		if s, err := b.directory.Space(); err != nil || s.PerInode < want[0] || s.PerInode > want[1] {
+			t.Errorf("%s: space %+v (%v), want %d to %d bytes per inode", options, s, err, want[0], want[1])
+		}
+		must(t, l.Close())
+	}
+}

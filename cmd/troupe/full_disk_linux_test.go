@@ -5,6 +5,7 @@ import (
 	"errors"
 	"os"
 	"path/filepath"
+	"strconv"
 	"strings"
 	"syscall"
 	"testing"
@@ -19,8 +20,13 @@ import (
 // smallDisk mounts a file system of a few MiB in memory, where that is permitted.
 func smallDisk(t *testing.T) string {
 	t.Helper()
+	return mountMemory(t, "size=24m")
+}
+
+func mountMemory(t *testing.T, options string) string {
+	t.Helper()
 	path := t.TempDir()
-	if err := syscall.Mount("tmpfs", path, "tmpfs", 0, "size=24m"); err != nil {
+	if err := syscall.Mount("tmpfs", path, "tmpfs", 0, options); err != nil {
 		testenv.Unsupported(t, "no small file system can be mounted here: %v", err)
 	}
 	t.Cleanup(func() {
@@ -159,4 +165,26 @@ func TestDeleteFreesAFullDisk(t *testing.T) {
 		return err == nil && len(listed.Topics) == 0, err
 	})
 	c.run(lines, "produce vets --compression none", cli.ExitOK)
+}
+
+// The topic has few bytes, but its files are what the disk lacks.
+func TestDeleteFreesInodes(t *testing.T) {
+	testenv.Long(t)
+	disk := mountMemory(t, "size=1g,nr_inodes=300")
+	c := transactionTest{t, brokerAt(t, disk, "127.0.0.1:0").Gateway}
+	c.run("", "topic create pets --partitions 20", cli.ExitOK)
+	c.run("", "topic create vets --partitions 1", cli.ExitOK)
+	c.run("cat\n", "produce pets", cli.ExitOK)
+	for n := 0; os.WriteFile(filepath.Join(disk, "other-"+strconv.Itoa(n)), nil, 0o600) == nil; n++ {
+	}
+	await(t, c.broker, "a measurement of the disk", func(broker *client.Client) (bool, error) {
+		topic, err := broker.DescribeTopic(t.Context(), "pets")
+		return err == nil && topic.UndeleteMillis == 0, err
+	})
+	c.run("", "topic delete pets", cli.ExitOK, "permanently deletes")
+	await(t, c.broker, "the purge", func(broker *client.Client) (bool, error) {
+		listed, err := broker.ListDeletedTopics(t.Context(), "")
+		return err == nil && len(listed.Topics) == 0, err
+	})
+	c.run("dog\n", "produce vets", cli.ExitOK)
 }

@@ -19,7 +19,7 @@ type Report struct {
 type Replica struct {
 	ID        id.Replica
 	Partition id.Partition
-	Bytes     int64 // 0 if its log has not been opened
+	Bytes     int64 // in the measure of Report.Free, which may count inodes; 0 if its log has not been opened
 	WriteRate int64 // bytes per second; 0 if it is idle, incoming or was opened only recently
 	Incoming  bool  // see IsIncoming
 }
