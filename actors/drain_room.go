@@ -41,14 +41,19 @@ const reportLag = 3
 // fitsNarrowly reports whether a drain passes by so little that unreported writes could change that.
 func fitsNarrowly(room planner.DrainRoom) bool { return room.Unplaced == 0 && room.Held > room.Room/10 }
 
-// drainRoomError returns nil if a drain fits.
-func drainRoomError(room planner.DrainRoom) error {
+// drainRoomError returns nil if a drain fits. own is this broker's disk; the others are usually alike.
+func drainRoomError(room planner.DrainRoom, own partitions.Space) error {
 	if room.Unplaced == 0 {
 		return nil
 	}
-	return fmt.Errorf("not enough disk space: its replicas hold %s, the other running brokers have room for %s, and "+
+	lack := "not enough disk space"
+	if own.PerInode > 0 {
+		lack += ", counting scarce inodes as space (see `df -i`)"
+	}
+	return fmt.Errorf("%s: its replicas hold %s, the other running brokers have room for %s, and "+
 		"replicas of %s would fit on none of them that may take their partitions, beside any other drains; add a "+
 		"broker, enlarge the disks or delete records, or pass --accept-full-disks to move what fits, which can block "+
 		"producers: %w",
-		partitions.SizeText(room.Held), partitions.SizeText(room.Room), partitions.SizeText(room.Unplaced), catalog.ErrNodeInUse)
+		lack, partitions.SizeText(room.Held), partitions.SizeText(room.Room), partitions.SizeText(room.Unplaced),
+		catalog.ErrNodeInUse)
 }

@@ -109,6 +109,7 @@ func (p *previews) finish(c *catalogActor, m previewed) {
 	c.capacities.filling.Store(new(m.filling))
 	c.capacities.unfit.Store(new(m.unfit))
 	c.deleted.makeRoom(c, m.blocked, m.obstacles)
+	own, _ := c.space.space()
 	for _, q := range p.serving {
 		if !q.again && fitsNarrowly(m.drains[q.drain]) {
 			q.again = true
@@ -116,7 +117,7 @@ func (p *previews) finish(c *catalogActor, m previewed) {
 			router.After(reportLag*c.limits.SpaceEvery, func() { router.submitToCatalog(q) })
 			continue
 		}
-		c.safely(func() { q.done.call(m.plan, cmp.Or(m.err, drainRoomError(m.drains[q.drain]))) })
+		c.safely(func() { q.done.call(m.plan, cmp.Or(m.err, drainRoomError(m.drains[q.drain], own))) })
 	}
 	p.running, p.serving = false, nil
 	if len(p.waiting) > 0 {
