@@ -33,6 +33,9 @@ type Append struct {
 	// error. The caller then closes the connection, because a retry by the client looks the same as
 	// a later batch.
 	Fence bool
+	// Undeletable extends Fence to partitions.ErrUnknownTopic, because the topic may be back for the next
+	// batch.
+	Undeletable bool
 	// Guard, if set, restricts where the batch is forwarded. A batch that it rejects with
 	// ErrRedirect fails without a retry.
 	Guard Guard
@@ -248,6 +251,7 @@ func (p *Pipeline) restart(l *lane) func() {
 	first := l.queue[0]
 	switch kind := classify(first.resp.Err); {
 	case unknown, errors.Is(first.resp.Err, ErrRedirect):
+	case first.Undeletable && errors.Is(first.resp.Err, partitions.ErrUnknownTopic):
 	case kind == failurePermanent:
 		l.queue[0] = nil
 		l.queue = l.queue[1:]

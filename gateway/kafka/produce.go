@@ -192,6 +192,7 @@ func (p *produceCall) append(topic *catalog.Topic, err error, req *kmsg.ProduceR
 	}
 	next := p.batch(partition, req.Records, header)
 	next.Produce.Renamed, next.Produce.Reused = p.seen.Renamed(topic), topic.Reused
+	next.Undeletable = !header.Idempotent() && p.seen.State.Keeps(topic)
 	fence, transactional := next.Fence, header.Transactional()
 	stream.protect(&next)
 	next.Done = func(a partitions.ProduceAnswer) {

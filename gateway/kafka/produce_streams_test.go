@@ -18,11 +18,17 @@ type pausedBroker struct {
 	instantBroker
 	stored int
 	timers []func()
+	reject error // for the next batch
 }
 
 func (b *pausedBroker) After(_ time.Duration, f func()) { b.timers = append(b.timers, f) }
 
 func (b *pausedBroker) Produce(p id.Partition, r partitions.Produce, done func(partitions.ProduceAnswer)) {
+	if err := b.reject; err != nil {
+		b.reject = nil
+		done(partitions.ProduceAnswer{Err: err})
+		return
+	}
 	b.stored++
 	b.instantBroker.Produce(p, r, done)
 }
@@ -120,6 +126,33 @@ func TestBatchDoesNotOvertakeOneThatFoundItsTopicDeleted(t *testing.T) {
 			if send(); b.stored != 1 {
 				t.Errorf("version %d, undeleted %t: %d batches were stored, want 1", version, undeleted, b.stored)
 			}
+		}
+	}
+}
+
+// The leader learns of a deletion and its undelete before the client's broker does.
+func TestBatchDoesNotOvertakeOneThatTheLeaderFoundDeleted(t *testing.T) {
+	for _, keeps := range []bool{true, false} {
+		b := &pausedBroker{instantBroker: instantBroker{stubBroker: newStubBroker(t, nil)}, reject: partitions.ErrUnknownTopic}
+		b.state.Level = catalog.NewestLevel
+		if keeps {
+			var err error
+			if b.state, err = b.state.Try(catalog.KeepDeletedTopics{}); err != nil {
+				t.Fatal(err)
+			}
+		}
+		s, shared, _ := newTestSession(b)
+		r := &kmsg.ProduceRequest{Version: 9, Acks: -1, Topics: []kmsg.ProduceRequestTopic{
+			{Topic: "ab", Partitions: []kmsg.ProduceRequestTopicPartition{{Records: batchOf(t, 1)}}},
+		}}
+		for range 2 {
+			payload := kmsg.NewRequestFormatter().AppendRequest(nil, r, 1)[4:]
+			if _, err := s.Take(payload, shared.Bytes.Hold(), time.Time{}); err != nil {
+				t.Fatal(err)
+			}
+		}
+		if closed := s.ended.Load() != nil; closed != keeps || (b.stored == 0) != keeps {
+			t.Errorf("deleted topics are kept: %t; %d batches were stored, connection closed: %t", keeps, b.stored, closed)
 		}
 	}
 }
