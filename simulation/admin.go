@@ -124,11 +124,17 @@ func (a *Admin) placeOn(name string, placements func() [][]id.Node, done func(*T
 	})
 }
 
-// placements draws distinct brokers for each partition.
+// placements draws distinct brokers for each partition. It does not put a sole replica on a broker that is
+// gone for good, where the partition could never start.
 func (a *Admin) placements(partitions int32, replicas int) [][]id.Node {
 	all, present := make([][]id.Node, partitions), a.world.cluster.present()
+	replicas = min(replicas, maxReplicas(len(present)))
 	for i := range all {
-		for _, n := range a.random.Perm(len(present))[:min(replicas, maxReplicas(len(present)))] {
+		order := a.random.Perm(len(present))
+		for replicas == 1 && len(order) > 1 && present[order[0]].dark {
+			order = order[1:]
+		}
+		for _, n := range order[:replicas] {
 			all[i] = append(all[i], present[n].identity)
 		}
 	}
