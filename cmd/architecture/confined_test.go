@@ -47,6 +47,8 @@ var confined = []struct {
 		"cmd/troupe/internal/command/serve/dev.go", "cmd/troupe-sim/internal/gotest/build.go",
 		"cmd/troupe-sim/strict.go", "simulation/broker.go", "simulation/logbook.go",
 		"simulation/real/rolling_restart.go", "simulation/real/upgrade_checks.go",
+		// The text is what is checked: it must tell the operator the cause.
+		"simulation/disaster_checker.go",
 		// The text is only shortened or reworded for display. No decision depends on it.
 		"actors/node.go", "actors/request.go", "actors/tier_problem.go", "cmd/troupe/broker/joining.go",
 		"cmd/troupe/broker/links.go", "cmd/troupe/console/produce.go", "cmd/troupe/internal/cli/errors.go",
