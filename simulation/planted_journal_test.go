@@ -5,7 +5,7 @@ var plantedInJournal = []bug{
 	{
 		name: "acknowledge before the journal is synced",
 		changes: []change{{"wal/journal_writer.go",
-			"if err := w.sys.syncBytes(w.files[file]); err != nil {\n\t\treturn err\n\t}\n\tw.next.block", "w.next.block"}},
+			"if err := w.sys.syncBytes(w.files[file]); err != nil {\n\t\treturn err\n\t}\n\tw.next.Block", "w.next.Block"}},
 		found: []string{"ack-before-durable"},
 		nodes: "1", disk: "real",
 	},
@@ -57,7 +57,7 @@ var plantedInJournal = []bug{
 	{
 		name: "a replay undoes a truncation",
 		changes: []change{
-			{"wal/journal_format.go", "known[0].Sequence != r.Sequence", "known[0].Segment != r.Segment"},
+			{"wal/internal/format/journal.go", "known[0].Sequence != r.Sequence", "known[0].Segment != r.Segment"},
 			{"wal/journal_replay.go", "todo.sequence = todo.records[0].Sequence",
 				"todo.sequence = todo.records[len(todo.records)-1].Sequence"},
 			{"wal/journal_replay.go", "if n := len(r.records); n > 0 && r.records[0].Sequence >= current.Sequence {",
@@ -75,8 +75,8 @@ var plantedInJournal = []bug{
 	{
 		name: "replay what is left in reused journal space",
 		changes: []change{
-			{"wal/journal_format.go", "g.generation != generation ||", "g.generation%2 != generation%2 && at > 0 ||"},
-			{"wal/journal_format.go", `missing != 0 && problem == ""`, "false"},
+			{"wal/internal/format/journal.go", "g.Generation != generation ||", "g.Generation%2 != generation%2 && at > 0 ||"},
+			{"wal/internal/format/journal.go", `missing != 0 && problem == ""`, "false"},
 		},
 		// An old record hides the one that was just acknowledged.
 		found: []string{"ack-before-durable"},

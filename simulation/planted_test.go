@@ -55,7 +55,7 @@ var planted = []bug{
 	},
 	{
 		name: "believe the torn tail",
-		changes: []change{{"wal/repair.go", "v.Torn = walked.bytesAfter(v)",
+		changes: []change{{"wal/internal/format/survey.go", "v.Torn = walked.BytesAfter(v)",
 			"v.Segment = len(segments) - 1; v.At = len(segments[v.Segment].Bytes)"}},
 		found: []string{"false-damage", "leader-completeness"},
 	},

@@ -13,6 +13,7 @@ import (
 
 	"troupe/partitions"
 	"troupe/partitions/id"
+	"troupe/wal/internal/format"
 )
 
 // An abandoned replica's directory moves into a holder, whose name records the time:
@@ -46,7 +47,7 @@ type abandonedLogs struct {
 
 // holders returns the log that each holder is meant for, without its size, oldest first.
 func (d *Directory) holders(infix string) ([]partitions.AbandonedLog, error) {
-	aside := filepath.Join(d.path, asideName)
+	aside := filepath.Join(d.path, format.AsideName)
 	names, err := namesIn(aside)
 	if err != nil && !errors.Is(err, os.ErrNotExist) {
 		return nil, err
@@ -55,7 +56,7 @@ func (d *Directory) holders(infix string) ([]partitions.AbandonedLog, error) {
 	for _, name := range names {
 		replica, stamp, _ := strings.Cut(name, infix)
 		since, err := time.Parse(holderTime, stamp)
-		if _, _, ok := parseReplicaName(replica); ok && err == nil {
+		if _, _, ok := format.ParseReplicaName(replica); ok && err == nil {
 			all = append(all, partitions.AbandonedLog{
 				Path: filepath.Join(aside, name, replica), Since: id.Timestamp(since.UnixMilli()),
 			})
@@ -79,8 +80,8 @@ func (d *Directory) keepLog(p id.Partition, r id.Replica, infix string, now id.T
 	d.abandoned.mu.Lock()
 	defer d.abandoned.mu.Unlock()
 	stamp := time.UnixMilli(int64(now)).UTC().Format(holderTime)
-	holder := filepath.Join(d.path, asideName, replicaName(p, r)+infix+stamp)
-	path := filepath.Join(holder, replicaName(p, r))
+	holder := filepath.Join(d.path, format.AsideName, format.ReplicaName(p, r)+infix+stamp)
+	path := filepath.Join(holder, format.ReplicaName(p, r))
 	err := d.journal.beforeOpen(r)
 	if err == nil {
 		err = d.createHolder(holder)
@@ -133,7 +134,7 @@ func (d *Directory) finishAbandoning() error {
 	}
 	for _, l := range slices.Backward(append(all, diverged...)) {
 		holder, name := filepath.Split(l.Path)
-		_, r, _ := parseReplicaName(name)
+		_, r, _ := format.ParseReplicaName(name)
 		if d.register.ids[r].Removed && hasAnyFile(d.replicas(), name) && !hasAnyFile(holder, name) {
 			if err := d.moveToHolder(l.Path); err != nil {
 				return err

@@ -7,6 +7,7 @@ import (
 
 	"troupe/partitions"
 	"troupe/partitions/id"
+	"troupe/wal/internal/format"
 )
 
 // lastEntryIn returns the last entry that the offline tools read in a replica's directory.
@@ -72,7 +73,7 @@ func TestAbandonInterrupted(t *testing.T) {
 			}
 			_, err = b.directory.Abandon(testPartition, testReplica, 2000)
 			must(t, err)
-			if l := onlyAbandoned(t, b.directory); !hasAnyFile(l.Path, hardStateName) || len(b.directory.Held()) > 0 {
+			if l := onlyAbandoned(t, b.directory); !hasAnyFile(l.Path, format.HardStateName) || len(b.directory.Held()) > 0 {
 				t.Fatalf("failed at step %d: the replica was not moved to %s", failAt, l.Path)
 			}
 		}
@@ -83,7 +84,7 @@ func TestOnlyAbandonedLogsAreDeletedFromAside(t *testing.T) {
 	b := newBench(t, Options{})
 	_, err := b.directory.Abandon(testPartition, testReplica, 1000)
 	must(t, err)
-	aside := filepath.Join(b.path, asideName)
+	aside := filepath.Join(b.path, format.AsideName)
 	others := []string{"t7-p0-r12-1", "t7-p0-r12-recovered", "t7-p0-r12-abandoned-20260102T150405Z.keep"}
 	for _, name := range others {
 		must(t, os.MkdirAll(filepath.Join(aside, name, "t7-p0-r12"), 0o750))

@@ -9,6 +9,7 @@ import (
 
 	"troupe/partitions"
 	"troupe/partitions/id"
+	"troupe/wal/internal/format"
 )
 
 // Older aborted ranges are in files named aborted-<index in 20 digits>, which the newest checkpoint
@@ -21,9 +22,6 @@ import (
 //     newest checkpoint, and the replica's replay writes the files again.
 //     A quick opening checks only their names. If a read or the scrub finds a corrupt one, the
 //     log is reopened.
-const abortedPrefix = "aborted-"
-
-func abortedName(index id.Index) string { return abortedPrefix + segmentName(index) }
 
 // Aborted returns the log's files of aborted ranges.
 func (l *Log) Aborted() partitions.AbortedStore { return abortedStore{l} }
@@ -48,7 +46,7 @@ func (s abortedStore) ReadAborted(f partitions.AbortedFile) (ranges []partitions
 		ranges, err = f.Parse(b)
 	}
 	if err != nil {
-		return nil, fmt.Errorf("replica %d, file %s: %w", l.owner, abortedName(f.Index), err)
+		return nil, fmt.Errorf("replica %d, file %s: %w", l.owner, format.AbortedName(f.Index), err)
 	}
 	return ranges, nil
 }
@@ -84,7 +82,7 @@ func (l *Log) scrubAborted(lo, hi id.Index) error {
 }
 
 func readAborted(directory string, index id.Index) ([]byte, error) {
-	b, err := os.ReadFile(filepath.Join(directory, abortedName(index)))
+	b, err := os.ReadFile(filepath.Join(directory, format.AbortedName(index)))
 	if errors.Is(err, os.ErrNotExist) {
 		err = fmt.Errorf("no such file: %w", partitions.ErrAbortedFile)
 	}
@@ -106,7 +104,7 @@ func verifyAborted(directory string, c *partitions.Checkpoint, trimmed id.Index)
 			err = f.Verify(b)
 		}
 		if err != nil {
-			return abortedName(f.Index), err
+			return format.AbortedName(f.Index), err
 		}
 	}
 	return "", nil
@@ -158,7 +156,7 @@ func (c *checkpoints) saveAborted(p *partitions.Checkpoint) error {
 		if f.Unsaved == nil || f.Index <= c.dropped() {
 			continue
 		}
-		name, b := abortedName(f.Index), f.AppendTo(nil)
+		name, b := format.AbortedName(f.Index), f.AppendTo(nil)
 		err := c.writeBytes(name, b)
 		if errors.Is(err, errNotReplaced) && errors.Is(err, partitions.ErrDiskFull) {
 			c.spare.provide(int64(len(b))+tailBytes, spareBytes/2)
@@ -183,7 +181,7 @@ func (c *checkpoints) sweepAborted(through id.Index, keep []partitions.AbortedFi
 			i++
 			continue
 		}
-		if err := c.remove(abortedName(index)); err != nil && !errors.Is(err, os.ErrNotExist) {
+		if err := c.remove(format.AbortedName(index)); err != nil && !errors.Is(err, os.ErrNotExist) {
 			return err
 		}
 		c.aborted = slices.Delete(c.aborted, i, i+1)
@@ -194,7 +192,7 @@ func (c *checkpoints) sweepAborted(through id.Index, keep []partitions.AbortedFi
 // countAborted adds the sizes of the files to the log's.
 func (c *checkpoints) countAborted() {
 	for _, index := range c.aborted {
-		if info, err := os.Stat(filepath.Join(c.directory, abortedName(index))); err == nil {
+		if info, err := os.Stat(filepath.Join(c.directory, format.AbortedName(index))); err == nil {
 			c.bytes.Add(info.Size())
 		}
 	}

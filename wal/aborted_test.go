@@ -15,6 +15,7 @@ import (
 	"troupe/partitions"
 	"troupe/partitions/batch"
 	"troupe/partitions/id"
+	"troupe/wal/internal/format"
 )
 
 // TestCommittedReads mixes transactions with restarts, lost files, trims and compaction.
@@ -242,7 +243,7 @@ func TestRepairKeepsAbortedRanges(t *testing.T) {
 	k := newTransactionLog(t, Options{}, 1)
 	k.alternate(48)
 	files := k.files()
-	name := segmentName(k.log.segments[2].first)
+	name := format.SegmentName(k.log.segments[2].first)
 	k.put(with(files, map[string][]byte{name: make([]byte, len(files[name]))}))
 	o, i := k.inspect()
 	loss, err := i.Loss()

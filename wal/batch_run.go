@@ -5,26 +5,27 @@ import (
 	"slices"
 
 	"troupe/partitions/batch"
+	"troupe/wal/internal/format"
 )
 
 // takeRun continues a query over the run of batches at the cursor that are buffered, intact and
 // within the query's limit. It verifies the same as cursor.next, without decoding the rest of each
 // frame. At any other entry it returns, and leaves that entry to batchesOfSegment.
 func (q *query) takeRun(c *cursor) {
-	seed := checksumSeed(c.owner)
+	seed := format.ChecksumSeed(c.Owner)
 	var free []byte // the buffer from the end of the last small batch taken
 	for !q.done && q.slack >= 0 {
-		rest := c.bytes[c.at:]
+		rest := c.Bytes[c.At:]
 		size, n := binary.Uvarint(rest)
 		if n <= 0 || size > uint64(len(rest)-n) {
 			return
 		}
 		end := n + int(size)
 		frame := rest[n:end:end]
-		if len(frame)-FrameOverhead > q.left || !isBatchFrame(frame, seed, c.expect) {
+		if len(frame)-format.FrameOverhead > q.left || !format.IsBatchFrame(frame, seed, c.Expect) {
 			return
 		}
-		payload := frame[FrameOverhead:]
+		payload := frame[format.FrameOverhead:]
 		base, next, ok := batch.Offsets(payload)
 		if !ok {
 			return
@@ -32,15 +33,15 @@ func (q *query) takeRun(c *cursor) {
 		if len(q.batches) == cap(q.batches) && len(q.batches) >= minRunToExtrapolate {
 			q.batches = slices.Grow(q.batches, q.expectedBatches(c, len(payload)))
 		}
-		c.at, c.expect = c.at+end, c.expect+1
+		c.At, c.Expect = c.At+end, c.Expect+1
 		taken := len(q.batches)
-		q.take(span{base: base, next: next}, payload)
+		q.take(format.Span{Base: base, Next: next}, payload)
 		if len(q.batches) == taken || len(payload) > maxPackedBatch || q.buffers == nil {
 			free = nil
 			continue
 		}
 		if free == nil {
-			free = rest[n+FrameOverhead:]
+			free = rest[n+format.FrameOverhead:]
 		}
 		// The copy ends at or before the cursor, which never moves back.
 		q.batches[taken], free = free[:copy(free, payload)], free[len(payload):]
@@ -59,6 +60,6 @@ const minRunToExtrapolate = 4
 // expectedBatches returns how many more batches of the given size the query can take from the
 // cursor's segment.
 func (q *query) expectedBatches(c *cursor, size int) int {
-	inSegment := (c.size - c.base - int64(c.at)) / int64(size+FrameOverhead)
+	inSegment := (c.size - c.base - int64(c.At)) / int64(size+format.FrameOverhead)
 	return int(min(inSegment, int64(q.left/size))) + 1
 }

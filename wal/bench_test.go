@@ -7,6 +7,7 @@ import (
 
 	"troupe/partitions"
 	"troupe/partitions/id"
+	"troupe/wal/internal/format"
 )
 
 const benchBatch = 16 << 10
@@ -93,16 +94,16 @@ func BenchmarkAppendFrame(b *testing.B) {
 	b.ReportAllocs()
 	b.SetBytes(benchBatch)
 	for b.Loop() {
-		frame = AppendFrame(frame[:0], testReplica, e, 1)
+		frame = format.AppendFrame(frame[:0], testReplica, e, 1)
 	}
 }
 
 func BenchmarkParseFrame(b *testing.B) {
-	frame := AppendFrame(nil, testReplica, newStory().batch(benchBatch), 1)
+	frame := format.AppendFrame(nil, testReplica, newStory().batch(benchBatch), 1)
 	b.ReportAllocs()
 	b.SetBytes(benchBatch)
 	for b.Loop() {
-		if _, err := ParseFrame(frame, testReplica); err != nil {
+		if _, err := format.ParseFrame(frame, testReplica); err != nil {
 			b.Fatal(err)
 		}
 	}
@@ -146,13 +147,13 @@ func BenchmarkSurvey(b *testing.B) {
 	s := newStory()
 	var segment []byte
 	for len(segment) < 2<<20 {
-		segment = AppendEntry(segment, testReplica, s.batch(benchBatch), 1)
+		segment = format.AppendEntry(segment, testReplica, s.batch(benchBatch), 1)
 	}
 	segment = segment[:len(segment)-100]
 	b.ReportAllocs()
 	b.SetBytes(int64(len(segment)))
 	for b.Loop() {
-		_, err := Survey(testReplica, []SegmentBytes{{First: 2, Bytes: segment}}, Known{})
+		_, err := format.Survey(testReplica, []format.SegmentBytes{{First: 2, Bytes: segment}}, format.Known{})
 		must(b, err)
 	}
 }

@@ -1,76 +1,17 @@
 package wal
 
 import (
-	"encoding/binary"
 	"errors"
 	"fmt"
 	"os"
 	"path/filepath"
 	"slices"
-	"strconv"
-	"strings"
 	"sync/atomic"
 
 	"troupe/partitions"
 	"troupe/partitions/id"
+	"troupe/wal/internal/format"
 )
-
-// A checkpoint file is named checkpoint-<index in 20 digits> or base-<index>. Little endian:
-//
-//	 0       4        8         9       10         16        24
-//	+-------+--------+---------+-------+----------+---------+---------------------------------+
-//	| magic | crc32c | version | flags | zero × 6 | replica | checkpoint (partitions' bytes)  |
-//	+-------+--------+---------+-------+----------+---------+---------------------------------+
-//	        |        |<----------------- covered by the checksum -----------------------------|
-//
-// A log keeps two checkpoints: the base, from which the whole log can be replayed, and the newest.
-// In a new log one file is both. It remains the base until the first DropFront, which writes a file
-// base-<index>.
-//
-// Only a base-<index> name marks the segments at or below its index as obsolete (FrontSegments). An
-// older checkpoint file never does: a crash can leave any of those behind, and the records that it
-// covers are still needed. A file snapshot-<index> is not a checkpoint yet: see install.go.
-//
-// If a checkpoint does not verify, the previous one is used, provided that the log has every entry
-// after it. Replaying those entries gives the same state.
-const (
-	checkpointVersion  = 1
-	checkpointOverhead = 24
-	checkpointPrefix   = "checkpoint-"
-	basePrefix         = "base-"
-)
-
-var checkpointMagic = [4]byte{0xF5, 'T', 'R', 'C'}
-
-// AppendCheckpoint appends the bytes of a checkpoint file to dst and returns the result.
-func AppendCheckpoint(dst []byte, owner id.Replica, c *partitions.Checkpoint) []byte {
-	at := len(dst)
-	dst = append(dst, checkpointMagic[:]...)
-	dst = append(dst, 0, 0, 0, 0, checkpointVersion, 0, 0, 0, 0, 0, 0, 0)
-	dst = binary.LittleEndian.AppendUint64(dst, uint64(owner))
-	dst = c.AppendTo(dst)
-	binary.LittleEndian.PutUint32(dst[at+4:], checksum(0, dst[at+8:]))
-	return dst
-}
-
-// ParseCheckpoint reads a checkpoint file of owner. Its errors unwrap to partitions.ErrDamaged or partitions.ErrNewer.
-func ParseCheckpoint(b []byte, owner id.Replica) (*partitions.Checkpoint, error) {
-	le := binary.LittleEndian
-	if len(b) < checkpointOverhead || [4]byte(b) != checkpointMagic || le.Uint32(b[4:]) != checksum(0, b[8:]) {
-		return nil, fmt.Errorf("checksum mismatch: %w", partitions.ErrDamaged)
-	}
-	if b[8] != checkpointVersion || b[9] != 0 || [6]byte(b[10:]) != [6]byte{} {
-		return nil, fmt.Errorf("unsupported version %d or flags %#x: %w", b[8], b[9], partitions.ErrNewer)
-	}
-	if r := id.Replica(le.Uint64(b[16:])); r != owner {
-		return nil, fmt.Errorf("belongs to replica %d, not %d: %w", r, owner, partitions.ErrDamaged)
-	}
-	c, err := partitions.ParseCheckpoint(b[checkpointOverhead:])
-	if errors.Is(err, partitions.ErrMalformed) {
-		return nil, fmt.Errorf("%w: %w", err, partitions.ErrDamaged)
-	}
-	return c, err
-}
 
 // checkpointPosition returns c's index and term, or zeros if c is nil.
 func checkpointPosition(c *partitions.Checkpoint) (id.Index, id.Term) {
@@ -78,18 +19,6 @@ func checkpointPosition(c *partitions.Checkpoint) (id.Index, id.Term) {
 		return 0, 0
 	}
 	return c.Index, c.Term
-}
-
-// FrontSegments returns how many leading segments of a log lie entirely at or below its base, and
-// so are leftovers of a DropFront. firsts are the first indices of all segments, ascending. The
-// last segment is never counted. Logs that do not keep their segments in files call it too, so that
-// they decide alike.
-func FrontSegments(firsts []id.Index, base id.Index) int {
-	n := 0
-	for n+1 < len(firsts) && firsts[n+1] <= base+1 {
-		n++
-	}
-	return n
 }
 
 // checkpoints are the checkpoint files of one replica.
@@ -112,22 +41,9 @@ type checkpoints struct {
 func openCheckpoints(sys system, directory string, owner id.Replica, names []string) *checkpoints {
 	return &checkpoints{
 		sys: sys, directory: directory, owner: owner,
-		indices: indicesOf(names, checkpointPrefix), bases: indicesOf(names, basePrefix),
-		aborted: indicesOf(names, abortedPrefix), summaries: summaryFiles{indices: indicesOf(names, summaryPrefix)},
+		indices: format.IndicesOf(names, format.CheckpointPrefix), bases: format.IndicesOf(names, format.BasePrefix),
+		aborted: format.IndicesOf(names, format.AbortedPrefix), summaries: summaryFiles{indices: format.IndicesOf(names, summaryPrefix)},
 	}
-}
-
-// indicesOf returns the indices in the file names that have the given prefix, ascending.
-func indicesOf(names []string, prefix string) []id.Index {
-	var all []id.Index
-	for _, name := range names {
-		digits, ok := strings.CutPrefix(name, prefix)
-		if index, err := strconv.ParseUint(digits, 10, 64); ok && err == nil && len(digits) == 20 {
-			all = append(all, id.Index(index))
-		}
-	}
-	slices.Sort(all)
-	return all
 }
 
 // baseIndex returns the index after which the log starts, judging by file names: that of the last
@@ -159,7 +75,7 @@ func (c *checkpoints) load(first id.Index) (newest, base *partitions.Checkpoint,
 	take := func(name string, index id.Index) error {
 		found, err := c.read(name, index)
 		if err != nil || found == nil {
-			if name == baseName(index) {
+			if name == format.BaseName(index) {
 				c.damagedBase = index
 			}
 			return err
@@ -173,12 +89,12 @@ func (c *checkpoints) load(first id.Index) (newest, base *partitions.Checkpoint,
 		return nil
 	}
 	for _, index := range c.indices {
-		if err := take(checkpointName(index), index); err != nil {
+		if err := take(format.CheckpointName(index), index); err != nil {
 			return nil, nil, err
 		}
 	}
 	for _, index := range c.bases {
-		if err := take(baseName(index), index); err != nil {
+		if err := take(format.BaseName(index), index); err != nil {
 			return nil, nil, err
 		}
 	}
@@ -192,7 +108,7 @@ func (c *checkpoints) read(name string, index id.Index) (*partitions.Checkpoint,
 		return nil, err
 	}
 	c.bytes.Add(int64(len(b)))
-	found, err := ParseCheckpoint(b, c.owner)
+	found, err := format.ParseCheckpoint(b, c.owner)
 	if errors.Is(err, partitions.ErrNewer) {
 		return nil, fmt.Errorf("%s: %w", name, err)
 	}
@@ -207,9 +123,9 @@ func (c *checkpoints) save(p *partitions.Checkpoint) error {
 	if err := c.saveAborted(p); err != nil {
 		return err
 	}
-	err := c.write(checkpointName(p.Index), p)
+	err := c.write(format.CheckpointName(p.Index), p)
 	if p.FreesDisk && c.useSpare(p, err, spareBytes/4) { // the rest is for bases
-		err = c.write(checkpointName(p.Index), p)
+		err = c.write(format.CheckpointName(p.Index), p)
 	}
 	if err != nil {
 		return err
@@ -224,7 +140,7 @@ func (c *checkpoints) save(p *partitions.Checkpoint) error {
 // saveBase makes a checkpoint durable as the base. prune removes what it replaces, once that is no
 // longer needed.
 func (c *checkpoints) saveBase(p *partitions.Checkpoint) error {
-	if err := c.writeFreeing(baseName(p.Index), p); err != nil {
+	if err := c.writeFreeing(format.BaseName(p.Index), p); err != nil {
 		return err
 	}
 	c.bases = insertSorted(c.bases, p.Index)
@@ -247,12 +163,12 @@ func (c *checkpoints) useSpare(p *partitions.Checkpoint, err error, minSize int6
 	if !errors.Is(err, errNotReplaced) || !errors.Is(err, partitions.ErrDiskFull) {
 		return false
 	}
-	c.spare.provide(int64(len(AppendCheckpoint(nil, c.owner, p)))+tailBytes, minSize)
+	c.spare.provide(int64(len(format.AppendCheckpoint(nil, c.owner, p)))+tailBytes, minSize)
 	return true
 }
 
 func (c *checkpoints) write(name string, p *partitions.Checkpoint) error {
-	return c.writeBytes(name, AppendCheckpoint(nil, c.owner, p))
+	return c.writeBytes(name, format.AppendCheckpoint(nil, c.owner, p))
 }
 
 func (c *checkpoints) writeBytes(name string, b []byte) error {
@@ -280,7 +196,7 @@ func insertSorted(all []id.Index, index id.Index) []id.Index {
 // harmless, and the next call removes them.
 func (c *checkpoints) prune() error {
 	for len(c.bases) > 1 {
-		if err := c.remove(baseName(c.bases[0])); err != nil {
+		if err := c.remove(format.BaseName(c.bases[0])); err != nil {
 			return err
 		}
 		c.bases = c.bases[1:]
@@ -294,7 +210,7 @@ func (c *checkpoints) prune() error {
 			at++
 			continue
 		}
-		if err := c.remove(checkpointName(c.indices[at])); err != nil {
+		if err := c.remove(format.CheckpointName(c.indices[at])); err != nil {
 			return err
 		}
 		c.indices = slices.Delete(c.indices, at, at+1)
@@ -314,7 +230,3 @@ func (c *checkpoints) remove(name string) error {
 	c.bytes.Add(-info.Size())
 	return nil
 }
-
-func checkpointName(index id.Index) string { return checkpointPrefix + segmentName(index) }
-
-func baseName(index id.Index) string { return basePrefix + segmentName(index) }

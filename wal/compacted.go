@@ -12,6 +12,7 @@ import (
 	"troupe/partitions"
 	"troupe/partitions/compaction"
 	"troupe/wal/internal/device"
+	"troupe/wal/internal/format"
 )
 
 // The compacted segments of a replica are files in its directory, and the file manifest lists them.
@@ -25,7 +26,6 @@ import (
 //
 // Only then may the front of the log be dropped. Opening removes what is temporary or unlisted, unless
 // the log is damaged.
-const manifestName = "manifest"
 
 // compactedStore implements partitions.CompactedStore.
 type compactedStore struct {
@@ -60,7 +60,7 @@ func (s *compactedStore) open(l *Log, m *compaction.Manifest, damage *partitions
 	if m != nil && m != noManifest {
 		s.use(m)
 	}
-	if damage != nil && damage.File == manifestName {
+	if damage != nil && damage.File == format.ManifestName {
 		s.lost = fmt.Errorf("replica %d: %s: %w", l.owner, damage.Reason, partitions.ErrDamaged)
 	}
 }
@@ -131,7 +131,7 @@ func (s *compactedStore) Install(from, to *compaction.Manifest) error {
 	if err := s.checkInstall(from, to); err != nil {
 		return fmt.Errorf("cannot install a manifest in %s: %w", s.log.directory, err)
 	}
-	path, b := s.path(manifestName), to.AppendTo(nil)
+	path, b := s.path(format.ManifestName), to.AppendTo(nil)
 	write := func() error { return markDiskFull(writeNewFile(s.log.sys, path+newSuffix, b)) }
 	err := s.whileOpen(write)
 	if errors.Is(err, partitions.ErrDiskFull) && to.Bytes() < from.Bytes() { // it frees more than it takes
@@ -239,8 +239,8 @@ func (o *opening) readManifest() (*partitions.Damage, error) {
 	damage := func(file, format string, args ...any) *partitions.Damage {
 		return &partitions.Damage{Kind: partitions.DamageHole, File: file, Reason: fmt.Sprintf(format, args...)}
 	}
-	if slices.Contains(o.names, manifestName) {
-		b, err := os.ReadFile(filepath.Join(o.directory, manifestName))
+	if slices.Contains(o.names, format.ManifestName) {
+		b, err := os.ReadFile(filepath.Join(o.directory, format.ManifestName))
 		if err != nil {
 			return nil, err
 		}
@@ -249,12 +249,12 @@ func (o *opening) readManifest() (*partitions.Damage, error) {
 			return nil, partitions.AsDamage(err)
 		}
 		if err != nil {
-			return damage(manifestName, "cannot read the manifest of the compacted segments: %v", err), nil
+			return damage(format.ManifestName, "cannot read the manifest of the compacted segments: %v", err), nil
 		}
 		o.manifest = m
 	}
 	if o.manifest.Through < o.requiredEnd {
-		return damage(manifestName, "the manifest of the compacted segments is missing or outdated: it ends at "+
+		return damage(format.ManifestName, "the manifest of the compacted segments is missing or outdated: it ends at "+
 			"offset %d, but must reach offset %d", o.manifest.Through, o.requiredEnd), nil
 	}
 	for i, segment := range o.manifest.Segments {

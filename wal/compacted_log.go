@@ -5,6 +5,7 @@ import (
 	"sort"
 
 	"troupe/partitions/id"
+	"troupe/wal/internal/format"
 )
 
 // This file has what compaction needs to know about the log's own segments.
@@ -84,11 +85,11 @@ func (l *Log) position(i int, index id.Index) (int64, error) {
 		st, ok, err := c.next()
 		switch {
 		case err != nil:
-			return 0, fmt.Errorf("segment %s: %w", segmentName(v.first), err)
+			return 0, fmt.Errorf("segment %s: %w", format.SegmentName(v.first), err)
 		case !ok:
 			return 0, l.damaged(v, v.size, index)
-		case !st.bad && st.index >= index:
-			return c.base + int64(st.at), nil
+		case !st.Bad && st.Index >= index:
+			return c.base + int64(st.At), nil
 		}
 	}
 }

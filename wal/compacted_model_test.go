@@ -14,6 +14,7 @@ import (
 	"troupe/partitions"
 	"troupe/partitions/batch"
 	"troupe/partitions/id"
+	"troupe/wal/internal/format"
 )
 
 // compactedScene is a log that was compacted twice and trimmed. It has entries on both sides of its
@@ -32,7 +33,7 @@ func newCompactedScene(t testing.TB) *compactedScene {
 	s := &compactedScene{keyedLog: newKeyedLog(t, Options{})}
 	s.produce(8)
 	s.compact()
-	s.olderManifest = s.files()[manifestName]
+	s.olderManifest = s.files()[format.ManifestName]
 	s.produce(20)
 	s.choosePoint()
 	s.produce(10)
@@ -55,16 +56,16 @@ func newCompactedScene(t testing.TB) *compactedScene {
 func TestOpenWithCompactedDamage(t *testing.T) {
 	t.Parallel()
 	s := newCompactedScene(t)
-	segment, base := s.segments[1], baseName(s.base.Index)
+	segment, base := s.segments[1], format.BaseName(s.base.Index)
 	for name, changed := range map[string]map[string][]byte{
-		"missing manifest":               {manifestName: nil},
-		"empty manifest":                 {manifestName: {}},
-		"corrupt manifest":               {manifestName: corrupt("flip", s.stored[manifestName], 40)},
-		"older manifest":                 {manifestName: s.olderManifest},
+		"missing manifest":               {format.ManifestName: nil},
+		"empty manifest":                 {format.ManifestName: {}},
+		"corrupt manifest":               {format.ManifestName: corrupt("flip", s.stored[format.ManifestName], 40)},
+		"older manifest":                 {format.ManifestName: s.olderManifest},
 		"missing segment":                {segment: nil},
 		"short segment":                  {segment: s.stored[segment][:100]},
-		"missing manifest, corrupt base": {manifestName: nil, base: []byte("corrupt")},
-		"missing manifest, missing base": {manifestName: nil, base: nil},
+		"missing manifest, corrupt base": {format.ManifestName: nil, base: []byte("corrupt")},
+		"missing manifest, missing base": {format.ManifestName: nil, base: nil},
 	} {
 		s.put(with(s.stored, with(changed, map[string][]byte{"compacted-unlisted": []byte("kept")})))
 		before := s.files()
@@ -95,13 +96,13 @@ func TestOpenWithoutBase(t *testing.T) {
 		older := k.files()
 		k.produce(8)
 		k.compact()
-		base := baseName(k.log.begin - 1)
+		base := format.BaseName(k.log.begin - 1)
 		k.replica.TickCompaction(k.now, true) // an entry and a checkpoint after the base
 		must(t, k.settle())
 		k.produce(above)
 		files := k.files()
 		outdated := with(older, files) // with all the segments that it lists
-		outdated[manifestName] = older[manifestName]
+		outdated[format.ManifestName] = older[format.ManifestName]
 		for name := range outdated {
 			if files[name] == nil && !bytes.HasPrefix([]byte(name), []byte("compacted-")) {
 				delete(outdated, name)

@@ -5,6 +5,7 @@ import (
 
 	"troupe/partitions"
 	"troupe/partitions/id"
+	"troupe/wal/internal/format"
 )
 
 // unknownEnd is the required end of a trimmed log that has lost its base checkpoint and its first
@@ -27,8 +28,8 @@ func inferRequiredEnd(directory string, owner id.Replica, names []string, newest
 	if newest == nil || newest.Compaction.Through <= newest.LogStart {
 		return 0, nil
 	}
-	c, firsts := openCheckpoints(nil, directory, owner, names), segmentNames(names)
-	firsts = firsts[FrontSegments(firsts, c.dropped()):]
+	c, firsts := openCheckpoints(nil, directory, owner, names), format.SegmentNames(names)
+	firsts = firsts[format.FrontSegments(firsts, c.dropped()):]
 	var unknown id.Offset
 	if c.dropped() != 0 {
 		unknown = unknownEnd
@@ -48,7 +49,7 @@ func inferRequiredEnd(directory string, owner id.Replica, names []string, newest
 		}
 		x, err := scan(owner, s, following)
 		if err != nil {
-			return 0, fmt.Errorf("segment %s: %w", segmentName(first), err)
+			return 0, fmt.Errorf("segment %s: %w", format.SegmentName(first), err)
 		}
 		if x.damaged {
 			return unknown, nil

@@ -7,6 +7,8 @@ import (
 	"path/filepath"
 	"slices"
 	"sync"
+
+	"troupe/wal/internal/format"
 )
 
 // creations makes new replicas durable and registers them. Concurrent creations share one syncfs
@@ -17,9 +19,9 @@ import (
 // It has its own descriptor for syncfs, because Linux reports an error once per descriptor.
 type creations struct {
 	sys      *grouped
-	replicas string                      // the parent of all replica directories
-	register func(...Registration) error // makes records durable
-	file     *os.File                    // nil if syncfs is not trusted
+	replicas string                             // the parent of all replica directories
+	register func(...format.Registration) error // makes records durable
+	file     *os.File                           // nil if syncfs is not trusted
 
 	mu         sync.Mutex
 	writing    int           // replicas whose files are being written
@@ -31,7 +33,7 @@ type creations struct {
 
 // newReplica is a replica that is being created.
 type newReplica struct {
-	record Registration
+	record format.Registration
 	path   string     // of its directory; "" if that already has its final name
 	files  []*os.File // written but not yet durable
 	synced bool
@@ -105,7 +107,7 @@ func (b *creations) syncsAlone() bool {
 // them before it starts the next.
 func (b *creations) commit(batch []*newReplica) {
 	b.syncFiles(batch)
-	var records []Registration
+	var records []format.Registration
 	for _, n := range batch {
 		if n.err == nil && n.path != "" {
 			n.err = b.sys.rename(n.path+newSuffix, n.path)

@@ -11,11 +11,12 @@ import (
 	"troupe/partitions"
 	"troupe/partitions/id"
 	"troupe/wal/internal/device"
+	"troupe/wal/internal/format"
 )
 
 // cursor reads the entries in part of a segment file, with read-ahead.
 type cursor struct {
-	walker
+	format.Walker
 	log     *Log
 	segment id.Index
 	file    *os.File
@@ -35,46 +36,46 @@ type cursor struct {
 // of the sparse index. A missing file is damage.
 func (l *Log) open(v view, at int64, from id.Index, want int) (*cursor, error) {
 	if v.size == 0 {
-		return &cursor{walker: walk(l.owner, nil, from)}, nil // after a snapshot, the file may not exist yet
+		return &cursor{Walker: format.NewWalker(l.owner, nil, from)}, nil // after a snapshot, the file may not exist yet
 	}
-	f, err := device.OpenForReading(filepath.Join(l.directory, segmentName(v.first)))
+	f, err := device.OpenForReading(filepath.Join(l.directory, format.SegmentName(v.first)))
 	if errors.Is(err, os.ErrNotExist) {
 		return nil, l.damaged(v, 0, v.first)
 	}
 	if err != nil {
 		return nil, err
 	}
-	want = min(want, int(v.size)) + minEntryBytes + pointBytes
-	return &cursor{walker: walk(l.owner, nil, from), log: l, segment: v.first, file: f, base: at, size: v.size, want: want}, nil
+	want = min(want, int(v.size)) + format.MinEntryBytes + pointBytes
+	return &cursor{Walker: format.NewWalker(l.owner, nil, from), log: l, segment: v.first, file: f, base: at, size: v.size, want: want}, nil
 }
 
 func (c *cursor) close() { c.file.Close() }
 
 // next is walker.next over the whole rest of the segment. Frames share memory with what one pread returned.
-func (c *cursor) next() (step, bool, error) {
+func (c *cursor) next() (format.WalkStep, bool, error) {
 	for {
-		rest := c.size - c.base - int64(len(c.bytes)) // not read yet
+		rest := c.size - c.base - int64(len(c.Bytes)) // not read yet
 		if rest <= 0 {
-			st, ok, err := c.walker.next()
+			st, ok, err := c.Walker.Next()
 			if !ok && err == nil {
 				err = c.short
 			}
 			return st, ok, err
 		}
-		if need := c.need(); need > len(c.bytes)-c.at {
+		if need := c.need(); need > len(c.Bytes)-c.At {
 			if err := c.fill(max(need, c.want)); err != nil {
-				return step{}, false, err
+				return format.WalkStep{}, false, err
 			}
 			continue
 		}
-		mark := c.walker
-		st, ok, err := c.walker.next()
-		if err != nil || !st.bad || c.at < len(c.bytes) {
+		mark := c.Walker
+		st, ok, err := c.Walker.Next()
+		if err != nil || !st.Bad || c.At < len(c.Bytes) {
 			return st, ok, err
 		}
-		c.walker = mark // no valid frame follows in the buffer: retry with the rest of the segment
+		c.Walker = mark // no valid frame follows in the buffer: retry with the rest of the segment
 		if err := c.fill(int(c.size)); err != nil {
-			return step{}, false, err
+			return format.WalkStep{}, false, err
 		}
 	}
 }
@@ -82,9 +83,9 @@ func (c *cursor) next() (step, bool, error) {
 // need returns the size of the next entry, from its length prefix. If the prefix is not buffered
 // yet, it returns more than the buffer has.
 func (c *cursor) need() int {
-	size, n := binary.Uvarint(c.bytes[c.at:])
+	size, n := binary.Uvarint(c.Bytes[c.At:])
 	if n == 0 {
-		return min(len(c.bytes)-c.at+1, int(c.size))
+		return min(len(c.Bytes)-c.At+1, int(c.size))
 	}
 	if n < 0 || size > uint64(c.size) {
 		return 0 // invalid length: the walker reports it
@@ -94,7 +95,7 @@ func (c *cursor) need() int {
 
 // fill reads at least n bytes from the next entry on, or up to the end of the segment.
 func (c *cursor) fill(n int) error {
-	c.base += int64(c.at)
+	c.base += int64(c.At)
 	b := c.memory(int(min(int64(n), c.size-c.base)))
 	read, err := c.log.pacer.ReadAt(c.file, b[:c.log.readDeferred(c.segment, b, c.base)], c.base)
 	if err == nil {
@@ -107,7 +108,7 @@ func (c *cursor) fill(n int) error {
 		c.size = c.base + int64(read)
 		c.short = fmt.Errorf("%s ends at byte %d: %w", filepath.Base(c.file.Name()), c.size, partitions.ErrDamaged)
 	}
-	c.walker = walk(c.owner, b[:read], c.expect)
+	c.Walker = format.NewWalker(c.Owner, b[:read], c.Expect)
 	return nil
 }
 

@@ -11,6 +11,7 @@ import (
 	"troupe/partitions"
 	"troupe/partitions/id"
 	"troupe/simulation/testenv"
+	"troupe/wal/internal/format"
 )
 
 // crashedLog is a log as a kill left it on disk: entries 2 to 14 in one segment, acknowledged up to
@@ -27,7 +28,7 @@ const (
 	wreckLast    = id.Index(14)
 )
 
-var crashedSegment = segmentName(bornAt + 1)
+var crashedSegment = format.SegmentName(bornAt + 1)
 
 func newCrashedLog(t testing.TB) *crashedLog {
 	w := &crashedLog{bench: newBench(t, Options{system: &faulty{}}), story: newStory(), ends: map[id.Index]int{bornAt: 0}}
@@ -39,14 +40,14 @@ func newCrashedLog(t testing.TB) *crashedLog {
 	must(t, l.Append([]partitions.Write{{Entries: w.story.batches(3, 70)}}))
 	w.kill()
 	w.files = w.read()
-	walk := walk(testReplica, w.files[crashedSegment], bornAt+1)
+	walk := format.NewWalker(testReplica, w.files[crashedSegment], bornAt+1)
 	for {
-		st, ok, err := walk.next()
+		st, ok, err := walk.Next()
 		must(t, err)
 		if !ok {
 			break
 		}
-		w.ends[st.index] = st.end
+		w.ends[st.Index] = st.End
 	}
 	if len(w.ends) != int(wreckLast) || l.durable != wreckDurable {
 		t.Fatalf("entries %v, durable %d", w.ends, l.durable)
@@ -99,21 +100,21 @@ func (w *crashedLog) served(l partitions.Log, want func(id.Index) bool) {
 			w.t.Fatalf("entry %d: got %s, want %s", i, line(got[0]), line(written))
 		case err != nil && want(i):
 			w.t.Fatalf("entry %d: %v", i, err)
-		case err != nil && !errors.Is(err, partitions.ErrDamaged) && !errors.Is(err, ErrRange):
+		case err != nil && !errors.Is(err, partitions.ErrDamaged) && !errors.Is(err, format.ErrRange):
 			w.t.Fatalf("entry %d: %v", i, err)
 		}
 		if written.Type != partitions.EntryBatch {
 			continue
 		}
-		s, _ := batchSpan(&written)
-		batches, err := l.ReadBatches(s.base+1, w.story.offset, 1)
+		s, _ := format.BatchSpan(&written)
+		batches, err := l.ReadBatches(s.Base+1, w.story.offset, 1)
 		switch {
 		case want(i) && err != nil:
-			w.t.Fatalf("batch at %d: %v", s.base, err)
+			w.t.Fatalf("batch at %d: %v", s.Base, err)
 		case want(i) && !bytes.Equal(batches[0], written.Payload):
-			w.t.Fatalf("batch at %d: got %x, want %x", s.base, batches[0], written.Payload)
+			w.t.Fatalf("batch at %d: got %x, want %x", s.Base, batches[0], written.Payload)
 		case !want(i) && len(batches) > 0:
-			w.t.Fatalf("batch at %d: got %x instead of nothing", s.base, batches[0])
+			w.t.Fatalf("batch at %d: got %x instead of nothing", s.Base, batches[0])
 		}
 	}
 }
@@ -231,8 +232,8 @@ func TestEveryBitFlipped(t *testing.T) {
 		for bit := range 8 {
 			flipped := bytes.Clone(whole)
 			flipped[at] ^= 1 << bit
-			got, err := Survey(testReplica, []SegmentBytes{{First: bornAt + 1, Bytes: flipped}},
-				Known{Durable: wreckDurable, Commit: wreckDurable})
+			got, err := format.Survey(testReplica, []format.SegmentBytes{{First: bornAt + 1, Bytes: flipped}},
+				format.Known{Durable: wreckDurable, Commit: wreckDurable})
 			must(t, err)
 			switch {
 			case index > wreckDurable && (got.Damage != nil || got.Last != index-1 || got.At != w.ends[index-1]):
@@ -248,12 +249,12 @@ func TestEveryBitFlipped(t *testing.T) {
 // last commit is the stated limit.
 func TestFramesAloneTellDurable(t *testing.T) {
 	w := newCrashedLog(t)
-	old := NewSlots(Slot{Sequence: 1, Replica: testReplica, HardState: partitions.HardState{Term: 1, Commit: 11}, Durable: 1})
+	old := format.NewSlots(format.Slot{Sequence: 1, Replica: testReplica, HardState: partitions.HardState{Term: 1, Commit: 11}, Durable: 1})
 	whole := w.files[crashedSegment]
 	for index := bornAt + 1; index <= wreckLast; index++ {
 		flipped := bytes.Clone(whole)
 		flipped[w.ends[index]-1] ^= 1
-		l, err := w.with(map[string][]byte{crashedSegment: flipped, hardStateName: old})
+		l, err := w.with(map[string][]byte{crashedSegment: flipped, format.HardStateName: old})
 		switch {
 		case index > wreckDurable:
 			w.torn(l, err, index-1, len(whole)-w.ends[index-1])
@@ -264,7 +265,7 @@ func TestFramesAloneTellDurable(t *testing.T) {
 		}
 	}
 	cut := whole[:w.ends[10]] // the last group commit's frames record that 8 was durable; nothing records 11
-	l, err := w.with(map[string][]byte{crashedSegment: cut, hardStateName: old})
+	l, err := w.with(map[string][]byte{crashedSegment: cut, format.HardStateName: old})
 	must(t, err)
 	if got := l.Recovered(); got.Damage != nil || got.Last != 10 || got.Durable != 8 {
 		t.Fatalf("recovered %+v, damage %+v", got, got.Damage)
@@ -276,11 +277,11 @@ func TestFramesAloneTellDurable(t *testing.T) {
 // counted towards a leader's quorum.
 func TestUncommittedHoleIsAmnesia(t *testing.T) {
 	w := newCrashedLog(t)
-	slots := NewSlots(Slot{Sequence: 9, Replica: testReplica, HardState: partitions.HardState{Term: 1, Commit: 5}, Durable: 11})
+	slots := format.NewSlots(format.Slot{Sequence: 9, Replica: testReplica, HardState: partitions.HardState{Term: 1, Commit: 5}, Durable: 11})
 	for index := id.Index(3); index <= wreckDurable; index++ {
 		flipped := bytes.Clone(w.files[crashedSegment])
 		flipped[w.ends[index]-1] ^= 1
-		l, err := w.with(map[string][]byte{crashedSegment: flipped, hardStateName: slots})
+		l, err := w.with(map[string][]byte{crashedSegment: flipped, format.HardStateName: slots})
 		kind := partitions.DamageAmnesia
 		if index <= 5 {
 			kind = partitions.DamageHole
@@ -298,7 +299,7 @@ func TestNewerFrame(t *testing.T) {
 			newer := bytes.Clone(w.files[crashedSegment])
 			frame := newer[w.ends[index-1]+1 : w.ends[index]]
 			frame[at] = 99
-			crc := checksum(testReplica, frame[8:])
+			crc := format.Checksum(testReplica, frame[8:])
 			frame[4], frame[5], frame[6], frame[7] = byte(crc), byte(crc>>8), byte(crc>>16), byte(crc>>24)
 			_, err := w.with(map[string][]byte{crashedSegment: newer})
 			wantErr(t, err, partitions.ErrNewer)
@@ -314,7 +315,7 @@ func TestForeignFrames(t *testing.T) {
 	w := newCrashedLog(t)
 	var foreign []byte
 	for _, e := range w.story.entries {
-		foreign = AppendEntry(foreign, testReplica+1, e, 1)
+		foreign = format.AppendEntry(foreign, testReplica+1, e, 1)
 	}
 	l, err := w.with(map[string][]byte{crashedSegment: foreign})
 	w.damaged(l, err, partitions.DamageAmnesia, 2, func(id.Index) bool { return false })
@@ -322,33 +323,33 @@ func TestForeignFrames(t *testing.T) {
 
 func TestHardStateTornAtEveryByte(t *testing.T) {
 	w := newCrashedLog(t)
-	whole := w.files[hardStateName]
-	stands, kept, err := ReadSlots(whole)
+	whole := w.files[format.HardStateName]
+	stands, kept, err := format.ReadSlots(whole)
 	must(t, err)
 	if kept >= 0 {
 		t.Fatal("the scratch slot should be ahead")
 	}
-	next := Slot{
+	next := format.Slot{
 		Sequence: stands.Sequence + 1, Replica: testReplica,
 		HardState: partitions.HardState{Term: 9, Vote: 5, Commit: 11}, Durable: 11,
 	}.AppendTo(nil)
-	for place := range slotCount {
+	for place := range format.SlotCount {
 		for n := range next {
 			torn := bytes.Clone(whole)
-			copy(torn[place*slotBlock:], next[:n])
-			got, err := ParseSlots(torn)
+			copy(torn[place*format.SlotBlock:], next[:n])
+			got, err := format.ParseSlots(torn)
 			must(t, err)
-			slot := torn[place*slotBlock:][:slotBytes]
+			slot := torn[place*format.SlotBlock:][:format.SlotBytes]
 			if bytes.Equal(torn, whole) || bytes.Equal(slot, next) {
 				continue // the missing bytes were unchanged, so nothing is torn
 			}
-			if place != scratchPlace && got != stands {
+			if place != format.ScratchPlace && got != stands {
 				t.Fatalf("place %d torn at byte %d: %+v, want %+v", place, n, got, stands)
 			}
 			if got.HardState.Term != 1 || got.HardState.Vote != testReplica {
 				t.Fatalf("place %d torn at byte %d: %+v", place, n, got)
 			}
-			l, err := w.with(map[string][]byte{hardStateName: torn})
+			l, err := w.with(map[string][]byte{format.HardStateName: torn})
 			w.torn(l, err, wreckLast, 0)
 		}
 	}
@@ -357,13 +358,13 @@ func TestHardStateTornAtEveryByte(t *testing.T) {
 // TestHardStateCut: a truncated file may have lost both copies of the newest vote.
 func TestHardStateCut(t *testing.T) {
 	w := newCrashedLog(t)
-	whole := w.files[hardStateName]
-	for _, n := range []int{1, slotBytes, slotBlock - 1, slotBlock, 2217, 2 * slotBlock, len(whole) - 1} {
-		_, err := ParseSlots(whole[:n])
+	whole := w.files[format.HardStateName]
+	for _, n := range []int{1, format.SlotBytes, format.SlotBlock - 1, format.SlotBlock, 2217, 2 * format.SlotBlock, len(whole) - 1} {
+		_, err := format.ParseSlots(whole[:n])
 		if !errors.Is(err, partitions.ErrDamaged) {
 			t.Fatalf("cut to %d bytes: %v", n, err)
 		}
-		l, err := w.with(map[string][]byte{hardStateName: whole[:n]})
+		l, err := w.with(map[string][]byte{format.HardStateName: whole[:n]})
 		w.damaged(l, err, partitions.DamageAmnesia, 0, func(id.Index) bool { return true })
 	}
 }
@@ -378,12 +379,12 @@ func TestHardStateFlipped(t *testing.T) {
 	must(t, l.Sync())
 	must(t, l.Close())
 	w.files = w.read()
-	whole := w.files[hardStateName]
-	for place := range slotCount {
-		for n := range slotBytes {
+	whole := w.files[format.HardStateName]
+	for place := range format.SlotCount {
+		for n := range format.SlotBytes {
 			flipped := bytes.Clone(whole)
-			flipped[place*slotBlock+n] ^= 0x10
-			got, err := ParseSlots(flipped)
+			flipped[place*format.SlotBlock+n] ^= 0x10
+			got, err := format.ParseSlots(flipped)
 			must(t, err)
 			want := partitions.HardState{Term: 4, Vote: 3, Commit: 12}
 			if got.HardState != want || got.Durable != wreckLast {
@@ -393,10 +394,10 @@ func TestHardStateFlipped(t *testing.T) {
 	}
 	all := func(i id.Index) bool { return true }
 	for name, b := range map[string][]byte{
-		"zero": make([]byte, len(whole)), "short": whole[:slotBytes-1], "missing": nil,
-		"foreign": NewSlots(Slot{Sequence: 99, Replica: 1}),
+		"zero": make([]byte, len(whole)), "short": whole[:format.SlotBytes-1], "missing": nil,
+		"foreign": format.NewSlots(format.Slot{Sequence: 99, Replica: 1}),
 	} {
-		l, err := w.with(map[string][]byte{hardStateName: b})
+		l, err := w.with(map[string][]byte{format.HardStateName: b})
 		if err != nil {
 			t.Fatalf("%s: %v", name, err)
 		}
@@ -404,9 +405,9 @@ func TestHardStateFlipped(t *testing.T) {
 	}
 	newer := bytes.Clone(whole)
 	newer[8] = 2
-	crc := checksum(0, newer[8:slotBytes])
+	crc := format.Checksum(0, newer[8:format.SlotBytes])
 	newer[4], newer[5], newer[6], newer[7] = byte(crc), byte(crc>>8), byte(crc>>16), byte(crc>>24)
-	_, err = w.with(map[string][]byte{hardStateName: newer})
+	_, err = w.with(map[string][]byte{format.HardStateName: newer})
 	wantErr(t, err, partitions.ErrNewer)
 }
 
@@ -419,7 +420,7 @@ func TestCheckpointDamaged(t *testing.T) {
 	must(t, l.SaveCheckpoint(&c))
 	must(t, l.Close())
 	w.files = w.read()
-	name, base := checkpointName(9), checkpointName(bornAt)
+	name, base := format.CheckpointName(9), format.CheckpointName(bornAt)
 	for n := range w.files[name] {
 		flipped := bytes.Clone(w.files[name])
 		flipped[n] ^= 4
@@ -435,11 +436,11 @@ func TestCheckpointDamaged(t *testing.T) {
 	wantErr(t, err, partitions.ErrDamaged)
 	// A checkpoint says that its entries were durable.
 	l, err = w.with(map[string][]byte{
-		crashedSegment: w.files[crashedSegment][:w.ends[5]], hardStateName: NewSlots(Slot{Sequence: 1, Replica: testReplica}),
+		crashedSegment: w.files[crashedSegment][:w.ends[5]], format.HardStateName: format.NewSlots(format.Slot{Sequence: 1, Replica: testReplica}),
 	})
 	w.damaged(l, err, partitions.DamageAmnesia, 6, func(i id.Index) bool { return i <= 5 })
 	// Some entries after the only valid checkpoint are missing.
-	l, err = w.with(map[string][]byte{crashedSegment: nil, segmentName(15): {}, name: nil})
+	l, err = w.with(map[string][]byte{crashedSegment: nil, format.SegmentName(15): {}, name: nil})
 	must(t, err)
 	if got := l.Recovered(); got.Damage == nil || got.Damage.Kind != partitions.DamageAmnesia {
 		t.Fatalf("recovered %+v", got)

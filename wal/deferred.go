@@ -6,10 +6,11 @@ import (
 	"slices"
 	"sync"
 
+	tidwall "github.com/tidwall/wal"
+
 	"troupe/partitions"
 	"troupe/partitions/id"
-
-	tidwall "github.com/tidwall/wal"
+	"troupe/wal/internal/format"
 )
 
 // The buffers of deferred frames have sizes that are powers of two, from 1 KiB to maxDeferredBytes.
@@ -81,7 +82,7 @@ func (l *Log) TryCommit(writes []partitions.Write, done func(error)) bool {
 // mayDefer reports whether length more bytes can be appended later without opening a file or
 // starting a segment.
 func (l *Log) mayDefer(length int) bool {
-	return length > 0 && l.tail != nil && l.phase == PhaseBegun && !l.needsDirSync && l.journal.hasAmpleSpace() &&
+	return length > 0 && l.tail != nil && l.phase == format.PhaseBegun && !l.needsDirSync && l.journal.hasAmpleSpace() &&
 		l.segments[len(l.segments)-1].size+int64(length) < int64(l.segmentBytes)
 }
 

@@ -4,6 +4,7 @@ import (
 	"testing"
 
 	"troupe/partitions/id"
+	"troupe/wal/internal/format"
 )
 
 // TestStartWithin compares with the sizes of the files.
@@ -22,8 +23,8 @@ func TestStartWithin(t *testing.T) {
 			}
 			want := id.Offset(0) // after the last batch before the segment
 			for _, e := range s.entries {
-				if span, ok := batchSpan(&e); ok && e.Index < l.segments[first].first {
-					want = span.next
+				if span, ok := format.BatchSpan(&e); ok && e.Index < l.segments[first].first {
+					want = span.Next
 				}
 			}
 			at, err := l.StartWithin(left)

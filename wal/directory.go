@@ -14,6 +14,7 @@ import (
 	"troupe/partitions"
 	"troupe/partitions/id"
 	"troupe/wal/internal/device"
+	"troupe/wal/internal/format"
 )
 
 // Options configure a Directory. Zero fields take their defaults.
@@ -68,15 +69,13 @@ type Options struct {
 	system system // nil for the real one
 }
 
-const defaultSegmentBytes = 2 << 20
-
 // segmentBytes returns the segment size of a replica. The partitions of a topic often grow at one rate.
 // With one size, they would all sync a full segment at the same moment, and queue at the device.
 func (d *Directory) segmentBytes(r id.Replica) int {
 	if !d.staggered {
 		return d.options.SegmentBytes
 	}
-	return defaultSegmentBytes - int(spread(r)*defaultSegmentBytes/8)
+	return format.DefaultSegmentBytes - int(spread(r)*format.DefaultSegmentBytes/8)
 }
 
 // spread maps consecutive ids evenly to [0, 1), by Fibonacci hashing.
@@ -135,7 +134,7 @@ type Directory struct {
 	creating   map[id.Replica]bool // replicas that are being created
 	fresh      map[id.Replica]bool // replicas that this process created and has not opened yet
 	opened     map[id.Replica]bool // replicas that this process has opened at least once
-	identity   Identity
+	identity   format.Identity
 	register   *register
 	peerStarts map[id.Node]PeerStart // nil until Met is called
 	open       map[id.Replica]bool   // logs open now, or being opened or removed
@@ -144,7 +143,7 @@ type Directory struct {
 
 	// storedMu orders writes of the identity file. It is taken after mu, or alone.
 	storedMu sync.Mutex
-	stored   Identity // stored is identity with the highest reserved incarnation, and the journal's state.
+	stored   format.Identity // stored is identity with the highest reserved incarnation, and the journal's state.
 }
 
 // OpenDirectory opens or creates a data directory, locks it against other processes, and increments
@@ -157,7 +156,7 @@ type Directory struct {
 func OpenDirectory(path string, options Options) (*Directory, error) {
 	staggered := options.SegmentBytes == 0
 	if staggered {
-		options.SegmentBytes = defaultSegmentBytes
+		options.SegmentBytes = format.DefaultSegmentBytes
 	}
 	switch {
 	case options.Steps != nil:
@@ -225,7 +224,7 @@ func (d *Directory) load() error {
 	if _, err := removeUnfinished(d.path); err != nil {
 		return err
 	}
-	b, err := os.ReadFile(filepath.Join(d.path, identityName))
+	b, err := os.ReadFile(filepath.Join(d.path, format.IdentityName))
 	switch {
 	case errors.Is(err, os.ErrNotExist):
 		if err := d.create(); err != nil {
@@ -234,10 +233,10 @@ func (d *Directory) load() error {
 	case err != nil:
 		return err
 	default:
-		if d.identity, err = ParseIdentity(b); err != nil {
-			return fmt.Errorf("%s: %w", identityName, err)
+		if d.identity, err = format.ParseIdentity(b); err != nil {
+			return fmt.Errorf("%s: %w", format.IdentityName, err)
 		}
-		d.stored.Journal, d.identity.Journal = d.identity.Journal, JournalState{}
+		d.stored.Journal, d.identity.Journal = d.identity.Journal, format.JournalState{}
 	}
 	if d.identity.Recovering && !d.options.Recovers {
 		return ErrRecovering
@@ -265,7 +264,7 @@ func (d *Directory) load() error {
 // create initializes a new directory, except for the identity file.
 func (d *Directory) create() error {
 	sys := d.options.system
-	if b, err := os.ReadFile(filepath.Join(d.path, registerName)); err == nil && len(b) > 0 {
+	if b, err := os.ReadFile(filepath.Join(d.path, format.RegisterName)); err == nil && len(b) > 0 {
 		return fmt.Errorf("replicas are registered, but the identity file is missing: %w", partitions.ErrDamaged)
 	}
 	if d.options.Random == nil {
@@ -274,13 +273,13 @@ func (d *Directory) create() error {
 	if err := makeDirectory(d.replicas()); err != nil {
 		return err
 	}
-	if err := replaceFile(sys, filepath.Join(d.path, registerName), nil); err != nil {
+	if err := replaceFile(sys, filepath.Join(d.path, format.RegisterName), nil); err != nil {
 		return err
 	}
 	if err := sys.syncDirectory(filepath.Dir(d.path)); err != nil {
 		return err
 	}
-	d.identity = Identity{Node: id.NewNode(d.options.Random)}
+	d.identity = format.Identity{Node: id.NewNode(d.options.Random)}
 	return nil
 }
 
@@ -302,7 +301,7 @@ func (d *Directory) sweep() error {
 	return nil
 }
 
-func (d *Directory) setIdentity(i Identity) error {
+func (d *Directory) setIdentity(i format.Identity) error {
 	d.storedMu.Lock()
 	defer d.storedMu.Unlock()
 	stored := i
@@ -314,34 +313,14 @@ func (d *Directory) setIdentity(i Identity) error {
 	return nil
 }
 
-func (d *Directory) replicas() string { return filepath.Join(d.path, replicasName) }
+func (d *Directory) replicas() string { return filepath.Join(d.path, format.ReplicasName) }
 
 func (d *Directory) replica(p id.Partition, r id.Replica) string {
-	return filepath.Join(d.replicas(), replicaName(p, r))
-}
-
-const (
-	lockName     = "lock"
-	replicasName = "replicas"
-)
-
-// replicaName returns the name of a replica's directory.
-func replicaName(p id.Partition, r id.Replica) string {
-	return fmt.Sprintf("t%d-p%d-r%d", uint64(p.Topic), p.Number, uint64(r))
-}
-
-// parseReplicaName is the inverse of replicaName.
-func parseReplicaName(name string) (p id.Partition, r id.Replica, ok bool) {
-	var topic, replica uint64
-	if _, err := fmt.Sscanf(name, "t%d-p%d-r%d", &topic, &p.Number, &replica); err != nil {
-		return id.Partition{}, 0, false
-	}
-	p.Topic, r = id.TopicID(topic), id.Replica(replica)
-	return p, r, name == replicaName(p, r)
+	return filepath.Join(d.replicas(), format.ReplicaName(p, r))
 }
 
 // Identity returns the directory's identity.
-func (d *Directory) Identity() Identity {
+func (d *Directory) Identity() format.Identity {
 	d.mu.Lock()
 	defer d.mu.Unlock()
 	return d.identity

@@ -14,6 +14,7 @@ import (
 
 	"troupe/partitions"
 	"troupe/partitions/id"
+	"troupe/wal/internal/format"
 )
 
 func TestDirectoryIdentity(t *testing.T) {
@@ -30,7 +31,7 @@ func TestDirectoryIdentity(t *testing.T) {
 	must(t, b.directory.Close())
 	b.options.Random = nil
 	b.start()
-	if got, want := b.directory.Identity(), (Identity{Node: first.Node, Cluster: 77, Incarnation: 2}); got != want {
+	if got, want := b.directory.Identity(), (format.Identity{Node: first.Node, Cluster: 77, Incarnation: 2}); got != want {
 		t.Fatalf("identity %+v, want %+v", got, want)
 	}
 }
@@ -213,7 +214,7 @@ func TestRegisterDamaged(t *testing.T) {
 		must(t, b.directory.Create(id.Partition{Topic: id.TopicID(r)}, r, newInitial(), partitions.HardState{}))
 	}
 	b.kill()
-	path := filepath.Join(b.path, registerName)
+	path := filepath.Join(b.path, format.RegisterName)
 	whole, err := os.ReadFile(path)
 	must(t, err)
 	for at := range whole {
@@ -221,7 +222,7 @@ func TestRegisterDamaged(t *testing.T) {
 		flipped[at] ^= 0x40
 		must(t, os.WriteFile(path, flipped, 0o640))
 		b.start()
-		wantLast := at >= 3*recordBytes // the last record: a torn write
+		wantLast := at >= 3*format.RecordBytes // the last record: a torn write
 		again := b.directory.Create(id.Partition{Topic: 22}, 22, newInitial(), partitions.HardState{})
 		fresh := b.directory.Create(id.Partition{Topic: 30}, 30, newInitial(), partitions.HardState{})
 		if wantLast {
@@ -242,7 +243,7 @@ func TestRegisterDamaged(t *testing.T) {
 		}
 		b.kill()
 	}
-	for cut := 3*recordBytes + 1; cut < len(whole); cut++ {
+	for cut := 3*format.RecordBytes + 1; cut < len(whole); cut++ {
 		must(t, os.WriteFile(path, whole[:cut], 0o640))
 		b.start()
 		if b.directory.Registered(22) || !b.directory.Registered(21) {
@@ -251,9 +252,9 @@ func TestRegisterDamaged(t *testing.T) {
 		b.kill()
 	}
 	newer := bytes.Clone(whole)
-	newer[recordBytes+9] = 7
-	crc := checksum(0, newer[recordBytes+8:2*recordBytes])
-	copy(newer[recordBytes+4:], []byte{byte(crc), byte(crc >> 8), byte(crc >> 16), byte(crc >> 24)})
+	newer[format.RecordBytes+9] = 7
+	crc := format.Checksum(0, newer[format.RecordBytes+8:2*format.RecordBytes])
+	copy(newer[format.RecordBytes+4:], []byte{byte(crc), byte(crc >> 8), byte(crc >> 16), byte(crc >> 24)})
 	must(t, os.WriteFile(path, newer, 0o640))
 	_, err = OpenDirectory(b.path, b.options)
 	wantErr(t, err, partitions.ErrNewer)
@@ -262,7 +263,7 @@ func TestRegisterDamaged(t *testing.T) {
 func TestDirectoryDamaged(t *testing.T) {
 	b := newBench(t, Options{})
 	b.kill()
-	register, identity := filepath.Join(b.path, registerName), filepath.Join(b.path, identityName)
+	register, identity := filepath.Join(b.path, format.RegisterName), filepath.Join(b.path, format.IdentityName)
 	whole, err := os.ReadFile(identity)
 	must(t, err)
 	for at := range whole {

@@ -6,6 +6,7 @@ import (
 
 	"troupe/partitions"
 	"troupe/partitions/id"
+	"troupe/wal/internal/format"
 )
 
 // A log's prefix is dropped in whole segments. A crash at any step leaves either the old start, or
@@ -93,7 +94,7 @@ func (l *Log) obsoleteSegments(base *partitions.Checkpoint) []id.Index {
 	for i := range firsts {
 		firsts[i] = l.segments[i].first
 	}
-	n := FrontSegments(firsts, base.Index)
+	n := format.FrontSegments(firsts, base.Index)
 	if firsts[n] != base.Index+1 {
 		panic(&partitions.InvariantError{Invariant: "a base checkpoint must be taken at a segment boundary",
 			Got: base.Index, Want: firsts[n] - 1})
@@ -116,7 +117,7 @@ func (l *Log) forgetFront(n int, base *partitions.Checkpoint) {
 // dropSegments removes segments that a durable base has replaced.
 func dropSegments(sys system, directory string, firsts []id.Index) error {
 	for _, first := range firsts {
-		if err := sys.remove(filepath.Join(directory, segmentName(first))); err != nil {
+		if err := sys.remove(filepath.Join(directory, format.SegmentName(first))); err != nil {
 			return err
 		}
 	}

@@ -14,6 +14,7 @@ import (
 
 	"troupe/partitions"
 	"troupe/partitions/id"
+	"troupe/wal/internal/format"
 )
 
 // baseAt returns the checkpoint that a trim would take after an entry.
@@ -24,8 +25,8 @@ func (s *story) baseAt(end id.Index) *partitions.Checkpoint {
 			break
 		}
 		c.Index, c.Term = e.Index, e.Term
-		if span, ok := batchSpan(&e); ok {
-			c.NextOffset = span.next
+		if span, ok := format.BatchSpan(&e); ok {
+			c.NextOffset = span.Next
 		}
 	}
 	c.LogStart = c.NextOffset
@@ -50,7 +51,7 @@ func (s *story) checkAfterBase(t *testing.T, l *Log, base *partitions.Checkpoint
 		_, err := l.ReadBatches(base.NextOffset-1, s.offset, 1)
 		wantErr(t, err, partitions.ErrOffsetOutOfRange)
 		_, err = l.Entries(base.Index, s.next, 1)
-		wantErr(t, err, ErrRange)
+		wantErr(t, err, format.ErrRange)
 	}
 	batches, err := l.ReadBatches(base.NextOffset, s.offset, 1)
 	must(t, err)
@@ -65,7 +66,7 @@ func (s *story) checkAfterBase(t *testing.T, l *Log, base *partitions.Checkpoint
 
 func (s *story) batchAt(offset id.Offset) []byte {
 	for _, e := range s.entries {
-		if span, ok := batchSpan(&e); ok && span.base == offset {
+		if span, ok := format.BatchSpan(&e); ok && span.Base == offset {
 			return e.Payload
 		}
 	}
@@ -138,7 +139,7 @@ func TestDropFront(t *testing.T) {
 			}
 			s.checkAfterBase(t, l, base)
 		}
-		if names := checkpointFiles(t, b); len(names) != 2 || names[0] != baseName(base.Index) {
+		if names := checkpointFiles(t, b); len(names) != 2 || names[0] != format.BaseName(base.Index) {
 			t.Fatalf("checkpoint files %v", names)
 		}
 		if sum := size(t, b); l.Size().Bytes != sum {
@@ -166,7 +167,7 @@ func checkpointFiles(t *testing.T, b *bench) (names []string) {
 	entries, err := os.ReadDir(b.replicaPath())
 	must(t, err)
 	for _, e := range entries {
-		if strings.HasPrefix(e.Name(), basePrefix) || strings.HasPrefix(e.Name(), checkpointPrefix) {
+		if strings.HasPrefix(e.Name(), format.BasePrefix) || strings.HasPrefix(e.Name(), format.CheckpointPrefix) {
 			names = append(names, e.Name())
 		}
 	}
@@ -204,7 +205,7 @@ func TestDropFrontInterrupted(t *testing.T) {
 		must(t, l.Close())
 	}
 	unnamed := maps.Clone(before)
-	unnamed[baseName(base.Index)+newSuffix] = after[baseName(base.Index)][:20]
+	unnamed[format.BaseName(base.Index)+newSuffix] = after[format.BaseName(base.Index)][:20]
 	born := initialCheckpoint()
 	open("base without a name", unnamed, &born)
 	for left := range 1 << len(front) {
@@ -212,11 +213,11 @@ func TestDropFrontInterrupted(t *testing.T) {
 			files := maps.Clone(after)
 			for i, seg := range front {
 				if left&(1<<i) != 0 {
-					files[segmentName(seg.first)] = before[segmentName(seg.first)]
+					files[format.SegmentName(seg.first)] = before[format.SegmentName(seg.first)]
 				}
 			}
 			if old {
-				files[checkpointName(bornAt)] = before[checkpointName(bornAt)]
+				files[format.CheckpointName(bornAt)] = before[format.CheckpointName(bornAt)]
 			}
 			open(fmt.Sprintf("leftovers %b, old base %v", left, old), files, base)
 		}
@@ -224,8 +225,8 @@ func TestDropFrontInterrupted(t *testing.T) {
 	// The base is corrupt. Its name still identifies the leftovers, and the newest checkpoint is
 	// used.
 	files := maps.Clone(after)
-	files[baseName(base.Index)] = []byte("damaged")
-	files[segmentName(front[1].first)] = before[segmentName(front[1].first)]
+	files[format.BaseName(base.Index)] = []byte("damaged")
+	files[format.SegmentName(front[1].first)] = before[format.SegmentName(front[1].first)]
 	must(t, os.RemoveAll(b.replicaPath()))
 	must(t, os.Mkdir(b.replicaPath(), 0o750))
 	for name, bytes := range files {
@@ -237,8 +238,8 @@ func TestDropFrontInterrupted(t *testing.T) {
 		t.Fatalf("recovered %+v", got)
 	}
 	// A segment after the base is gone. That is damage, not a leftover.
-	delete(files, segmentName(base.Index+1))
-	must(t, os.Remove(filepath.Join(b.replicaPath(), segmentName(base.Index+1))))
+	delete(files, format.SegmentName(base.Index+1))
+	must(t, os.Remove(filepath.Join(b.replicaPath(), format.SegmentName(base.Index+1))))
 	b.restart()
 	got = b.open().Recovered()
 	if got.Damage == nil || got.Damage.Kind != partitions.DamageHole || got.Damage.Index != base.Index+1 {
@@ -263,7 +264,7 @@ func readFiles(t *testing.T, directory string) map[string][]byte {
 func TestNothingDroppedWithoutBase(t *testing.T) {
 	b, l, s := longLog(t, Options{})
 	must(t, l.Close())
-	must(t, os.Remove(filepath.Join(b.replicaPath(), checkpointName(bornAt))))
+	must(t, os.Remove(filepath.Join(b.replicaPath(), format.CheckpointName(bornAt))))
 	b.restart()
 	l = b.open()
 	if got := l.Recovered(); got.Base != nil || got.First != bornAt+1 {
@@ -293,7 +294,7 @@ func TestDropFrontFails(t *testing.T) {
 				break
 			}
 			wantErr(t, err, errDisk)
-			named := slices.Contains(checkpointFiles(t, b), baseName(base.Index))
+			named := slices.Contains(checkpointFiles(t, b), format.BaseName(base.Index))
 			// The state after a failed rename is unknown.
 			if err := l.Sync(); (named || sys.trace[failed-1] == "rename") != (err != nil) {
 				t.Fatalf("operation %d: the base has its name: %v; the next Sync returns %v", failAt, named, err)
@@ -332,7 +333,7 @@ func TestStartKeeping(t *testing.T) {
 	b, l, s := longLog(t, Options{SegmentBytes: segmentBytes})
 	keptFrom := func(start id.Offset) (bytes int64) {
 		for _, e := range s.entries {
-			if span, ok := batchSpan(&e); ok && span.base >= start {
+			if span, ok := format.BatchSpan(&e); ok && span.Base >= start {
 				bytes += int64(len(e.Payload))
 			}
 		}

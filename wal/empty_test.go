@@ -8,6 +8,7 @@ import (
 	"github.com/google/go-cmp/cmp"
 
 	"troupe/partitions"
+	"troupe/wal/internal/format"
 )
 
 // newEmptyBench is a data directory with one replica that waits for its first snapshot.
@@ -41,7 +42,7 @@ func TestEmpty(t *testing.T) {
 	}
 	l := b.open()
 	_, err := l.Entries(1, 2, 1)
-	wantErr(t, err, ErrRange)
+	wantErr(t, err, format.ErrRange)
 	batches, err := l.ReadBatches(0, 10, 1)
 	if err != nil || len(batches) > 0 {
 		t.Fatalf("%d batches, %v", len(batches), err)
@@ -62,9 +63,9 @@ func TestEmpty(t *testing.T) {
 // entries has amnesia.
 func TestEmptyIsNotAmnesia(t *testing.T) {
 	for what, spoil := range map[string]func(path string) error{
-		"its checkpoint is gone": func(path string) error { return os.Remove(filepath.Join(path, checkpointName(bornAt))) },
+		"its checkpoint is gone": func(path string) error { return os.Remove(filepath.Join(path, format.CheckpointName(bornAt))) },
 		"an old hard state": func(path string) error {
-			return os.WriteFile(filepath.Join(path, hardStateName), NewSlots(Slot{Replica: testReplica, Phase: PhaseEmpty}), 0o640)
+			return os.WriteFile(filepath.Join(path, format.HardStateName), format.NewSlots(format.Slot{Replica: testReplica, Phase: format.PhaseEmpty}), 0o640)
 		},
 	} {
 		b := newBench(t, Options{})
@@ -79,9 +80,11 @@ func TestEmptyIsNotAmnesia(t *testing.T) {
 		wantErr(t, err, partitions.ErrDamaged)
 	}
 	for what, spoil := range map[string]func(path string) error{
-		"its hard state is gone":  func(path string) error { return os.Remove(filepath.Join(path, hardStateName)) },
-		"its segment is gone":     func(path string) error { return os.Remove(filepath.Join(path, segmentName(1))) },
-		"its segment has content": func(path string) error { return os.WriteFile(filepath.Join(path, segmentName(1)), []byte("x"), 0o640) },
+		"its hard state is gone": func(path string) error { return os.Remove(filepath.Join(path, format.HardStateName)) },
+		"its segment is gone":    func(path string) error { return os.Remove(filepath.Join(path, format.SegmentName(1))) },
+		"its segment has content": func(path string) error {
+			return os.WriteFile(filepath.Join(path, format.SegmentName(1)), []byte("x"), 0o640)
+		},
 	} {
 		b := newEmptyBench(t, Options{})
 		must(t, spoil(b.replicaPath()))

@@ -7,6 +7,7 @@ import (
 	"path/filepath"
 
 	"troupe/partitions/id"
+	"troupe/wal/internal/format"
 )
 
 // If the catalog permanently loses its majority, one survivor's directory begins a new epoch, and
@@ -87,7 +88,7 @@ func (d *Directory) moveAside(p id.Partition, r id.Replica) (string, error) {
 		return "", fmt.Errorf("replica %d of %v: %w", r, p, ErrOpen)
 	}
 	sys, from := d.options.system, d.replica(p, r)
-	to, err := asidePath(sys, d.path, replicaName(p, r))
+	to, err := asidePath(sys, d.path, format.ReplicaName(p, r))
 	if err != nil {
 		return "", err
 	}

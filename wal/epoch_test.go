@@ -10,6 +10,7 @@ import (
 
 	"troupe/partitions"
 	"troupe/partitions/id"
+	"troupe/wal/internal/format"
 )
 
 const (
@@ -51,10 +52,10 @@ func TestAdopt(t *testing.T) {
 	must(t, l.Close())
 	aside, err := b.directory.Adopt(firstEpoch, testPartition)
 	must(t, err)
-	if want := []string{filepath.Join(b.path, asideName, replicaName(testPartition, testReplica)+"-1")}; !cmp.Equal(want, aside) {
+	if want := []string{filepath.Join(b.path, format.AsideName, format.ReplicaName(testPartition, testReplica)+"-1")}; !cmp.Equal(want, aside) {
 		t.Fatalf("kept in %v, not in %v", aside, want)
 	}
-	if _, err := os.Stat(filepath.Join(aside[0], hardStateName)); err != nil {
+	if _, err := os.Stat(filepath.Join(aside[0], format.HardStateName)); err != nil {
 		t.Fatal(err)
 	}
 	if got := [2]int{len(b.directory.Replicas(testPartition)), len(b.directory.Replicas(other))}; got != [2]int{0, 1} {
@@ -106,7 +107,7 @@ func TestAdoptInterrupted(t *testing.T) {
 			must(t, err)
 			_, err = b.directory.Open(testPartition, testReplica)
 			wantErr(t, err, ErrRemoved)
-			if _, err := os.Stat(filepath.Join(b.path, asideName, replicaName(testPartition, testReplica)+"-1", hardStateName)); err != nil {
+			if _, err := os.Stat(filepath.Join(b.path, format.AsideName, format.ReplicaName(testPartition, testReplica)+"-1", format.HardStateName)); err != nil {
 				t.Fatal(err)
 			}
 		}

@@ -21,9 +21,4 @@ var (
 	ErrNotRegistered = errors.New("wal: replica does not exist in this data directory")
 	// ErrRemoved: the replica was removed permanently. Its id is never reused.
 	ErrRemoved = errors.New("wal: replica was removed")
-	// ErrRange: the log does not hold the requested entries, or entries passed to Fill are not in a
-	// hole.
-	ErrRange = errors.New("wal: entries out of range")
-	// ErrContradiction: an entry passed to Fill is inconsistent with the entries around the hole.
-	ErrContradiction = errors.New("wal: entry is inconsistent with the log")
 )

@@ -5,6 +5,7 @@ import (
 	"slices"
 
 	"troupe/partitions/id"
+	"troupe/wal/internal/format"
 )
 
 // expiryStepMillis is the precision of an expiryTable. It is half the interval at which retention runs.
@@ -30,14 +31,14 @@ type expiryStep struct {
 }
 
 // add takes the next batch. It ignores gaps.
-func (x *expiryTable) add(s span) {
+func (x *expiryTable) add(s format.Span) {
 	switch {
-	case s.newest < anyOffsets:
-	case x.used && (s.newest <= x.began || uint64(s.newest-x.began) <= expiryStepMillis):
-		x.open.newest = max(x.open.newest, s.newest)
+	case s.Newest < anyOffsets:
+	case x.used && (s.Newest <= x.began || uint64(s.Newest-x.began) <= expiryStepMillis):
+		x.open.newest = max(x.open.newest, s.Newest)
 	default:
 		x.closed = x.appendOpen(x.closed)
-		x.last, x.open, x.began, x.used = x.open, expiryStep{s.base, s.newest}, s.newest, true
+		x.last, x.open, x.began, x.used = x.open, expiryStep{s.Base, s.Newest}, s.Newest, true
 	}
 }
 
@@ -76,10 +77,10 @@ func (s summaryStore) FindExpiry(
 
 // expiryInSegment is timeInSegment for FindExpiry. It reads the segment only if that has no table, or if
 // the step begins below from, because its newest batch may then be deleted already.
-func (s summaryStore) expiryInSegment(i int, t id.Timestamp, from id.Offset) (span, bool, error) {
+func (s summaryStore) expiryInSegment(i int, t id.Timestamp, from id.Offset) (format.Span, bool, error) {
 	v, _ := s.log.viewAt(i)
 	if step, ok := s.expiryOf(v).find(t); ok && step.base >= from {
-		return span{base: step.base, next: step.base + 1, newest: step.newest}, true, nil
+		return format.Span{Base: step.base, Next: step.base + 1, Newest: step.newest}, true, nil
 	}
 	return s.log.timeInSegment(i, t, from)
 }

@@ -10,6 +10,7 @@ import (
 
 	"troupe/partitions"
 	"troupe/partitions/id"
+	"troupe/wal/internal/format"
 )
 
 // A hole is filled by writing a whole file under a temporary name, fsyncing it, renaming it, and
@@ -38,7 +39,7 @@ func (l *Log) Holes() ([]partitions.Hole, error) {
 			return nil, err
 		}
 		for _, h := range m.Holes() {
-			holes = appendHole(holes, h)
+			holes = format.AppendHole(holes, h)
 		}
 		if n := len(holes); n > 0 && holes[n-1].Last > commit {
 			return nil, fmt.Errorf("replica %d: cannot repair the damaged entries %d to %d, because only entries up "+
@@ -66,7 +67,7 @@ func (l *Log) checkFillable() error {
 
 // examine finds the holes in the segment that holds index. For an index before the first segment,
 // it describes the missing segment.
-func (l *Log) examine(index id.Index) (*SegmentRepair, error) {
+func (l *Log) examine(index id.Index) (*format.SegmentRepair, error) {
 	if err := l.beginRead(); err != nil {
 		return nil, err
 	}
@@ -78,14 +79,14 @@ func (l *Log) examine(index id.Index) (*SegmentRepair, error) {
 		v = l.viewLocked(i)
 	}
 	l.mu.Unlock()
-	s := SegmentBytes{First: v.first}
+	s := format.SegmentBytes{First: v.first}
 	if v.size > 0 {
 		var err error
 		if s.Bytes, err = l.readStart(v, nil); err != nil && !errors.Is(err, os.ErrNotExist) {
 			return nil, err
 		}
 	}
-	return NewSegmentRepair(l.owner, s, v.want)
+	return format.NewSegmentRepair(l.owner, s, v.want)
 }
 
 // Fill implements partitions.Log. An error before a file is renamed into place leaves the log
@@ -107,16 +108,16 @@ func (l *Log) Fill(entries []partitions.Entry) error {
 	for _, e := range entries {
 		if e.Index > l.state.Commit {
 			return fmt.Errorf("entry %d is above the last known committed entry %d: %w",
-				e.Index, l.state.Commit, ErrRange)
+				e.Index, l.state.Commit, format.ErrRange)
 		}
 		if l.repairing == nil || !l.repairing.Covers(e.Index) {
 			var err error
 			if l.repairing, err = l.examine(e.Index); err != nil {
 				return err
 			}
-			if l.slots != nil && l.repairing.first == l.segments[len(l.segments)-1].first {
+			if l.slots != nil && format.RepairedSegment(l.repairing) == l.segments[len(l.segments)-1].first {
 				l.repairing = nil
-				return fmt.Errorf("entry %d is in the active segment; close and reopen the log: %w", e.Index, ErrRange)
+				return fmt.Errorf("entry %d is in the active segment; close and reopen the log: %w", e.Index, format.ErrRange)
 			}
 		}
 		if err := l.repairing.Put(e, terms); err != nil {
@@ -135,8 +136,8 @@ func (l *Log) Fill(entries []partitions.Entry) error {
 }
 
 // replaceSegment puts a segment in place of a damaged or missing one.
-func (l *Log) replaceSegment(s SegmentBytes) error {
-	path := filepath.Join(l.directory, segmentName(s.First))
+func (l *Log) replaceSegment(s format.SegmentBytes) error {
+	path := filepath.Join(l.directory, format.SegmentName(s.First))
 	end := l.segments[len(l.segments)-1]
 	validSize := int64(len(s.Bytes))
 	if s.First == end.first { // keep whatever follows the accepted end of the log

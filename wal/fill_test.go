@@ -17,6 +17,7 @@ import (
 	"troupe/partitions"
 	"troupe/partitions/id"
 	"troupe/simulation/testenv"
+	"troupe/wal/internal/format"
 )
 
 // damagedLog is a closed log of many segments and three terms, which tests damage and fill.
@@ -175,7 +176,7 @@ func repetitions(times, briefly int) int {
 
 // holeCases returns kinds of damage that cause holes but no amnesia.
 func (w *damagedLog) holeCases() map[string]func(files map[string][]byte) {
-	at := func(i int) string { return segmentName(w.firsts[i]) }
+	at := func(i int) string { return format.SegmentName(w.firsts[i]) }
 	last := len(w.firsts) - 1
 	mid := 4 // no term begins in it
 	for slices.ContainsFunc(w.terms, func(s partitions.TermStart) bool { return s.Index > w.firsts[mid] && s.Index < w.firsts[mid+1] }) {
@@ -228,9 +229,9 @@ func TestFill(t *testing.T) {
 func TestLostFront(t *testing.T) {
 	for _, dropped := range []bool{false, true} {
 		w := newDamagedLog(t, Options{}, dropped)
-		w.damage(t, func(files map[string][]byte) { delete(files, segmentName(w.firsts[0])) })
+		w.damage(t, func(files map[string][]byte) { delete(files, format.SegmentName(w.firsts[0])) })
 		l := w.open()
-		want := partitions.Damage{Kind: partitions.DamageHole, File: segmentName(w.firsts[1]), Index: w.firsts[0]}
+		want := partitions.Damage{Kind: partitions.DamageHole, File: format.SegmentName(w.firsts[1]), Index: w.firsts[0]}
 		got := l.Recovered().Damage
 		if got == nil {
 			t.Fatal("nobody noticed")
@@ -247,15 +248,15 @@ func TestLostFront(t *testing.T) {
 func TestFillKeepsTears(t *testing.T) {
 	w := newDamagedLog(t, Options{}, false)
 	end := w.firsts[len(w.firsts)-1]
-	torn := AppendEntry(nil, testReplica, partitions.Entry{Index: w.story.next, Term: 3, Type: partitions.EntryEmpty}, 1)[:20]
+	torn := format.AppendEntry(nil, testReplica, partitions.Entry{Index: w.story.next, Term: 3, Type: partitions.EntryEmpty}, 1)[:20]
 	w.damage(t, func(files map[string][]byte) {
-		files[segmentName(end)][1] ^= 1
-		files[segmentName(end)] = append(files[segmentName(end)], torn...)
+		files[format.SegmentName(end)][1] ^= 1
+		files[format.SegmentName(end)] = append(files[format.SegmentName(end)], torn...)
 	})
 	l := w.open()
 	must(t, l.Fill(w.entries(end, end)))
 	must(t, l.Close())
-	if b := readFiles(t, w.replicaPath())[segmentName(end)]; !bytes.HasSuffix(b, torn) {
+	if b := readFiles(t, w.replicaPath())[format.SegmentName(end)]; !bytes.HasSuffix(b, torn) {
 		t.Fatal("the tear is gone")
 	}
 	l = w.open()
@@ -330,13 +331,13 @@ func TestFillRefuses(t *testing.T) {
 	end := len(w.firsts) - 1
 	hole := w.firsts[4] + 2 // of a batch between batches
 	w.damage(t, func(files map[string][]byte) {
-		b := files[segmentName(w.firsts[4])]
-		walk := walk(testReplica, b, w.firsts[4])
-		for walk.expect < hole {
-			_, _, err := walk.next()
+		b := files[format.SegmentName(w.firsts[4])]
+		walk := format.NewWalker(testReplica, b, w.firsts[4])
+		for walk.Expect < hole {
+			_, _, err := walk.Next()
 			must(t, err)
 		}
-		b[walk.at+60] ^= 1
+		b[walk.At+60] ^= 1
 	})
 	l := w.open()
 	holes, err := l.Holes()
@@ -344,24 +345,24 @@ func TestFillRefuses(t *testing.T) {
 		t.Fatalf("holes (-want +got), %v:\n%s", err, diff)
 	}
 	right := w.entries(hole, hole)[0]
-	sp, _ := batchSpan(&right)
-	base := sp.base
+	sp, _ := format.BatchSpan(&right)
+	base := sp.Base
 	for what, c := range map[string]struct {
 		change func(e *partitions.Entry)
 		want   error
 	}{
-		"the one before":     {func(e *partitions.Entry) { *e = w.entries(hole-1, hole-1)[0] }, ErrRange},
-		"the one behind":     {func(e *partitions.Entry) { *e = w.entries(hole+1, hole+1)[0] }, ErrRange},
-		"the very first":     {func(e *partitions.Entry) { e.Index = 1 }, ErrRange},
-		"none":               {func(e *partitions.Entry) { e.Index = 0 }, ErrRange},
-		"one not committed":  {func(e *partitions.Entry) { e.Index = w.story.next }, ErrRange},
-		"a lower term":       {func(e *partitions.Entry) { e.Term-- }, ErrContradiction},
-		"a higher term":      {func(e *partitions.Entry) { e.Term++ }, ErrContradiction},
-		"an unknown type":    {func(e *partitions.Entry) { e.Type = 99 }, ErrContradiction},
-		"half a batch":       {func(e *partitions.Entry) { e.Payload = e.Payload[:20] }, ErrContradiction},
-		"a lower offset":     {func(e *partitions.Entry) { e.Payload = makeBatch(base-1, 2, 1, 400) }, ErrContradiction},
-		"too many records":   {func(e *partitions.Entry) { e.Payload = makeBatch(base, 3, 1, 400) }, ErrContradiction},
-		"too few, no offset": {func(e *partitions.Entry) { e.Payload = makeBatch(base, 1, 1, 400) }, ErrContradiction},
+		"the one before":     {func(e *partitions.Entry) { *e = w.entries(hole-1, hole-1)[0] }, format.ErrRange},
+		"the one behind":     {func(e *partitions.Entry) { *e = w.entries(hole+1, hole+1)[0] }, format.ErrRange},
+		"the very first":     {func(e *partitions.Entry) { e.Index = 1 }, format.ErrRange},
+		"none":               {func(e *partitions.Entry) { e.Index = 0 }, format.ErrRange},
+		"one not committed":  {func(e *partitions.Entry) { e.Index = w.story.next }, format.ErrRange},
+		"a lower term":       {func(e *partitions.Entry) { e.Term-- }, format.ErrContradiction},
+		"a higher term":      {func(e *partitions.Entry) { e.Term++ }, format.ErrContradiction},
+		"an unknown type":    {func(e *partitions.Entry) { e.Type = 99 }, format.ErrContradiction},
+		"half a batch":       {func(e *partitions.Entry) { e.Payload = e.Payload[:20] }, format.ErrContradiction},
+		"a lower offset":     {func(e *partitions.Entry) { e.Payload = makeBatch(base-1, 2, 1, 400) }, format.ErrContradiction},
+		"too many records":   {func(e *partitions.Entry) { e.Payload = makeBatch(base, 3, 1, 400) }, format.ErrContradiction},
+		"too few, no offset": {func(e *partitions.Entry) { e.Payload = makeBatch(base, 1, 1, 400) }, format.ErrContradiction},
 	} {
 		e := right
 		c.change(&e)
@@ -373,7 +374,7 @@ func TestFillRefuses(t *testing.T) {
 	w.checkComplete(t, "refused before", l)
 
 	w.damage(t, func(files map[string][]byte) {
-		files[segmentName(w.firsts[end])] = files[segmentName(w.firsts[end])][:50]
+		files[format.SegmentName(w.firsts[end])] = files[format.SegmentName(w.firsts[end])][:50]
 	})
 	l = w.open() // its end is gone: amnesia
 	_, err = l.Holes()
@@ -383,15 +384,15 @@ func TestFillRefuses(t *testing.T) {
 
 	w.damage(t, func(map[string][]byte) {})
 	l = w.open()
-	path := filepath.Join(w.replicaPath(), segmentName(w.firsts[end]))
-	b := bytes.Clone(w.files[segmentName(w.firsts[end])])
+	path := filepath.Join(w.replicaPath(), format.SegmentName(w.firsts[end]))
+	b := bytes.Clone(w.files[format.SegmentName(w.firsts[end])])
 	b[1] ^= 1
 	must(t, os.WriteFile(path, b, 0o640)) // while it is written to
 	holes, err = l.Holes()
 	if err != nil || len(holes) != 1 {
 		t.Fatalf("holes %v, %v", holes, err)
 	}
-	wantErr(t, l.Fill(w.entries(w.firsts[end], w.firsts[end])), ErrRange)
+	wantErr(t, l.Fill(w.entries(w.firsts[end], w.firsts[end])), format.ErrRange)
 	must(t, l.Close())
 	w.fillAll(t, "reopened", 1)
 }
@@ -404,7 +405,7 @@ func TestHolesAboveCommit(t *testing.T) {
 		must(t, l.Append([]partitions.Write{{Entries: s.batches(4, 400)}}))
 		must(t, l.Sync())
 	}
-	path := filepath.Join(b.replicaPath(), segmentName(l.segments[1].first))
+	path := filepath.Join(b.replicaPath(), format.SegmentName(l.segments[1].first))
 	bytes, err := os.ReadFile(path)
 	must(t, err)
 	bytes[500] ^= 1
@@ -416,7 +417,7 @@ func TestHolesAboveCommit(t *testing.T) {
 	if err != nil || len(holes) != 1 {
 		t.Fatalf("holes %v, %v", holes, err)
 	}
-	wantErr(t, l.Fill([]partitions.Entry{s.entries[holes[0].First-2], s.entries[0]}), ErrRange)
+	wantErr(t, l.Fill([]partitions.Entry{s.entries[holes[0].First-2], s.entries[0]}), format.ErrRange)
 	s.check(t, l)
 }
 
@@ -426,7 +427,7 @@ func TestReadersBesideFill(t *testing.T) {
 	w := newDamagedLog(t, Options{}, false)
 	l := w.open()
 	for i, first := range w.firsts[:len(w.firsts)-1] {
-		b := bytes.Clone(w.files[segmentName(first)])
+		b := bytes.Clone(w.files[format.SegmentName(first)])
 		b[300+100*(i%8)] ^= 1
 		must(t, os.WriteFile(l.path(l.segments[i]), b, 0o640))
 	}
@@ -496,7 +497,7 @@ func TestFillAnything(t *testing.T) {
 		random := rand.New(rand.NewPCG(seed, 1))
 		w.damage(t, func(files map[string][]byte) {
 			for range 1 + random.IntN(4) {
-				name := segmentName(w.firsts[random.IntN(len(w.firsts))])
+				name := format.SegmentName(w.firsts[random.IntN(len(w.firsts))])
 				b := files[name]
 				switch at := random.IntN(max(len(b), 1)); {
 				case len(b) == 0:

@@ -4,6 +4,7 @@ import (
 	"sort"
 
 	"troupe/partitions/id"
+	"troupe/wal/internal/format"
 )
 
 // FindTime implements partitions.Log. It returns ErrDamaged if bytes that do not verify may have held the batch.
@@ -21,7 +22,7 @@ func (x *segmentIndex) FindTime(
 // findTime reads only the segment with the result, and those before it whose bounds are unknown.
 func (l *Log) findTime(
 	t id.Timestamp, from, until id.Offset, budget *scanBudget,
-	inSegment func(i int, t id.Timestamp, from id.Offset) (span, bool, error),
+	inSegment func(i int, t id.Timestamp, from id.Offset) (format.Span, bool, error),
 ) (at id.Offset, stamp id.Timestamp, found bool, err error) {
 	if err := l.beginRead(); err != nil {
 		return 0, 0, false, err
@@ -61,7 +62,7 @@ func (l *Log) findTime(
 			return 0, 0, false, nil
 		case b.hasOffsets && b.newest >= t:
 			if s, ok, err := inSegment(i, t, from); err != nil || ok {
-				return max(s.base, from), s.newest, ok && s.next <= until, err
+				return max(s.Base, from), s.Newest, ok && s.Next <= until, err
 			}
 		}
 	}
@@ -96,37 +97,37 @@ func (l *Log) lastBefore(i int, from id.Offset, budget *scanBudget) (last int, e
 // firstBatch returns the first batch of segment i, if that may spare a search from an offset the scan
 // of the segment. After a start, retention looks up the oldest batch of every log. Errors are left
 // to the scan.
-func (l *Log) firstBatch(i int, from id.Offset) (s span, ok bool) {
+func (l *Log) firstBatch(i int, from id.Offset) (s format.Span, ok bool) {
 	v, _ := l.viewAt(i)
 	if v.index != nil || v.bounds.base != from || v.size <= pointBytes {
-		return span{}, false
+		return format.Span{}, false
 	}
 	c, err := l.open(v, 0, v.first, 0)
 	if err != nil {
-		return span{}, false
+		return format.Span{}, false
 	}
 	defer c.close()
-	for !ok && c.base+int64(c.at) < pointBytes {
+	for !ok && c.base+int64(c.At) < pointBytes {
 		st, more, err := c.next()
-		if err != nil || !more || st.bad {
+		if err != nil || !more || st.Bad {
 			break
 		}
-		s, ok = batchSpan(&st.frame.Entry)
+		s, ok = format.BatchSpan(&st.Frame.Entry)
 	}
 	return s, ok
 }
 
 // timeInSegment finds the first batch that is young enough and ends above from, if segment i has one.
-func (l *Log) timeInSegment(i int, t id.Timestamp, from id.Offset) (s span, found bool, err error) {
-	if s, ok := l.firstBatch(i, from); ok && s.newest >= t {
+func (l *Log) timeInSegment(i int, t id.Timestamp, from id.Offset) (s format.Span, found bool, err error) {
+	if s, ok := l.firstBatch(i, from); ok && s.Newest >= t {
 		return s, true, nil
 	}
 	v, _, err := l.indexed(i)
 	if err != nil {
-		return span{}, false, err
+		return format.Span{}, false, err
 	}
 	if v.index.damaged {
-		return span{}, false, l.damaged(v, 0, v.first)
+		return format.Span{}, false, l.damaged(v, 0, v.first)
 	}
 	l.mu.Lock()
 	at, index, _ := v.index.atTime(t)
@@ -136,19 +137,19 @@ func (l *Log) timeInSegment(i int, t id.Timestamp, from id.Offset) (s span, foun
 	}
 	c, err := l.open(v, at, index, pointBytes)
 	if err != nil {
-		return span{}, false, err
+		return format.Span{}, false, err
 	}
 	defer c.close()
 	for {
 		c.skipRun(&v)
 		st, ok, err := c.next()
-		if st.bad && err == nil {
-			err = l.damaged(v, c.base+int64(st.at), c.expect)
+		if st.Bad && err == nil {
+			err = l.damaged(v, c.base+int64(st.At), c.Expect)
 		}
 		if err != nil || !ok {
-			return span{}, false, err
+			return format.Span{}, false, err
 		}
-		if s, ok := batchSpan(&st.frame.Entry); ok && s.newest >= t && s.next > from {
+		if s, ok := format.BatchSpan(&st.Frame.Entry); ok && s.Newest >= t && s.Next > from {
 			return s, true, nil
 		}
 	}

@@ -6,14 +6,15 @@ import (
 	"testing"
 
 	"troupe/simulation/testenv"
+	"troupe/wal/internal/format"
 )
 
 func TestFingerprintTellsACopyFromARestart(t *testing.T) {
 	of := func(path string) string { return (&Directory{path: path}).Fingerprint() }
 	path := filepath.Join(fastDirectory(t), "data")
-	must(t, os.MkdirAll(filepath.Join(path, replicasName), 0o750))
+	must(t, os.MkdirAll(filepath.Join(path, format.ReplicasName), 0o750))
 	original := of(path)
-	must(t, os.Mkdir(filepath.Join(path, replicasName, "new"), 0o750))
+	must(t, os.Mkdir(filepath.Join(path, format.ReplicasName, "new"), 0o750))
 	must(t, os.Symlink(path, path+".link"))
 	if got := of(path + ".link"); got != original {
 		t.Errorf("%q has become %q", original, got)

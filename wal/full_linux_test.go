@@ -9,6 +9,7 @@ import (
 
 	"troupe/partitions"
 	"troupe/simulation/testenv"
+	"troupe/wal/internal/format"
 )
 
 // smallDisk mounts a file system of a few MiB in memory, where that is permitted.
@@ -74,7 +75,7 @@ func TestDiskReallyFull(t *testing.T) {
 	// A checkpoint does not fit.
 	must(t, os.WriteFile(ballast, make([]byte, 3<<20), 0o600))
 	for i := 0; ; i++ { // to the last page
-		if err := os.WriteFile(filepath.Join(path, segmentName(l.last)), make([]byte, i<<12), 0o600); err != nil {
+		if err := os.WriteFile(filepath.Join(path, format.SegmentName(l.last)), make([]byte, i<<12), 0o600); err != nil {
 			break
 		}
 	}

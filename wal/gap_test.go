@@ -5,6 +5,7 @@ import (
 
 	"troupe/partitions"
 	"troupe/partitions/id"
+	"troupe/wal/internal/format"
 )
 
 // TestMendAroundGaps: entries from a peer are checked against gaps as against batches, and may be
@@ -19,17 +20,17 @@ func TestMendAroundGaps(t *testing.T) {
 	whole := []partitions.Entry{
 		entry(2, partitions.EntryBatch, makeBatch(0, 10, 1, 100)), gap(3, 10, 500), gap(4, 500, 500), entry(5, partitions.EntryBatch, makeBatch(500, 2, 1, 100)),
 	}
-	terms := KnownTerms{Base: 1, Found: []partitions.TermStart{{Index: 2, Term: 1}}, Last: 5, Highest: 1}
-	without := func(index id.Index) *SegmentRepair {
+	terms := format.KnownTerms{Base: 1, Found: []partitions.TermStart{{Index: 2, Term: 1}}, Last: 5, Highest: 1}
+	without := func(index id.Index) *format.SegmentRepair {
 		var bytes []byte
 		for _, e := range whole {
-			frame := AppendEntry(nil, testReplica, e, 1)
+			frame := format.AppendEntry(nil, testReplica, e, 1)
 			if e.Index == index {
 				frame[len(frame)-1] ^= 1
 			}
 			bytes = append(bytes, frame...)
 		}
-		m, err := NewSegmentRepair(testReplica, SegmentBytes{First: 2, Bytes: bytes}, 6)
+		m, err := format.NewSegmentRepair(testReplica, format.SegmentBytes{First: 2, Bytes: bytes}, 6)
 		must(t, err)
 		return m
 	}
@@ -40,6 +41,6 @@ func TestMendAroundGaps(t *testing.T) {
 		gap(3, 10, 499), gap(3, 9, 500), entry(3, partitions.EntryBatch, makeBatch(10, 1, 1, 100)), gap(4, 500, 501),
 		entry(5, partitions.EntryBatch, makeBatch(10, 2, 1, 100)), entry(2, partitions.EntryBatch, makeBatch(0, 11, 1, 100)),
 	} {
-		wantErr(t, without(e.Index).Put(e, terms), ErrContradiction)
+		wantErr(t, without(e.Index).Put(e, terms), format.ErrContradiction)
 	}
 }

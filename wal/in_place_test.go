@@ -10,6 +10,7 @@ import (
 
 	"troupe/partitions"
 	"troupe/partitions/id"
+	"troupe/wal/internal/format"
 )
 
 // fullDiskSystem has no space for a new file, and loses power during one of the next slot writes.
@@ -22,7 +23,7 @@ type fullDiskSystem struct {
 }
 
 func (c *fullDiskSystem) writeAt(f *os.File, b []byte, at int64) error {
-	if filepath.Base(f.Name()) != hardStateName {
+	if filepath.Base(f.Name()) != format.HardStateName {
 		return &os.PathError{Op: "write", Path: f.Name(), Err: unix.ENOSPC}
 	}
 	switch {
@@ -49,8 +50,8 @@ func (c *fullDiskSystem) syncBytes(*os.File) error {
 	return nil
 }
 
-func slotOf(sequence uint64) Slot {
-	return Slot{
+func slotOf(sequence uint64) format.Slot {
+	return format.Slot{
 		Sequence: sequence, Replica: 7, Durable: 1,
 		HardState: partitions.HardState{Term: id.Term(sequence), Vote: 7, Commit: 1},
 	}
@@ -62,26 +63,26 @@ func slotOf(sequence uint64) Slot {
 func TestNoRoomKeepsVote(t *testing.T) {
 	next := slotOf(9)
 	next.Durable = 2
-	for newest := range scratchPlace {
-		for whole, want := range []Slot{slotOf(8), slotOf(9), next} {
-			b := NewSlots(slotOf(7))
-			clear(b[scratchPlace*slotBlock:])
-			copy(b[(1-newest)*slotBlock:], slotOf(8).AppendTo(nil))
+	for newest := range format.ScratchPlace {
+		for whole, want := range []format.Slot{slotOf(8), slotOf(9), next} {
+			b := format.NewSlots(slotOf(7))
+			clear(b[format.ScratchPlace*format.SlotBlock:])
+			copy(b[(1-newest)*format.SlotBlock:], slotOf(8).AppendTo(nil))
 			c := &fullDiskSystem{durable: bytes.Clone(b), intactWrites: whole}
-			copy(b[newest*slotBlock:], slotOf(9).AppendTo(nil)) // its fsync failed
+			copy(b[newest*format.SlotBlock:], slotOf(9).AppendTo(nil)) // its fsync failed
 			directory := t.TempDir()
-			must(t, os.WriteFile(filepath.Join(directory, hardStateName), b, 0o640))
+			must(t, os.WriteFile(filepath.Join(directory, format.HardStateName), b, 0o640))
 
-			stands, kept, err := ReadSlots(b)
+			stands, kept, err := format.ReadSlots(b)
 			must(t, err)
 			o := &opening{sys: c, directory: directory, owner: 7, slot: stands, durablePlace: kept}
 			must(t, o.renewSlots(next))
 			if !c.torn {
 				t.Fatal("no slot was torn")
 			}
-			got, err := ParseSlots(c.durable)
+			got, err := format.ParseSlots(c.durable)
 			must(t, err)
-			if !got.same(want) {
+			if !format.SameState(got, want) {
 				t.Errorf("newest in place %d, torn after %d writes: after the crash %+v stands", newest, whole, got)
 			}
 		}

@@ -1,12 +1,11 @@
 package wal
 
 import (
-	"math"
 	"sort"
 
 	"troupe/partitions"
-	"troupe/partitions/batch"
 	"troupe/partitions/id"
+	"troupe/wal/internal/format"
 )
 
 // pointBytes is the min distance between two points of a sparse index. A lookup reads and discards
@@ -48,79 +47,48 @@ type point struct {
 	newest id.Timestamp // of this batch and the following ones before the next point
 }
 
-// span is the offset range and the largest timestamp of a batch or a gap. Gaps are indexed by
-// offset so that the batch before one is not mistaken for the end. They have the lowest possible
-// timestamp, so no lookup by time finds them.
-type span struct {
-	base, next id.Offset
-	newest     id.Timestamp
-	appended   id.Timestamp // 0 for a gap
-}
-
-// spanOf returns the span of a batch or a gap. ok is false if the entry has no offsets.
-func spanOf(e *partitions.Entry) (s span, ok bool) {
-	if e.Type != partitions.EntryGap {
-		return batchSpan(e)
-	}
-	gap, ok, _ := e.Span()
-	return span{base: gap.First, next: gap.Next, newest: math.MinInt64}, ok && gap.First < gap.Next
-}
-
-// batchSpan returns the span of a batch. ok is false for other entries.
-func batchSpan(e *partitions.Entry) (s span, ok bool) {
-	if e.Type != partitions.EntryBatch {
-		return span{}, false
-	}
-	h, err := batch.ParseHeader(e.Payload)
-	if err != nil {
-		return span{}, false // it was written that way, since the frame's checksum verified
-	}
-	newest := partitions.RetentionTime(&h, e.AppendTime)
-	return span{base: h.BaseOffset, next: h.NextOffset(), newest: newest, appended: e.AppendTime}, true
-}
-
 // add indexes a batch. Batches must be added in segment order.
-func (x *sparse) add(at int64, index id.Index, s span) {
+func (x *sparse) add(at int64, index id.Index, s format.Span) {
 	n := len(x.points)
 	if n == 0 || at-x.points[n-1].at >= pointBytes {
-		x.points = append(x.points, point{at: at, index: index, base: s.base, newest: s.newest})
+		x.points = append(x.points, point{at: at, index: index, base: s.Base, newest: s.Newest})
 	} else {
-		x.points[n-1].newest = max(x.points[n-1].newest, s.newest)
+		x.points[n-1].newest = max(x.points[n-1].newest, s.Newest)
 	}
 	if n == 0 {
-		x.base, x.newest, x.hasOffsets = s.base, s.newest, true
+		x.base, x.newest, x.hasOffsets = s.Base, s.Newest, true
 	}
-	x.next, x.newest = s.next, max(x.newest, s.newest)
+	x.next, x.newest = s.Next, max(x.newest, s.Newest)
 	if x.firstAppended == 0 {
-		x.firstAppended = s.appended
+		x.firstAppended = s.Appended
 	}
 	x.damagedEnd = false
 	x.expiry.add(s)
 }
 
 // scan indexes a whole segment. want is the index that must follow its last entry, 0 when that is not known.
-func scan(owner id.Replica, s SegmentBytes, want id.Index) (*sparse, error) {
+func scan(owner id.Replica, s format.SegmentBytes, want id.Index) (*sparse, error) {
 	x := &sparse{}
-	w := walk(owner, s.Bytes, s.First)
+	w := format.NewWalker(owner, s.Bytes, s.First)
 	for {
-		st, ok, err := w.next()
+		st, ok, err := w.Next()
 		if err != nil {
 			return nil, err
 		}
 		if !ok {
 			break
 		}
-		if st.bad {
+		if st.Bad {
 			x.damaged, x.damagedEnd = true, true
 			continue
 		}
-		if sp, ok := spanOf(&st.frame.Entry); ok {
-			x.add(int64(st.at), st.index, sp)
-		} else if st.frame.Entry.Type == partitions.EntryQueue {
-			x.addQueueEntry(int64(st.at), st.index, int64(st.end-st.at))
+		if sp, ok := format.SpanOf(&st.Frame.Entry); ok {
+			x.add(int64(st.At), st.Index, sp)
+		} else if st.Frame.Entry.Type == partitions.EntryQueue {
+			x.addQueueEntry(int64(st.At), st.Index, int64(st.End-st.At))
 		}
 	}
-	if want != 0 && w.expect != want {
+	if want != 0 && w.Expect != want {
 		x.damaged, x.damagedEnd = true, true
 	}
 	return x, nil

@@ -16,6 +16,7 @@ import (
 	"troupe/partitions"
 	"troupe/partitions/id"
 	"troupe/simulation/testenv"
+	"troupe/wal/internal/format"
 )
 
 var goldenIndexRecord = indexRecord{
@@ -49,7 +50,7 @@ func FuzzIndexRecord(f *testing.F) {
 	f.Fuzz(func(t *testing.T, b []byte) {
 		b = slices.Clone(b)
 		if len(b) >= 8 {
-			for i, crc := 4, checksum(testReplica, b[8:]); i < 8; i, crc = i+1, crc>>8 {
+			for i, crc := 4, format.Checksum(testReplica, b[8:]); i < 8; i, crc = i+1, crc>>8 {
 				b[i] = byte(crc)
 			}
 		}
@@ -129,8 +130,8 @@ func (k *timedLog) rising(n int) {
 // rewind removes the entries from an index on from the model, and starts a new term.
 func (k *timedLog) rewind(index id.Index) {
 	for ; k.next > index; k.next-- {
-		if s, ok := batchSpan(&k.entries[len(k.entries)-1]); ok {
-			k.offset = s.base
+		if s, ok := format.BatchSpan(&k.entries[len(k.entries)-1]); ok {
+			k.offset = s.Base
 		}
 		k.entries = k.entries[:len(k.entries)-1]
 	}
@@ -172,9 +173,9 @@ func (k *timedLog) checkTime(t id.Timestamp, from, until id.Offset) {
 	k.t.Helper()
 	want := "none"
 	for i := range k.entries {
-		if s, ok := batchSpan(&k.entries[i]); ok && s.newest >= t && s.next > from {
-			if s.next <= until {
-				want = fmt.Sprint(max(s.base, from), s.newest)
+		if s, ok := format.BatchSpan(&k.entries[i]); ok && s.Newest >= t && s.Next > from {
+			if s.Next <= until {
+				want = fmt.Sprint(max(s.Base, from), s.Newest)
 			}
 			break
 		}
@@ -375,7 +376,7 @@ func TestIndexRejectsRecordsOfALostEnd(t *testing.T) {
 	stale, err := os.ReadFile(k.indexPath())
 	must(t, err)
 	k.reopen(func() {
-		must(t, os.Remove(filepath.Join(k.replicaPath(), segmentName(k.next))))
+		must(t, os.Remove(filepath.Join(k.replicaPath(), format.SegmentName(k.next))))
 		for name, b := range before {
 			must(t, os.WriteFile(filepath.Join(k.replicaPath(), name), b, 0o640))
 		}
@@ -460,7 +461,7 @@ func TestLongLogWakesWithoutListing(t *testing.T) {
 	k.rising(maxListedSegments + 1)
 	k.add(1)
 	must(t, k.log.Rest())
-	trap := filepath.Join(k.replicaPath(), segmentName(k.next+100)+".START")
+	trap := filepath.Join(k.replicaPath(), format.SegmentName(k.next+100)+".START")
 	must(t, os.WriteFile(trap, nil, 0o640))
 	k.rising(3)
 	must(t, os.Remove(trap))

@@ -4,6 +4,7 @@ import (
 	"encoding/binary"
 
 	"troupe/partitions/id"
+	"troupe/wal/internal/format"
 )
 
 // A replica's index file is a sequence of records, one for each closed segment, in no particular order.
@@ -62,14 +63,14 @@ func (r indexRecord) appendTo(dst []byte, owner id.Replica) []byte {
 	dst = le.AppendUint64(dst, uint64(r.bounds.base))
 	dst = le.AppendUint64(dst, uint64(r.bounds.next))
 	dst = le.AppendUint64(dst, uint64(r.bounds.newest))
-	le.PutUint32(dst[at+4:], checksum(owner, dst[at+8:]))
+	le.PutUint32(dst[at+4:], format.Checksum(owner, dst[at+8:]))
 	return dst
 }
 
 // parseIndexRecord decodes the record that fills b, and reports whether it is a valid one of owner's log.
 func parseIndexRecord(b []byte, owner id.Replica) (indexRecord, bool) {
 	le := binary.LittleEndian
-	if len(b) != indexRecordBytes || [4]byte(b) != indexMagic || le.Uint32(b[4:]) != checksum(owner, b[8:]) ||
+	if len(b) != indexRecordBytes || [4]byte(b) != indexMagic || le.Uint32(b[4:]) != format.Checksum(owner, b[8:]) ||
 		b[8] != indexVersion && b[8] != indexVersionQueue || b[9]&^indexHasOffsets != 0 || le.Uint16(b[10:]) != 0 {
 		return indexRecord{}, false
 	}

@@ -6,6 +6,7 @@ import (
 
 	"troupe/partitions"
 	"troupe/partitions/id"
+	"troupe/wal/internal/format"
 )
 
 // A snapshot replaces the whole log. A crash at any step leaves the old log, the new log, or a
@@ -25,10 +26,6 @@ import (
 // Step 2 cannot be inferred from a snapshot that is beyond the last entry. A log with a damaged end
 // looks the same, and its acknowledged entries would be erased.
 
-const snapshotPrefix = "snapshot-"
-
-func snapshotName(index id.Index) string { return snapshotPrefix + segmentName(index) }
-
 // install replaces the log with w's snapshot, including anything staged or written earlier and not
 // yet synced.
 func (l *Log) install(w *partitions.Write) error {
@@ -45,15 +42,15 @@ func (l *Log) install(w *partitions.Write) error {
 			return err
 		}
 	}
-	if l.phase != PhaseEmpty {
+	if l.phase != format.PhaseEmpty {
 		l.eraseJournaled(len(l.segments))
 	}
-	if err := l.checkpoints.writeFreeing(snapshotName(c.Index), c); err != nil {
+	if err := l.checkpoints.writeFreeing(format.SnapshotName(c.Index), c); err != nil {
 		return err
 	}
 	l.accept(w)
 	s := l.slot()
-	s.Durable, s.HardState.Commit, s.Phase = c.Index, c.Index, PhaseInstalling
+	s.Durable, s.HardState.Commit, s.Phase = c.Index, c.Index, format.PhaseInstalling
 	if err := l.slots.writeSynced(s); err != nil {
 		return err
 	}
@@ -63,7 +60,7 @@ func (l *Log) install(w *partitions.Write) error {
 	}
 	l.index.shrink()
 	l.summaries().sweep()
-	s.Phase = PhaseBegun
+	s.Phase = format.PhaseBegun
 	return l.slots.renew(s)
 }
 
@@ -94,8 +91,8 @@ func (l *Log) forgetAll(c *partitions.Checkpoint) (old []id.Index) {
 	l.index.times, l.index.unstored = timeTree{}, nil
 	l.last, l.front, l.begin = c.Index, c.NextOffset, c.Index+1
 	l.requiredEnd = c.RequiredEnd
-	l.terms, l.repairing = KnownTerms{Base: c.Term}, nil
-	l.durable, l.phase, l.needsDirSync = c.Index, PhaseBegun, false
+	l.terms, l.repairing = format.KnownTerms{Base: c.Term}, nil
+	l.durable, l.phase, l.needsDirSync = c.Index, format.PhaseBegun, false
 	return old
 }
 
@@ -103,14 +100,14 @@ func (l *Log) forgetAll(c *partitions.Checkpoint) (old []id.Index) {
 // announces it must be durable.
 func replaceLog(sys system, directory string, c *checkpoints, segments []id.Index, index id.Index) error {
 	for i := len(segments) - 1; i >= 0; i-- {
-		if err := sys.remove(filepath.Join(directory, segmentName(segments[i]))); err != nil {
+		if err := sys.remove(filepath.Join(directory, format.SegmentName(segments[i]))); err != nil {
 			return err
 		}
 	}
 	if err := c.adopt(index); err != nil {
 		return err
 	}
-	if err := beginSegment(filepath.Join(directory, segmentName(index+1))); err != nil {
+	if err := beginSegment(filepath.Join(directory, format.SegmentName(index+1))); err != nil {
 		return err
 	}
 	return sys.syncDirectory(directory)
@@ -119,7 +116,7 @@ func replaceLog(sys system, directory string, c *checkpoints, segments []id.Inde
 // adopt makes the snapshot at index the only checkpoint.
 func (c *checkpoints) adopt(index id.Index) error {
 	for len(c.indices) > 0 {
-		if err := c.remove(checkpointName(c.indices[0])); err != nil {
+		if err := c.remove(format.CheckpointName(c.indices[0])); err != nil {
 			return err
 		}
 		c.indices = c.indices[1:]
@@ -131,7 +128,7 @@ func (c *checkpoints) adopt(index id.Index) error {
 	for _, base := range c.bases {
 		if base == index { // an installation was interrupted after the rename
 			named = true
-		} else if err := c.remove(baseName(base)); err != nil {
+		} else if err := c.remove(format.BaseName(base)); err != nil {
 			return err
 		}
 	}
@@ -139,7 +136,7 @@ func (c *checkpoints) adopt(index id.Index) error {
 	if named {
 		return nil
 	}
-	return c.sys.rename(filepath.Join(c.directory, snapshotName(index)), filepath.Join(c.directory, baseName(index)))
+	return c.sys.rename(filepath.Join(c.directory, format.SnapshotName(index)), filepath.Join(c.directory, format.BaseName(index)))
 }
 
 // finishInstall completes an interrupted installation. If the snapshot does not verify, it changes
@@ -147,9 +144,9 @@ func (c *checkpoints) adopt(index id.Index) error {
 func (o *opening) finishInstall() error {
 	index := o.slot.Durable
 	c := openCheckpoints(o.sys, o.directory, o.owner, o.names)
-	name := snapshotName(index)
+	name := format.SnapshotName(index)
 	if len(c.bases) > 0 && c.bases[len(c.bases)-1] == index {
-		name = baseName(index)
+		name = format.BaseName(index)
 	}
 	found, err := c.read(name, index)
 	if err != nil {
@@ -165,11 +162,11 @@ func (o *opening) finishInstall() error {
 		}
 	}
 	o.failure = failure{} // it concerned only the log that is being replaced
-	if err := replaceLog(o.sys, o.directory, c, segmentNames(o.names), index); err != nil {
+	if err := replaceLog(o.sys, o.directory, c, format.SegmentNames(o.names), index); err != nil {
 		return err
 	}
 	begun := o.slot
-	begun.Phase = PhaseBegun
+	begun.Phase = format.PhaseBegun
 	if err := o.renewSlots(begun); err != nil {
 		return err
 	}
@@ -180,8 +177,8 @@ func (o *opening) finishInstall() error {
 // dropSnapshots removes the snapshots of installations that never took effect. If a power loss
 // brings one back, it is removed again.
 func (o *opening) dropSnapshots() error {
-	for _, index := range indicesOf(o.names, snapshotPrefix) {
-		if err := o.sys.remove(filepath.Join(o.directory, snapshotName(index))); err != nil {
+	for _, index := range format.IndicesOf(o.names, format.SnapshotPrefix) {
+		if err := o.sys.remove(filepath.Join(o.directory, format.SnapshotName(index))); err != nil {
 			return err
 		}
 	}

@@ -16,6 +16,7 @@ import (
 	"troupe/partitions"
 	"troupe/partitions/id"
 	"troupe/simulation/testenv"
+	"troupe/wal/internal/format"
 )
 
 // installCase is a log, the snapshot that replaces it, and what is expected before and after.
@@ -98,18 +99,18 @@ func (s *installCase) checkAppend(t *testing.T, l *Log) {
 	_, err = l.ReadBatches(c.NextOffset-1, behind.offset, 1)
 	wantErr(t, err, partitions.ErrOffsetOutOfRange)
 	_, err = l.Entries(c.Index, behind.next, 1)
-	wantErr(t, err, ErrRange)
+	wantErr(t, err, format.ErrRange)
 	if sum := size(t, s.bench); l.Size().Bytes != sum {
 		t.Fatalf("the log says %d bytes, its files have %d", l.Size().Bytes, sum)
 	}
 	var names []string
 	for name := range readFiles(t, s.replicaPath()) {
-		if len(name) != 20 || segmentNames([]string{name})[0] <= c.Index {
+		if len(name) != 20 || format.SegmentNames([]string{name})[0] <= c.Index {
 			names = append(names, name)
 		}
 	}
 	slices.Sort(names)
-	if diff := cmp.Diff([]string{baseName(c.Index), hardStateName}, names); diff != "" {
+	if diff := cmp.Diff([]string{format.BaseName(c.Index), format.HardStateName}, names); diff != "" {
 		t.Fatalf("files (-want +got):\n%s", diff)
 	}
 }
@@ -135,7 +136,7 @@ func (s *installCase) checkUnchanged(t *testing.T, l *Log) {
 		copied.check(t, l)
 	}
 	for name := range readFiles(t, s.replicaPath()) {
-		if strings.HasPrefix(name, snapshotPrefix) {
+		if strings.HasPrefix(name, format.SnapshotPrefix) {
 			t.Fatalf("%s is still there", name)
 		}
 	}
@@ -166,9 +167,9 @@ func TestInstall(t *testing.T) {
 			s := begin(t, Options{})
 			must(t, s.log.Append([]partitions.Write{s.write}))
 			s.checkAppend(t, s.log)
-			for place := range slotCount {
-				slot, ok, err := parseSlot(readFiles(t, s.replicaPath())[hardStateName][place*slotBlock:][:slotBytes])
-				if err != nil || !ok || slot.Phase != PhaseBegun {
+			for place := range format.SlotCount {
+				slot, ok, err := format.ParseSlot(readFiles(t, s.replicaPath())[format.HardStateName][place*format.SlotBlock:][:format.SlotBytes])
+				if err != nil || !ok || slot.Phase != format.PhaseBegun {
 					t.Fatalf("slot %d (%v, %v) would have this log wiped: %+v", place, ok, err, slot)
 				}
 			}
@@ -250,10 +251,10 @@ func TestInstallInterrupted(t *testing.T) {
 			var before, during map[string][]byte
 			for i, files := range states {
 				phase := s.openState(t, fmt.Sprintf("step %d", i), files)
-				if phase != PhaseInstalling && files[snapshotName(c.Index)] != nil {
+				if phase != format.PhaseInstalling && files[format.SnapshotName(c.Index)] != nil {
 					before = files
 				}
-				if phase == PhaseInstalling && during == nil {
+				if phase == format.PhaseInstalling && during == nil {
 					during = files
 				}
 			}
@@ -265,16 +266,16 @@ func TestInstallInterrupted(t *testing.T) {
 
 // openState opens a state of the directory, which must be the old log or the new one, according to
 // its hard state.
-func (s *installCase) openState(t *testing.T, what string, files map[string][]byte) Phase {
+func (s *installCase) openState(t *testing.T, what string, files map[string][]byte) format.Phase {
 	t.Helper()
 	s.put(t, files)
-	slot, err := ParseSlots(files[hardStateName])
+	slot, err := format.ParseSlots(files[format.HardStateName])
 	must(t, err)
 	l, err := s.directory.Open(testPartition, testReplica)
 	if err != nil {
 		t.Fatalf("%s: %v", what, err)
 	}
-	if slot.Phase == PhaseInstalling || slot.HardState == s.write.HardState {
+	if slot.Phase == format.PhaseInstalling || slot.HardState == s.write.HardState {
 		s.checkReplaced(t, l.(*Log))
 	} else {
 		s.checkUnchanged(t, l.(*Log))
@@ -298,26 +299,26 @@ func (s *installCase) put(t *testing.T, files map[string][]byte) {
 // new or torn. The previous durable slot is never written.
 func (s *installCase) tearSlots(t *testing.T, before, during map[string][]byte) {
 	t.Helper()
-	old, fresh := before[hardStateName], during[hardStateName]
+	old, fresh := before[format.HardStateName], during[format.HardStateName]
 	kinds := 1
-	for range slotCount {
+	for range format.SlotCount {
 		kinds *= 3
 	}
 	for kind := range kinds {
 		b := bytes.Clone(old)
-		for place, k := 0, kind; place < slotCount; place, k = place+1, k/3 {
-			at := place * slotBlock
+		for place, k := 0, kind; place < format.SlotCount; place, k = place+1, k/3 {
+			at := place * format.SlotBlock
 			switch k % 3 {
 			case 1:
-				copy(b[at:at+slotBlock], fresh[at:at+slotBlock])
+				copy(b[at:at+format.SlotBlock], fresh[at:at+format.SlotBlock])
 			case 2:
-				if !bytes.Equal(old[at:at+slotBlock], fresh[at:at+slotBlock]) {
-					copy(b[at+slotBytes/2:at+slotBytes], fresh[at+slotBytes/2:])
+				if !bytes.Equal(old[at:at+format.SlotBlock], fresh[at:at+format.SlotBlock]) {
+					copy(b[at+format.SlotBytes/2:at+format.SlotBytes], fresh[at+format.SlotBytes/2:])
 				}
 			}
 		}
 		files := maps.Clone(before)
-		files[hardStateName] = b
+		files[format.HardStateName] = b
 		s.openState(t, fmt.Sprintf("slots %d", kind), files)
 	}
 }
@@ -328,7 +329,7 @@ func (s *installCase) undoNames(t *testing.T, during map[string][]byte) {
 	c := s.write.Snapshot
 	var old []string
 	for name := range during {
-		if name != hardStateName && name != snapshotName(c.Index) {
+		if name != format.HardStateName && name != format.SnapshotName(c.Index) {
 			old = append(old, name)
 		}
 	}
@@ -346,11 +347,11 @@ func (s *installCase) undoNames(t *testing.T, during map[string][]byte) {
 				}
 			}
 			if kind&1 != 0 {
-				files[baseName(c.Index)] = files[snapshotName(c.Index)]
-				delete(files, snapshotName(c.Index))
+				files[format.BaseName(c.Index)] = files[format.SnapshotName(c.Index)]
+				delete(files, format.SnapshotName(c.Index))
 			}
 			if kind&2 != 0 {
-				files[segmentName(c.Index+1)] = nil
+				files[format.SegmentName(c.Index+1)] = nil
 			}
 			s.openState(t, fmt.Sprintf("left %x, kind %d", left, kind), files)
 		}
@@ -365,7 +366,7 @@ func TestInstallDamaged(t *testing.T) {
 	var during map[string][]byte
 	sys.watch = func(string) {
 		files := readFiles(t, s.replicaPath())
-		if slot, err := ParseSlots(files[hardStateName]); err == nil && slot.Phase == PhaseInstalling && during == nil {
+		if slot, err := format.ParseSlots(files[format.HardStateName]); err == nil && slot.Phase == format.PhaseInstalling && during == nil {
 			during = files
 		}
 	}
@@ -378,7 +379,7 @@ func TestInstallDamaged(t *testing.T) {
 		func(files map[string][]byte, name string) { delete(files, name) },
 	} {
 		files := maps.Clone(during)
-		name := snapshotName(s.write.Snapshot.Index)
+		name := format.SnapshotName(s.write.Snapshot.Index)
 		files[name] = bytes.Clone(files[name])
 		spoil(files, name)
 		s.put(t, files)
@@ -395,8 +396,8 @@ func TestInstallDamaged(t *testing.T) {
 func TestDamagedEndIsNoInstall(t *testing.T) {
 	b, l, s := longLog(t, Options{})
 	must(t, l.Close())
-	must(t, os.Truncate(filepath.Join(b.replicaPath(), segmentName(l.segments[len(l.segments)-1].first)), 0))
-	must(t, os.Remove(filepath.Join(b.replicaPath(), segmentName(l.segments[len(l.segments)-2].first))))
+	must(t, os.Truncate(filepath.Join(b.replicaPath(), format.SegmentName(l.segments[len(l.segments)-1].first)), 0))
+	must(t, os.Remove(filepath.Join(b.replicaPath(), format.SegmentName(l.segments[len(l.segments)-2].first))))
 	before := readFiles(t, b.replicaPath())
 	got := b.open().Recovered()
 	if got.Damage == nil || got.Damage.Kind != partitions.DamageAmnesia || got.Newest.Index != s.next-1 {
@@ -443,9 +444,9 @@ func TestInstallFails(t *testing.T) {
 // reopen opens the log after a failure. The open itself may fail several times, at any operation.
 func (s *installCase) reopen(t *testing.T, what string, sys *faulty, twice bool) {
 	t.Helper()
-	slot, err := ParseSlots(readFiles(t, s.replicaPath())[hardStateName])
+	slot, err := format.ParseSlots(readFiles(t, s.replicaPath())[format.HardStateName])
 	must(t, err)
-	replaced := slot.Phase == PhaseInstalling || slot.HardState == s.write.HardState
+	replaced := slot.Phase == format.PhaseInstalling || slot.HardState == s.write.HardState
 	for failAt := 1; twice && failAt < 6; failAt++ {
 		sys.failAt = sys.count + failAt
 		l, err := s.directory.Open(testPartition, testReplica)

@@ -8,6 +8,7 @@ import (
 	"time"
 
 	"troupe/partitions/id"
+	"troupe/wal/internal/format"
 )
 
 const (
@@ -52,7 +53,7 @@ type journal struct {
 	run    func(job func()) // nil until UseJournal
 	report func(error)
 	// state changes only with admin held, too. The identity file never names an older generation.
-	state     JournalState
+	state     format.JournalState
 	current   uint64 // state.Generation or the next one; changes only with writing held, too
 	accepting bool
 	full      bool // both generations are in use, and the current one has no space left
@@ -159,7 +160,7 @@ func (d *Directory) JournalStats() JournalStats {
 
 // submit adds a record to the next group, and reports whether it did. appendBytes must append the
 // record's length bytes.
-func (j *journal) submit(c journalCommit, r *JournalRecord, length int, appendBytes func([]byte) []byte) bool {
+func (j *journal) submit(c journalCommit, r *format.JournalRecord, length int, appendBytes func([]byte) []byte) bool {
 	j.mu.Lock()
 	defer j.mu.Unlock()
 	if !j.accepting {
@@ -171,15 +172,15 @@ func (j *journal) submit(c journalCommit, r *JournalRecord, length int, appendBy
 	g := j.waiting
 	// An empty file has space for any group, together with the headers that it repeats.
 	if j.reading || j.full && !j.mayStall() ||
-		int64(len(g.bytes)+recordHeaderBytes+length) > min(j.fileBytes/4, maxGroupBytes) ||
+		int64(len(g.bytes)+format.RecordHeaderBytes+length) > min(j.fileBytes/4, maxGroupBytes) ||
 		len(j.members)+len(g.commits) >= j.maxMembers && j.members[r.Replica] == nil {
 		j.stats.Overflows++
 		return false
 	}
-	g.bytes = growAligned(g.bytes, groupHeaderBytes+recordHeaderBytes+length)
-	g.bytes = g.bytes[:max(len(g.bytes), groupHeaderBytes)]
+	g.bytes = growAligned(g.bytes, format.GroupHeaderBytes+format.RecordHeaderBytes+length)
+	g.bytes = g.bytes[:max(len(g.bytes), format.GroupHeaderBytes)]
 	c.at, c.sequence = len(g.bytes), r.Sequence
-	g.bytes = appendBytes(r.appendHeader(g.bytes, length))
+	g.bytes = appendBytes(format.AppendRecordHeader(g.bytes, r, length))
 	g.commits = append(g.commits, c)
 	if !j.committing {
 		j.committing = true
@@ -246,12 +247,12 @@ func (j *journal) writeGroup() (g *journalGroup, durable bool) {
 		g.commits[i].member.recorded(j.current, g.commits[i].sequence, j.hurries())
 		g.commits[i].segment.generation.Store(j.current)
 	}
-	j.eraser.written(j.current, int64(j.writer.next.block)*journalBlock, j.flusher.now)
+	j.eraser.written(j.current, int64(j.writer.next.Block)*format.JournalBlock, j.flusher.now)
 	j.saturation.groups++
 	j.saturation.bytes += bytes
 	j.stats.Syncs++
 	j.stats.Commits += int64(len(g.commits))
-	j.stats.Bytes += wholeBlocks(int64(len(g.bytes)))
+	j.stats.Bytes += format.WholeBlocks(int64(len(g.bytes)))
 	return g, true
 }
 

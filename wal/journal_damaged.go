@@ -7,6 +7,8 @@ import (
 	"slices"
 	"strconv"
 	"strings"
+
+	"troupe/wal/internal/format"
 )
 
 // A damaged journal is kept while a replay fails, so later starts find the same damage. They must
@@ -15,16 +17,18 @@ import (
 // accepts no commits, so no replica can lose a write with it afterwards.
 const lossMarkedPrefix = "journal-marked-"
 
-func lossMarkedName(state JournalState) string {
+func lossMarkedName(state format.JournalState) string {
 	return fmt.Sprintf("%s%016x", lossMarkedPrefix, state.ID)
 }
 
 // lossMarked reports whether the replicas were already marked for the damage of a journal.
-func lossMarked(data string, state JournalState) bool { return hasAnyFile(data, lossMarkedName(state)) }
+func lossMarked(data string, state format.JournalState) bool {
+	return hasAnyFile(data, lossMarkedName(state))
+}
 
 // noteLossMarked records that all replicas were durably marked. If that fails, the next start marks
 // them again, which is safe.
-func noteLossMarked(sys system, data string, state JournalState) {
+func noteLossMarked(sys system, data string, state format.JournalState) {
 	if writeNewFile(sys, filepath.Join(data, lossMarkedName(state)), nil) == nil {
 		_ = sys.syncDirectory(data)
 	}
@@ -32,7 +36,7 @@ func noteLossMarked(sys system, data string, state JournalState) {
 
 // disposeJournal removes a journal that is no longer needed. A damaged one is moved aside instead.
 func disposeJournal(sys system, data string, damaged bool) error {
-	for _, name := range journalNames {
+	for _, name := range format.JournalNames {
 		if !damaged || !hasAnyFile(data, name) {
 			continue
 		}

@@ -10,6 +10,7 @@ import (
 	"testing"
 
 	"troupe/partitions"
+	"troupe/wal/internal/format"
 )
 
 // withUnreplayedDamage returns a started rig whose journal has lost its empty file, and whose log 1
@@ -19,8 +20,8 @@ func withUnreplayedDamage(t *testing.T) *journalRig {
 	r.commit(0, 100)
 	r.commit(1, 100)
 	r = r.powerLoss()
-	must(t, os.Remove(filepath.Join(r.path, journalNames[0])))
-	delete(r.cache.durable, journalNames[0])
+	must(t, os.Remove(filepath.Join(r.path, format.JournalNames[0])))
+	delete(r.cache.durable, format.JournalNames[0])
 	r.failing("-r11/0", StepWrite)
 	r.start()
 	wantErr(t, r.directory.JournalDamage(), partitions.ErrDamaged)
@@ -44,7 +45,7 @@ func TestDamagedJournalIsKeptWhileAReplayFails(t *testing.T) {
 				name, found.Last, found.Damage, r.stories[1].next-1)
 		}
 		left, _ := filepath.Glob(filepath.Join(r.path, "journal-*"))
-		if len(left) > 0 || !hasAnyFile(filepath.Join(r.path, asideName), journalNames[1]+"-1") {
+		if len(left) > 0 || !hasAnyFile(filepath.Join(r.path, format.AsideName), format.JournalNames[1]+"-1") {
 			t.Errorf("%s: the journal was not moved aside; left are %v", name, left)
 		}
 	}
@@ -86,11 +87,11 @@ func TestReplayLeavesSpaceForTheNextStart(t *testing.T) {
 
 func TestOnlyTheLastDamagedJournalsAreKept(t *testing.T) {
 	data := t.TempDir()
-	aside := filepath.Join(data, asideName)
+	aside := filepath.Join(data, format.AsideName)
 	must(t, makeDirectory(aside))
 	must(t, os.WriteFile(filepath.Join(aside, "journal-0-1.saved"), nil, 0o600))
 	for range 11 {
-		must(t, os.WriteFile(filepath.Join(data, journalNames[0]), nil, 0o600))
+		must(t, os.WriteFile(filepath.Join(data, format.JournalNames[0]), nil, 0o600))
 		must(t, disposeJournal(disk{}, data, true))
 	}
 	got, err := namesIn(aside)

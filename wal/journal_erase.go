@@ -5,6 +5,8 @@ import (
 	"math"
 	"slices"
 	"time"
+
+	"troupe/wal/internal/format"
 )
 
 // A released generation stays in its file until a later one overwrites it, which may never happen.
@@ -42,7 +44,7 @@ type journalEraser struct {
 func (e *journalEraser) written(generation uint64, end int64, now time.Duration) {
 	all := e.extents[generation%2]
 	if len(all) == 0 || all[0].generation != generation {
-		all = slices.Insert(all, 0, generationExtent{generation: generation, at: journalBlock, began: now})
+		all = slices.Insert(all, 0, generationExtent{generation: generation, at: format.JournalBlock, began: now})
 	}
 	all[0].end = end
 	for len(all) > 1 && all[1].end <= end {
@@ -152,11 +154,11 @@ func (j *journal) eraseNext() {
 // erase overwrites the beginning of a range with zeros, and returns where it stopped. The zeros are
 // durable once they reach the end.
 func (w *journalWriter) erase(file uint64, at, end int64) (int64, error) {
-	next, first := min(end, at+maxJournalGrowth), at == journalBlock
+	next, first := min(end, at+maxJournalGrowth), at == format.JournalBlock
 	if first {
 		// unnamedJournal finds a generation by its first block, and would take a partly erased one
 		// for damaged. So that block is erased durably before the others.
-		next = at + journalBlock
+		next = at + format.JournalBlock
 	}
 	err := w.sys.writeAt(w.files[file], aligned(zeroBytes[:])[:next-at], at)
 	if err == nil && (first || next == end || next/eraseSyncBytes != at/eraseSyncBytes) {

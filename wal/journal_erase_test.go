@@ -7,6 +7,8 @@ import (
 	"strings"
 	"testing"
 	"time"
+
+	"troupe/wal/internal/format"
 )
 
 // pass ticks the journal as a broker does, and calls each, if it is not nil, before every tick.
@@ -86,8 +88,8 @@ func TestErasureSurvivesPowerLossAtEveryStep(t *testing.T) {
 			files := r.cache.powerLoss(random, 50)
 			if !named { // as if the identity file were from a backup
 				identity := r.directory.stored
-				identity.Journal = JournalState{}
-				files[identityName] = identity.AppendTo(nil)
+				identity.Journal = format.JournalState{}
+				files[format.IdentityName] = identity.AppendTo(nil)
 			}
 			after := layOutRig(t, r.options, files)
 			after.stories = r.stories

@@ -10,6 +10,7 @@ import (
 	"time"
 
 	"troupe/partitions/id"
+	"troupe/wal/internal/format"
 )
 
 // A generation of the journal is released, so that its file can be reused, in three steps:
@@ -169,7 +170,7 @@ func (j *journal) create() error {
 	if err := d.checkPath(); err != nil {
 		return err
 	}
-	state := JournalState{ID: d.newJournalID(), Generation: 1}
+	state := format.JournalState{ID: d.newJournalID(), Generation: 1}
 	w, err := createJournal(j.sys, d.path, state.ID, j.fileBytes)
 	if err != nil {
 		return fmt.Errorf("cannot create the commit journal: %w", err)
@@ -299,7 +300,7 @@ func (j *journal) release() error {
 	for _, m := range j.members { // any order: one is enough
 		needed = needed || m.oldest <= through
 	}
-	next, drained := JournalState{ID: j.state.ID, Generation: through + 1}, through == j.current
+	next, drained := format.JournalState{ID: j.state.ID, Generation: through + 1}, through == j.current
 	j.mu.Unlock()
 	switch {
 	case needed: // by a poisoned log that is still open, or a discarded one; the next tick tries again
@@ -319,7 +320,7 @@ func (j *journal) release() error {
 
 // remove turns off a journal that has no members and accepts no commits. admin is held.
 func (j *journal) remove() error {
-	if err := j.dir.storeJournal(JournalState{}); err != nil {
+	if err := j.dir.storeJournal(format.JournalState{}); err != nil {
 		return err
 	}
 	j.writing.Lock()
@@ -328,7 +329,7 @@ func (j *journal) remove() error {
 	j.dir.spare.releaseExtra()
 	damaged := lossMarked(j.dir.path, j.state)
 	j.mu.Lock()
-	j.state = JournalState{}
+	j.state = format.JournalState{}
 	j.mu.Unlock()
 	return disposeJournal(j.sys, j.dir.path, damaged)
 }
@@ -342,7 +343,7 @@ func (j *journal) closeFiles() {
 
 // removeJournalFiles removes files that the identity does not name. A power loss may undo that.
 func removeJournalFiles(sys system, data string) error {
-	for _, name := range journalNames {
+	for _, name := range format.JournalNames {
 		if !hasAnyFile(data, name) {
 			continue
 		}
@@ -391,7 +392,7 @@ func (d *Directory) newJournalID() uint64 {
 }
 
 // storeJournal durably changes the journal's state in the identity file.
-func (d *Directory) storeJournal(state JournalState) error {
+func (d *Directory) storeJournal(state format.JournalState) error {
 	if err := d.checkPath(); err != nil {
 		return err
 	}

@@ -4,6 +4,8 @@ import (
 	"fmt"
 	"os"
 	"testing"
+
+	"troupe/wal/internal/format"
 )
 
 // withinSize is a system that rejects writes beyond the end of a file.
@@ -29,7 +31,7 @@ func TestDirectWritesDoNotExtendJournal(t *testing.T) {
 	defer w.close()
 	w.sys = withinSize{}
 	for w.sizes[0] < w.fileBytes {
-		if err := w.grow(0, w.sizes[0]+journalBlock); err != nil {
+		if err := w.grow(0, w.sizes[0]+format.JournalBlock); err != nil {
 			t.Fatal(err)
 		}
 	}

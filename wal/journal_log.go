@@ -5,6 +5,7 @@ import (
 
 	"troupe/partitions"
 	"troupe/partitions/id"
+	"troupe/wal/internal/format"
 )
 
 // journaled describes the newest record that a log has submitted to the journal.
@@ -68,7 +69,7 @@ func (l *Log) recordLength(writes []partitions.Write) (length int, ok bool) {
 			if w.Entries[k].Index != next {
 				return 0, false
 			}
-			length += int(entryBytes(FrameOverhead + len(w.Entries[k].Payload)))
+			length += int(format.EntryBytes(format.FrameOverhead + len(w.Entries[k].Payload)))
 			next++
 		}
 	}
@@ -76,9 +77,9 @@ func (l *Log) recordLength(writes []partitions.Write) (length int, ok bool) {
 }
 
 // record returns the journal record of a commit that adds no bytes to the log as it is now.
-func (l *Log) record() JournalRecord {
+func (l *Log) record() format.JournalRecord {
 	s := l.segments[len(l.segments)-1]
-	return JournalRecord{
+	return format.JournalRecord{
 		Replica: l.owner, Sequence: l.slots.latest.Sequence, HardState: l.state, Last: l.last, Segment: s.first, At: s.size,
 	}
 }
@@ -90,7 +91,7 @@ func (l *Log) submitAppended(writes []partitions.Write, length int, done func(er
 	return l.submit(&r, length, done, func(b []byte) []byte {
 		for i := range writes {
 			for k := range writes[i].Entries {
-				b = AppendEntry(b, l.owner, writes[i].Entries[k], l.durable)
+				b = format.AppendEntry(b, l.owner, writes[i].Entries[k], l.durable)
 			}
 		}
 		return b
@@ -99,7 +100,7 @@ func (l *Log) submitAppended(writes []partitions.Write, length int, done func(er
 
 // submit passes a record to the journal, and reports whether it took it. appendBytes must append the
 // record's length bytes.
-func (l *Log) submit(r *JournalRecord, length int, done func(error), appendBytes func([]byte) []byte) bool {
+func (l *Log) submit(r *format.JournalRecord, length int, done func(error), appendBytes func([]byte) []byte) bool {
 	c := journalCommit{log: l, segment: l.segments[len(l.segments)-1], done: done}
 	submitted := r.Sequence != 0 && l.journal.submit(c, r, length, appendBytes)
 	if submitted {

@@ -7,13 +7,14 @@ import (
 
 	"troupe/partitions"
 	"troupe/partitions/id"
+	"troupe/wal/internal/format"
 )
 
 // journalRecovery replays the journal that a crashed process left in a data directory.
 type journalRecovery struct {
 	sys   system
 	data  string
-	state JournalState
+	state format.JournalState
 	// directories has every replica that was not removed for good, except those of the catalog.
 	directories map[id.Replica]string
 	// together replays a batch of replicas with shared syncs, and reports whether it did. It may be nil.
@@ -74,7 +75,7 @@ func (v *journalRecovery) replay(all []*redo) {
 	for len(all) > 0 {
 		n := 0
 		for bytes := 0; n < len(all) && bytes < replayBatchBytes; n++ {
-			bytes += 3 * journalBlock // the pages of its hard state, and a partial one of its segment
+			bytes += 3 * format.JournalBlock // the pages of its hard state, and a partial one of its segment
 			for _, r := range all[n].records {
 				bytes += len(r.Bytes)
 			}
@@ -94,7 +95,7 @@ func (d *Directory) recoverJournal() error {
 	j := d.journal
 	v := &journalRecovery{
 		sys: j.sys, data: d.path, state: d.stored.Journal, together: d.replayTogether, measure: d.spaceForReplay,
-		clear: func() error { return d.storeJournal(JournalState{}) },
+		clear: func() error { return d.storeJournal(format.JournalState{}) },
 	}
 	var err error
 	if v.state.ID == 0 {
@@ -136,13 +137,13 @@ func (d *Directory) replicaDirectories() (map[id.Replica]string, error) {
 	}
 	all := map[id.Replica]string{}
 	for r, p := range d.Held() { // any order: into a map
-		if p.Topic != catalogTopic {
+		if p.Topic != format.CatalogTopic {
 			all[r] = d.replica(p, r)
 		}
 	}
 	for _, name := range names {
-		p, r, ok := parseReplicaName(name)
-		if ok && p.Topic != catalogTopic && !d.Registered(r) && d.register.err() != nil {
+		p, r, ok := format.ParseReplicaName(name)
+		if ok && p.Topic != format.CatalogTopic && !d.Registered(r) && d.register.err() != nil {
 			all[r] = d.replica(p, r)
 		}
 	}

@@ -13,6 +13,7 @@ import (
 	"troupe/partitions"
 	"troupe/partitions/id"
 	"troupe/wal/internal/device"
+	"troupe/wal/internal/format"
 )
 
 // A replay writes the bytes of records to the positions in the segments where they were written
@@ -24,17 +25,17 @@ import (
 const replayBatchBytes = 16 << 20
 
 // readJournal reads the journal of a data directory.
-func readJournal(data string, state JournalState) (*JournalContents, error) {
+func readJournal(data string, state format.JournalState) (*format.JournalContents, error) {
 	files, err := readJournalFiles(data)
 	if err != nil {
 		return nil, err
 	}
-	return ParseJournal(state, files), nil
+	return format.ParseJournal(state, files), nil
 }
 
 // readJournalFiles returns nil for a missing file.
 func readJournalFiles(data string) (files [2][]byte, err error) {
-	for i, name := range journalNames {
+	for i, name := range format.JournalNames {
 		if files[i], err = os.ReadFile(filepath.Join(data, name)); err != nil && !errors.Is(err, os.ErrNotExist) {
 			return files, fmt.Errorf("cannot read the commit journal: %w", err)
 		}
@@ -46,16 +47,16 @@ func readJournalFiles(data string) (files [2][]byte, err error) {
 type redo struct {
 	replica   id.Replica
 	directory string
-	records   []JournalRecord // of one sequence
-	sequence  uint64          // no record of the replica has a higher one
+	records   []format.JournalRecord // of one sequence
+	sequence  uint64                 // no record of the replica has a higher one
 	measure   func() (partitions.Space, error)
 	err       error
 
 	slots *slots // set by writeEntries; nil if the hard state is damaged
-	next  Slot
+	next  format.Slot
 }
 
-func newRedo(r id.Replica, directory string, c *JournalContents, measure func() (partitions.Space, error)) *redo {
+func newRedo(r id.Replica, directory string, c *format.JournalContents, measure func() (partitions.Space, error)) *redo {
 	todo := &redo{replica: r, directory: directory, records: c.Records[r], measure: measure}
 	if len(todo.records) > 0 {
 		todo.sequence = todo.records[0].Sequence
@@ -67,8 +68,8 @@ func newRedo(r id.Replica, directory string, c *JournalContents, measure func() 
 // overwrites in part. After a reboot, waiting for each in turn would take most of the replay's time.
 func (r *redo) prefetch() {
 	first, last := r.records[0], r.records[len(r.records)-1]
-	segment := filepath.Join(r.directory, segmentName(first.Segment))
-	device.StartRead(device.FileRange{Path: filepath.Join(r.directory, hardStateName), At: 0, N: HardStateBytes})
+	segment := filepath.Join(r.directory, format.SegmentName(first.Segment))
+	device.StartRead(device.FileRange{Path: filepath.Join(r.directory, format.HardStateName), At: 0, N: format.HardStateBytes})
 	device.StartRead(device.FileRange{Path: segment, At: first.At, N: 1})
 	device.StartRead(device.FileRange{Path: segment, At: last.At + int64(len(last.Bytes)), N: 1})
 }
@@ -96,7 +97,7 @@ func (r *redo) writeEntries(sys system) error {
 	if err != nil && !errors.Is(err, os.ErrNotExist) {
 		return err
 	}
-	current, err := ParseSlots(b)
+	current, err := format.ParseSlots(b)
 	if errors.Is(err, partitions.ErrNewer) {
 		return err
 	}
@@ -112,8 +113,8 @@ func (r *redo) writeEntries(sys system) error {
 		r.next.HardState, r.next.Durable = r.records[n-1].HardState, r.records[n-1].Last
 	}
 	r.next.Sequence = max(current.Sequence, r.sequence) + 1
-	r.slots = slotsOf(sys, r.directory, current, NewestPlace(b))
-	return r.put(current, scratchPlace, true)
+	r.slots = slotsOf(sys, r.directory, current, format.NewestPlace(b))
+	return r.put(current, format.ScratchPlace, true)
 }
 
 func (r *redo) writeSlot() error {
@@ -127,10 +128,10 @@ func (r *redo) repeatSlot() error {
 	if r.slots == nil {
 		return nil
 	}
-	return r.put(r.next, scratchPlace, false)
+	return r.put(r.next, format.ScratchPlace, false)
 }
 
-func (r *redo) put(s Slot, place int, sync bool) error {
+func (r *redo) put(s format.Slot, place int, sync bool) error {
 	err := r.slots.write(s, place)
 	if err == nil && sync {
 		err = r.slots.sys.syncBytes(r.slots.file)
@@ -142,10 +143,10 @@ func (r *redo) put(s Slot, place int, sync bool) error {
 // starts with a sync of the log's own files. A segment that is gone was deleted by retention, or
 // is reported by the opening.
 func (r *redo) writeSegment(sys system, onlyExtend bool) error {
-	if !slices.ContainsFunc(r.records, func(r JournalRecord) bool { return len(r.Bytes) > 0 || r.At > 0 }) {
+	if !slices.ContainsFunc(r.records, func(r format.JournalRecord) bool { return len(r.Bytes) > 0 || r.At > 0 }) {
 		return nil
 	}
-	f, err := os.OpenFile(filepath.Join(r.directory, segmentName(r.records[0].Segment)), os.O_WRONLY, 0)
+	f, err := os.OpenFile(filepath.Join(r.directory, format.SegmentName(r.records[0].Segment)), os.O_WRONLY, 0)
 	if errors.Is(err, os.ErrNotExist) {
 		return nil
 	}
@@ -186,7 +187,7 @@ func (r *redo) checkSpace(allocated int64) error {
 	for _, record := range r.records {
 		end, bytes = max(end, record.At+int64(len(record.Bytes))), bytes+int64(len(record.Bytes))
 	}
-	growth := wholeBlocks(min(end-allocated, bytes))
+	growth := format.WholeBlocks(min(end-allocated, bytes))
 	if end <= allocated || growth == 0 {
 		return nil
 	}
@@ -230,7 +231,7 @@ func runTogether(sys system, batch []*redo, syncAll func() error) error {
 
 // markLost durably marks a replica's directory, so that its log opens with amnesia.
 func markLost(sys system, directory string) error {
-	err := writeNewFile(sys, filepath.Join(directory, journalLostName), nil)
+	err := writeNewFile(sys, filepath.Join(directory, format.JournalLostName), nil)
 	if errors.Is(err, os.ErrNotExist) {
 		return nil // it has amnesia already
 	}
@@ -242,11 +243,11 @@ func markLost(sys system, directory string) error {
 
 // journalLoss returns the damage of a replica whose directory has the given names, or nil.
 func journalLoss(names []string) *partitions.Damage {
-	if !slices.Contains(names, journalLostName) {
+	if !slices.Contains(names, format.JournalLostName) {
 		return nil
 	}
 	return &partitions.Damage{
-		Kind: partitions.DamageAmnesia, File: journalLostName,
+		Kind: partitions.DamageAmnesia, File: format.JournalLostName,
 		Reason: "the broker's commit journal was missing or corrupt after a crash, so the replica's last writes may be lost",
 	}
 }
@@ -288,7 +289,7 @@ func (j *journal) replayAbandoned() map[id.Replica]error {
 }
 
 // read reads the journal while it is in use. A damaged one stops accepting commits. admin is held.
-func (j *journal) read() (*JournalContents, error) {
+func (j *journal) read() (*format.JournalContents, error) {
 	j.setReading(true)
 	defer j.setReading(false)
 	j.writing.Lock()
@@ -298,11 +299,11 @@ func (j *journal) read() (*JournalContents, error) {
 		return nil, err
 	}
 	if w := j.writer; w != nil && c.Damage == nil {
-		generation, groups := w.next.generation, w.next.number
+		generation, groups := w.next.Generation, w.next.Number
 		if groups == 0 && generation > j.state.Generation {
-			generation, groups = generation-1, w.next.prior
+			generation, groups = generation-1, w.next.Prior
 		}
-		if c.generation < generation || c.generation == generation && c.groups < groups {
+		if format.EndsBefore(c, generation, groups) {
 			c.Damage = fmt.Errorf("commit journal: the last commits are corrupt: %w", partitions.ErrDamaged)
 		}
 	}

@@ -14,6 +14,7 @@ import (
 
 	"troupe/partitions"
 	"troupe/partitions/id"
+	"troupe/wal/internal/format"
 )
 
 // pageCache is a Steps that tracks which bytes of a data directory are durable. Names count as
@@ -30,7 +31,7 @@ type pageCache struct {
 func (c *pageCache) Do(s Step, do func() error) error {
 	if s.Kind == StepSyncTail || s.Kind == StepCloseTail {
 		firsts := segmentsIn(s.Path)
-		s.Path = filepath.Join(s.Path, segmentName(firsts[len(firsts)-1]))
+		s.Path = filepath.Join(s.Path, format.SegmentName(firsts[len(firsts)-1]))
 	}
 	sync := s.Kind == StepSync || s.Kind == StepSyncTail || s.Kind == StepCloseTail
 	if c.before != nil {
@@ -61,12 +62,12 @@ func (c *pageCache) Do(s Step, do func() error) error {
 	case s.Kind == StepAppend: // full segments were synced
 		after := segmentsIn(s.Path)
 		for _, first := range after[len(before)-1 : len(after)-1] {
-			path := filepath.Join(s.Path, segmentName(first))
+			path := filepath.Join(s.Path, format.SegmentName(first))
 			c.durable[path] = c.read(path)
 		}
 	case s.Kind == StepRename: // only of what is durable
 		for path := range c.files() {
-			if strings.HasPrefix(path, strings.TrimSuffix(s.Path, newSuffix)) || strings.Contains(path, "/"+basePrefix) {
+			if strings.HasPrefix(path, strings.TrimSuffix(s.Path, newSuffix)) || strings.Contains(path, "/"+format.BasePrefix) {
 				c.durable[path] = c.read(path)
 			}
 		}
@@ -102,8 +103,8 @@ func (c *pageCache) powerLoss(random *rand.Rand, percent int) map[string][]byte 
 	files, left := c.files(), map[string][]byte{}
 	for _, path := range slices.Sorted(maps.Keys(files)) {
 		current, b := files[path], slices.Clone(c.durable[path])
-		for at := 0; at < len(current); at += journalBlock {
-			if page := current[at:min(at+journalBlock, len(current))]; random.IntN(100) < percent {
+		for at := 0; at < len(current); at += format.JournalBlock {
+			if page := current[at:min(at+format.JournalBlock, len(current))]; random.IntN(100) < percent {
 				b = append(b, make([]byte, max(at+len(page)-len(b), 0))...)
 				copy(b[at:], page)
 			}
@@ -131,7 +132,7 @@ func rigReplica(i int) (id.Partition, id.Replica) {
 // layOutRig writes files into a new data directory, which is not opened yet.
 func layOutRig(t testing.TB, options Options, files map[string][]byte) *journalRig {
 	path := filepath.Join(fastDirectory(t), "data")
-	must(t, os.MkdirAll(filepath.Join(path, replicasName), 0o750))
+	must(t, os.MkdirAll(filepath.Join(path, format.ReplicasName), 0o750))
 	for name, b := range files {
 		must(t, os.MkdirAll(filepath.Dir(filepath.Join(path, name)), 0o750))
 		must(t, os.WriteFile(filepath.Join(path, name), b, 0o640))
@@ -238,13 +239,13 @@ func (r *journalRig) verify() {
 	}
 }
 
-func (r *journalRig) storedJournal() JournalState {
-	identity, err := ParseIdentity(r.cache.read(filepath.Join(r.path, identityName)))
+func (r *journalRig) storedJournal() format.JournalState {
+	identity, err := format.ParseIdentity(r.cache.read(filepath.Join(r.path, format.IdentityName)))
 	must(r.t, err)
 	return identity.Journal
 }
 
-func (r *journalRig) contents() *JournalContents {
+func (r *journalRig) contents() *format.JournalContents {
 	c, err := readJournal(r.path, r.storedJournal())
 	must(r.t, err)
 	return c

@@ -1,5 +1,7 @@
 package wal
 
+import "troupe/wal/internal/format"
+
 const (
 	// By default the journal takes up to 1/128 of the disk. While few logs use it, it also stays
 	// within these bounds.
@@ -21,12 +23,12 @@ const (
 // journalFileSizes returns the max size of a journal file with few logs, and with any number of them.
 func journalFileSizes(o *Options, diskBytes int64) (base, limit int64) {
 	if o.JournalBytes != 0 {
-		base = wholeBlocks(max(o.JournalBytes, minJournalBytes) / 2)
+		base = format.WholeBlocks(max(o.JournalBytes, minJournalBytes) / 2)
 		return base, base
 	}
 	share := diskBytes / journalDiskShare
-	base = wholeBlocks(min(max(share, minDefaultJournalBytes), maxDefaultJournalBytes) / 2)
-	return base, max(base, min(wholeBlocks(share/2), defaultJournalLogs*generationBytesPerLog))
+	base = format.WholeBlocks(min(max(share, minDefaultJournalBytes), maxDefaultJournalBytes) / 2)
+	return base, max(base, min(format.WholeBlocks(share/2), defaultJournalLogs*generationBytesPerLog))
 }
 
 // FitJournal limits the commit journal's growth beyond 128 MiB, so that a replay fits into the given
@@ -35,14 +37,14 @@ func (d *Directory) FitJournal(memoryBytes int64) {
 	j := d.journal
 	j.mu.Lock()
 	defer j.mu.Unlock()
-	j.maxFileBytes = max(j.fileBytes, min(j.maxFileBytes, wholeBlocks(memoryBytes/journalMemoryShare/2)))
+	j.maxFileBytes = max(j.fileBytes, min(j.maxFileBytes, format.WholeBlocks(memoryBytes/journalMemoryShare/2)))
 }
 
 // growGeneration raises the size of the current generation to what the members need, as far as the
 // free space stays ample. writing and mu are held.
 func (j *journal) growGeneration() {
 	if j.accepting {
-		wanted := min(int64(len(j.members))*generationBytesPerLog, j.maxFileBytes, wholeBlocks(j.free.Load()/8))
+		wanted := min(int64(len(j.members))*generationBytesPerLog, j.maxFileBytes, format.WholeBlocks(j.free.Load()/8))
 		j.writer.fileBytes = max(j.writer.fileBytes, wanted)
 		j.grownTo = max(j.writer.sizes[0], j.writer.sizes[1])
 	}

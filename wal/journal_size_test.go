@@ -5,6 +5,7 @@ import (
 	"testing"
 
 	"troupe/partitions/id"
+	"troupe/wal/internal/format"
 )
 
 func TestJournalSizeFollowsDiskAndMemory(t *testing.T) {
@@ -40,7 +41,7 @@ func TestJournalGrowsWithItsLogs(t *testing.T) {
 		j := r.directory.journal
 		j.maxFileBytes = c.limit
 		j.free.Store(c.free)
-		for i := range int(c.want/journalBlock) - 2 { // the first and the last block hold no commit
+		for i := range int(c.want/format.JournalBlock) - 2 { // the first and the last block hold no commit
 			r.commit(i%c.logs, 100)
 		}
 		if j.current != 1 || j.writer.sizes[1] != c.want {
@@ -67,7 +68,7 @@ func TestGrownJournalReturnsItsSpaceEarly(t *testing.T) {
 		r.commit(i%3, 100)
 	}
 	j.free.Store(8 * j.fileBytes)
-	if r.age(); hasAnyFile(r.path, journalNames[:]...) {
+	if r.age(); hasAnyFile(r.path, format.JournalNames[:]...) {
 		t.Error("the grown files are kept")
 	}
 	r.commit(0, 100)

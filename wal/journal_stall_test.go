@@ -3,6 +3,8 @@ package wal
 import (
 	"testing"
 	"time"
+
+	"troupe/wal/internal/format"
 )
 
 func TestFullJournalOfACongestedDeviceStalls(t *testing.T) {
@@ -14,7 +16,7 @@ func TestFullJournalOfACongestedDeviceStalls(t *testing.T) {
 		{"until the release", func(r *journalRig, release []func()) { r.jobs = release }, 0},
 		{"for a limited time", func(r *journalRig, _ []func()) { r.directory.TickJournal(maxStall) }, 2},
 		{"until the release fails", func(r *journalRig, release []func()) {
-			r.failing(identityName, StepWrite)
+			r.failing(format.IdentityName, StepWrite)
 			r.jobs = release
 		}, 2},
 	} {

@@ -12,6 +12,7 @@ import (
 
 	"troupe/partitions"
 	"troupe/partitions/id"
+	"troupe/wal/internal/format"
 )
 
 func (r *journalRig) wantSyncs(want map[string]int) {
@@ -46,7 +47,7 @@ func TestJournalSyncsOnceForAllLogs(t *testing.T) {
 			t.Errorf("log %d recovered %+v", i, got)
 		}
 	}
-	if after.storedJournal() != (JournalState{}) || hasAnyFile(after.path, journalNames[:]...) {
+	if after.storedJournal() != (format.JournalState{}) || hasAnyFile(after.path, format.JournalNames[:]...) {
 		t.Error("the journal is still there after its replay")
 	}
 }
@@ -65,7 +66,7 @@ func TestJournalIsBypassed(t *testing.T) {
 		"on a full disk": func(r *journalRig) int {
 			r.directory.journal.free.Store(minJournalBytes)
 			r.age()
-			if hasAnyFile(r.path, journalNames[:]...) {
+			if hasAnyFile(r.path, format.JournalNames[:]...) {
 				t.Error("the journal keeps its space on a full disk")
 			}
 			return 100
@@ -91,7 +92,7 @@ func TestJournalReusesItsSpace(t *testing.T) {
 	if stats := r.directory.JournalStats(); stats.Releases < 4 || stats.Commits != 40 {
 		t.Errorf("stats: %+v", stats)
 	}
-	for _, name := range journalNames {
+	for _, name := range format.JournalNames {
 		if size := len(r.cache.read(filepath.Join(r.path, name))); size > minJournalBytes/2 {
 			t.Errorf("%s has %d bytes", name, size)
 		}
@@ -127,16 +128,16 @@ func TestOrderlyStopLeavesNoJournal(t *testing.T) {
 	r := newJournalRig(t, 2, Options{})
 	r.commit(0, 100)
 	r.commit(1, 100)
-	identity := r.cache.read(filepath.Join(r.path, identityName))
-	if identity[8] != identityVersionJournal {
+	identity := r.cache.read(filepath.Join(r.path, format.IdentityName))
+	if identity[8] != 3 {
 		t.Errorf("identity has version %d, which older programs accept", identity[8])
 	}
 	must(t, r.logs[0].Close())
 	must(t, r.logs[1].Discard())
 	must(t, r.directory.Close())
-	identity = r.cache.read(filepath.Join(r.path, identityName))
-	if identity[8] != identityVersion ||
-		hasAnyFile(r.path, journalNames[:]...) {
+	identity = r.cache.read(filepath.Join(r.path, format.IdentityName))
+	if identity[8] != 1 ||
+		hasAnyFile(r.path, format.JournalNames[:]...) {
 		t.Errorf("identity has version %d, or the files remain", identity[8])
 	}
 	r.powerLoss().verify()
@@ -243,7 +244,7 @@ func TestReplayOfManyReplicasSharesSyncs(t *testing.T) {
 	r.runJobs()
 	r = r.powerLoss()
 	r.start()
-	if syncs := r.cache.syncs; syncs["segment"]+syncs[hardStateName] != 0 || syncs["syncfs"] != 3 {
+	if syncs := r.cache.syncs; syncs["segment"]+syncs[format.HardStateName] != 0 || syncs["syncfs"] != 3 {
 		t.Errorf("syncs: %v", syncs)
 	}
 	r.powerLoss().verify()
@@ -265,10 +266,10 @@ func TestBitFlipCostsOnlyItsGroup(t *testing.T) {
 		t.Fatal("the journal has only one generation")
 	}
 	for _, g := range groups {
-		file := files[slices.Index(journalNames[:], g.File)]
+		file := files[slices.Index(format.JournalNames[:], g.File)]
 		for bit := 8 * g.At; bit < 8*g.End; bit++ {
 			file[bit/8] ^= 1 << (bit % 8)
-			c := ParseJournal(state, files)
+			c := format.ParseJournal(state, files)
 			if got, want := len(c.Records[replica]), len(intact.Records[replica]); c.Damage != nil || got != want {
 				t.Fatalf("byte %d of %s: got %d of %d records, and %v", bit/8, g.File, got, want, c.Damage)
 			}
@@ -279,8 +280,8 @@ func TestBitFlipCostsOnlyItsGroup(t *testing.T) {
 
 func TestJournalDamage(t *testing.T) {
 	type files = map[string][]byte
-	flip := func(groups ...int) func(files, []JournalExtent) {
-		return func(f files, all []JournalExtent) {
+	flip := func(groups ...int) func(files, []format.JournalExtent) {
+		return func(f files, all []format.JournalExtent) {
 			for _, i := range groups {
 				f[all[i].File][all[i].End-1] ^= 1
 			}
@@ -288,7 +289,7 @@ func TestJournalDamage(t *testing.T) {
 	}
 	// Log 0 writes the groups 0 to 5, which fill the first file, and log 1 the groups 6 to 8.
 	for name, c := range map[string]struct {
-		corrupt func(files, []JournalExtent)
+		corrupt func(files, []format.JournalExtent)
 		damaged []int
 	}{
 		"a torn last group":              {flip(8), nil},
@@ -297,16 +298,16 @@ func TestJournalDamage(t *testing.T) {
 		"the first of a generation":      {flip(6), []int{1}},
 		"two groups":                     {flip(2, 3), []int{0, 1, 2}},
 		"two groups in two files":        {flip(5, 6), []int{0, 1, 2}},
-		"a file header alone":            {func(f files, _ []JournalExtent) { f["journal-0"][20] ^= 1 }, nil},
-		"a missing file":                 {func(f files, _ []JournalExtent) { delete(f, "journal-0") }, []int{0, 1, 2}},
-		"a zeroed file":                  {func(f files, _ []JournalExtent) { clear(f["journal-0"]) }, []int{0, 1, 2}},
+		"a file header alone":            {func(f files, _ []format.JournalExtent) { f["journal-0"][20] ^= 1 }, nil},
+		"a missing file":                 {func(f files, _ []format.JournalExtent) { delete(f, "journal-0") }, []int{0, 1, 2}},
+		"a zeroed file":                  {func(f files, _ []format.JournalExtent) { clear(f["journal-0"]) }, []int{0, 1, 2}},
 		"a truncated file": {
-			func(f files, all []JournalExtent) { f["journal-0"] = f["journal-0"][:all[8].At] }, []int{0, 1, 2},
+			func(f files, all []format.JournalExtent) { f["journal-0"] = f["journal-0"][:all[8].At] }, []int{0, 1, 2},
 		},
 	} {
 		t.Run(name, func(t *testing.T) {
 			r := newJournalRig(t, 3, Options{})
-			catalog := id.Partition{Topic: catalogTopic}
+			catalog := id.Partition{Topic: format.CatalogTopic}
 			must(t, r.directory.Create(catalog, 1, newInitial(), partitions.HardState{Term: 1, Commit: 1}))
 			r.directory.journal.flusher.busy = true
 			for i := range 9 {
@@ -338,7 +339,7 @@ func TestJournalDamage(t *testing.T) {
 }
 
 func TestJournalWithAnIdentityFromABackup(t *testing.T) {
-	crash := func(t *testing.T, commits int, journal func(JournalState) JournalState) *journalRig {
+	crash := func(t *testing.T, commits int, journal func(format.JournalState) format.JournalState) *journalRig {
 		r := newJournalRig(t, 2, Options{})
 		for i := range commits {
 			r.commit(i%2, 100)
@@ -346,15 +347,15 @@ func TestJournalWithAnIdentityFromABackup(t *testing.T) {
 		identity := r.directory.stored
 		identity.Journal = journal(identity.Journal)
 		left := r.cache.powerLoss(rand.New(rand.NewPCG(0, 0)), 0)
-		left[identityName] = identity.AppendTo(nil)
+		left[format.IdentityName] = identity.AppendTo(nil)
 		after := layOutRig(t, r.options, left)
 		after.stories = r.stories
 		return after
 	}
 	for _, commits := range []int{3, 8, 21} {
-		crash(t, commits, func(JournalState) JournalState { return JournalState{} }).verify()
+		crash(t, commits, func(format.JournalState) format.JournalState { return format.JournalState{} }).verify()
 	}
-	r := crash(t, 21, func(s JournalState) JournalState { return JournalState{ID: s.ID, Generation: 1} })
+	r := crash(t, 21, func(s format.JournalState) format.JournalState { return format.JournalState{ID: s.ID, Generation: 1} })
 	r.start()
 	wantErr(t, r.directory.JournalDamage(), partitions.ErrDamaged)
 }
@@ -362,15 +363,15 @@ func TestJournalWithAnIdentityFromABackup(t *testing.T) {
 func TestObsoleteJournalFilesAreRemoved(t *testing.T) {
 	r := newJournalRig(t, 1, Options{})
 	r.commit(0, 100)
-	stale := r.cache.read(filepath.Join(r.path, journalNames[1]))
+	stale := r.cache.read(filepath.Join(r.path, format.JournalNames[1]))
 	must(t, r.logs[0].Close())
 	must(t, r.directory.Close())
 	left := r.cache.powerLoss(rand.New(rand.NewPCG(0, 0)), 0)
-	left[journalNames[1]] = stale // without the other file, a replay would report damage
+	left[format.JournalNames[1]] = stale // without the other file, a replay would report damage
 	after := layOutRig(t, r.options, left)
 	after.stories = r.stories
 	after.verify()
-	if hasAnyFile(after.path, journalNames[:]...) {
+	if hasAnyFile(after.path, format.JournalNames[:]...) {
 		t.Error("the files remain")
 	}
 }
@@ -422,28 +423,29 @@ func TestJournalWithGoroutines(t *testing.T) {
 	}
 }
 
-func goldenJournal(t testing.TB) (state JournalState, files [2][]byte) {
+func goldenJournal(t testing.TB) (state format.JournalState, files [2][]byte) {
+	hard := partitions.HardState{Term: 0x2122232425262728, Vote: 0x3132333435363738, Commit: 0x4142434445464748}
 	path := t.TempDir()
 	w, err := createJournal(disk{}, path, 0x0102030405060708, minJournalBytes/2)
 	must(t, err)
 	defer w.close()
-	record := JournalRecord{Replica: 7, Sequence: 8, HardState: goldenSlot.HardState, Last: 9, Segment: 2, At: 0x1234}
+	record := format.JournalRecord{Replica: 7, Sequence: 8, HardState: hard, Last: 9, Segment: 2, At: 0x1234}
 	for range 2 {
-		b := record.appendHeader(growAligned(nil, journalBlock)[:groupHeaderBytes], 5)
-		must(t, w.write(&journalGroup{bytes: append(b, "bytes"...), commits: []journalCommit{{at: groupHeaderBytes}}}))
+		b := format.AppendRecordHeader(growAligned(nil, format.JournalBlock)[:format.GroupHeaderBytes], &record, 5)
+		must(t, w.write(&journalGroup{bytes: append(b, "bytes"...), commits: []journalCommit{{at: format.GroupHeaderBytes}}}))
 	}
-	for i, name := range journalNames {
+	for i, name := range format.JournalNames {
 		files[i], err = os.ReadFile(filepath.Join(path, name))
 		must(t, err)
 	}
-	return JournalState{ID: 0x0102030405060708, Generation: 1}, files
+	return format.JournalState{ID: 0x0102030405060708, Generation: 1}, files
 }
 
 func TestJournalGolden(t *testing.T) {
 	state, files := goldenJournal(t)
-	second := ParseJournal(state, files).Groups[1]
-	golden(t, "journal", slices.Concat(files[1][:groupHeaderBytes], files[1][second.At:second.End]))
-	identity := goldenIdentity
+	second := format.ParseJournal(state, files).Groups[1]
+	golden(t, "journal", slices.Concat(files[1][:format.GroupHeaderBytes], files[1][second.At:second.End]))
+	identity := format.Identity{Node: 0x0102030405060708, Cluster: 0x1112131415161718, Incarnation: 0x2122232425262728}
 	identity.Journal = state
 	golden(t, "identity-journal", identity.AppendTo(nil))
 }
@@ -451,14 +453,14 @@ func TestJournalGolden(t *testing.T) {
 // FuzzJournalGroup replaces the body of a group and gives it a valid checksum.
 func FuzzJournalGroup(f *testing.F) {
 	state, files := goldenJournal(f)
-	f.Add(files[1][2*journalBlock+groupHeaderBytes:][:2*recordHeaderBytes+5], uint32(1), uint32(1))
+	f.Add(files[1][2*format.JournalBlock+format.GroupHeaderBytes:][:2*format.RecordHeaderBytes+5], uint32(1), uint32(1))
 	f.Fuzz(func(t *testing.T, body []byte, number, count uint32) {
 		file := slices.Clone(files[1])
-		group := file[2*journalBlock:]
-		group = group[:groupHeaderBytes+copy(group[groupHeaderBytes:], body)]
-		groupHeader{id: state.ID, generation: 1, block: 2, number: number, count: count}.seal(group)
-		c := ParseJournal(state, [2][]byte{files[0], file})
-		if len(c.Groups) == 0 || c.Groups[0].At != journalBlock {
+		group := file[2*format.JournalBlock:]
+		group = group[:format.GroupHeaderBytes+copy(group[format.GroupHeaderBytes:], body)]
+		format.GroupHeader{ID: state.ID, Generation: 1, Block: 2, Number: number, Count: count}.Seal(group)
+		c := format.ParseJournal(state, [2][]byte{files[0], file})
+		if len(c.Groups) == 0 || c.Groups[0].At != format.JournalBlock {
 			t.Errorf("the first group was lost: %+v", c.Groups)
 		}
 	})
@@ -494,7 +496,7 @@ func TestReplayWithoutHardStateRestoresEntries(t *testing.T) {
 	r := newJournalRig(t, 1, Options{})
 	r.commit(0, 100)
 	r = r.powerLoss()
-	must(t, os.Remove(filepath.Join(r.path, replicasName, replicaName(rigReplica(0)), hardStateName)))
+	must(t, os.Remove(filepath.Join(r.path, format.ReplicasName, format.ReplicaName(rigReplica(0)), format.HardStateName)))
 	r.start()
 	if got := r.open(0).Recovered(); got.Damage == nil || got.Last != r.stories[0].next-1 || r.storedJournal().ID != 0 {
 		t.Errorf("recovered %+v, journal %+v", got, r.storedJournal())

@@ -1,10 +1,11 @@
 package wal
 
 import (
-	"encoding/binary"
 	"os"
 	"path/filepath"
 	"slices"
+
+	"troupe/wal/internal/format"
 )
 
 // unnamedJournal returns the state of journal files that the identity file does not name, if some
@@ -12,49 +13,40 @@ import (
 //
 // A crash while the journal is created or removed leaves such files with obsolete records only.
 // They are needed if an operator has restored the identity file from a backup after a crash.
-func unnamedJournal(data string) (JournalState, error) {
-	if !hasAnyFile(data, journalNames[:]...) {
-		return JournalState{}, nil
+func unnamedJournal(data string) (format.JournalState, error) {
+	if !hasAnyFile(data, format.JournalNames[:]...) {
+		return format.JournalState{}, nil
 	}
 	files, err := readJournalFiles(data)
 	if err != nil {
-		return JournalState{}, err
+		return format.JournalState{}, err
 	}
-	var state JournalState
+	var state format.JournalState
 	for _, file := range files {
-		if g := firstGroup(file); g.valid && (state.ID == 0 || g.generation < state.Generation) {
-			state = JournalState{ID: g.id, Generation: g.generation}
+		if g := format.FirstGroup(file); g.Valid && (state.ID == 0 || g.Generation < state.Generation) {
+			state = format.JournalState{ID: g.ID, Generation: g.Generation}
 		}
 	}
 	if state.ID == 0 {
-		return JournalState{}, nil
+		return format.JournalState{}, nil
 	}
-	replicas := filepath.Join(data, replicasName)
+	replicas := filepath.Join(data, format.ReplicasName)
 	names, err := namesIn(replicas)
 	if err != nil {
-		return JournalState{}, err
+		return format.JournalState{}, err
 	}
-	records := ParseJournal(state, files).Records
+	records := format.ParseJournal(state, files).Records
 	needed := slices.ContainsFunc(names, func(name string) bool {
-		_, r, ok := parseReplicaName(name)
+		_, r, ok := format.ParseReplicaName(name)
 		if !ok || len(records[r]) == 0 {
 			return false
 		}
-		b, _ := os.ReadFile(filepath.Join(replicas, name, hardStateName)) // without it the log is damaged anyway
-		slot, err := ParseSlots(b)
+		b, _ := os.ReadFile(filepath.Join(replicas, name, format.HardStateName)) // without it the log is damaged anyway
+		slot, err := format.ParseSlots(b)
 		return err == nil && slot.Replica == r && records[r][0].Sequence >= slot.Sequence
 	})
 	if !needed {
-		return JournalState{}, nil
+		return format.JournalState{}, nil
 	}
 	return state, nil
-}
-
-// firstGroup returns the first group of the generation that a file holds, whichever that is.
-func firstGroup(file []byte) parsedGroup {
-	if len(file) < 2*journalBlock {
-		return parsedGroup{}
-	}
-	header := file[journalBlock:]
-	return parseGroup(file, journalBlock, binary.LittleEndian.Uint64(header[16:]), binary.LittleEndian.Uint64(header[24:]))
 }

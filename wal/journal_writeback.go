@@ -4,6 +4,7 @@ import (
 	"sync"
 
 	"troupe/wal/internal/device"
+	"troupe/wal/internal/format"
 )
 
 const (
@@ -100,7 +101,7 @@ func (l *Log) startWriteback() {
 		return
 	}
 	r := l.dirtyRange()
-	r.N -= (r.At + r.N) % min(journalBlock, enough)
+	r.N -= (r.At + r.N) % min(format.JournalBlock, enough)
 	if l.journal.queueWriteback(logRange{l, r}) {
 		l.segments[len(l.segments)-1].clean += r.N
 	}

@@ -7,6 +7,8 @@ import (
 	"unsafe"
 
 	"golang.org/x/sys/unix"
+
+	"troupe/wal/internal/format"
 )
 
 // A journal file is filled with zeros before groups are written there, so that their fdatasync has
@@ -17,11 +19,11 @@ const (
 )
 
 // zeroBytes is never written to, so it occupies no memory.
-var zeroBytes [maxJournalGrowth + journalBlock]byte
+var zeroBytes [maxJournalGrowth + format.JournalBlock]byte
 
 // aligned returns the part of b that starts at a block boundary in memory, as direct I/O requires.
 func aligned(b []byte) []byte {
-	return b[-uintptr(unsafe.Pointer(unsafe.SliceData(b)))&(journalBlock-1):]
+	return b[-uintptr(unsafe.Pointer(unsafe.SliceData(b)))&(format.JournalBlock-1):]
 }
 
 // growAligned returns b, or an aligned copy of it, with capacity for n more bytes.
@@ -29,7 +31,7 @@ func growAligned(b []byte, n int) []byte {
 	if len(b)+n <= cap(b) {
 		return b
 	}
-	return append(aligned(make([]byte, 2*(len(b)+n)+journalBlock))[:0], b...)
+	return append(aligned(make([]byte, 2*(len(b)+n)+format.JournalBlock))[:0], b...)
 }
 
 // journalWriter writes groups to the two files of a journal. After an error it must not be used.
@@ -38,18 +40,18 @@ type journalWriter struct {
 	direct    bool  // writes may bypass the page cache
 	fileBytes int64 // how much of its file the current generation may use
 	files     [2]*os.File
-	sizes     [2]int64    // durable; at least one block more than any group reaches
-	next      groupHeader // of the next group
-	repeated  []byte      // the record headers of the previous group
+	sizes     [2]int64           // durable; at least one block more than any group reaches
+	next      format.GroupHeader // of the next group
+	repeated  []byte             // the record headers of the previous group
 }
 
 // createJournal durably creates the files of an empty journal at generation 1.
 func createJournal(sys system, data string, journal uint64, fileBytes int64) (*journalWriter, error) {
-	w := &journalWriter{sys: sys, fileBytes: fileBytes, next: groupHeader{id: journal, generation: 1, block: 1}}
+	w := &journalWriter{sys: sys, fileBytes: fileBytes, next: format.GroupHeader{ID: journal, Generation: 1, Block: 1}}
 	w.direct = sys == (disk{})
-	for i, name := range journalNames {
-		b := growAligned(nil, 2*journalBlock)[:2*journalBlock]
-		groupHeader{id: journal, number: uint32(i)}.seal(b[:groupHeaderBytes])
+	for i, name := range format.JournalNames {
+		b := growAligned(nil, 2*format.JournalBlock)[:2*format.JournalBlock]
+		format.GroupHeader{ID: journal, Number: uint32(i)}.Seal(b[:format.GroupHeaderBytes])
 		f, err := createJournalFile(sys, filepath.Join(data, name), b)
 		if err != nil {
 			w.close()
@@ -93,28 +95,28 @@ func createJournalFile(sys system, path string, b []byte) (*os.File, error) {
 
 // end returns where a group with n bytes of header and records would end.
 func (w *journalWriter) end(n int) int64 {
-	return int64(w.next.block)*journalBlock + wholeBlocks(int64(n+len(w.repeated)))
+	return int64(w.next.Block)*format.JournalBlock + format.WholeBlocks(int64(n+len(w.repeated)))
 }
 
 // fits reports whether the current generation has space for a group.
 func (w *journalWriter) fits(g *journalGroup) bool {
-	return w.end(len(g.bytes))+journalBlock <= w.fileBytes
+	return w.end(len(g.bytes))+format.JournalBlock <= w.fileBytes
 }
 
 // rotate starts the next generation. The one before the current one must have been released.
 func (w *journalWriter) rotate() {
-	w.next = groupHeader{id: w.next.id, generation: w.next.generation + 1, block: 1, prior: w.next.number}
+	w.next = format.GroupHeader{ID: w.next.ID, Generation: w.next.Generation + 1, Block: 1, Prior: w.next.Number}
 }
 
 // write makes a group durable. The group must fit.
 func (w *journalWriter) write(g *journalGroup) error {
-	file, at, end := w.next.generation%2, int64(w.next.block)*journalBlock, w.end(len(g.bytes))
-	if err := w.grow(file, end+journalBlock); err != nil {
+	file, at, end := w.next.Generation%2, int64(w.next.Block)*format.JournalBlock, w.end(len(g.bytes))
+	if err := w.grow(file, end+format.JournalBlock); err != nil {
 		return err
 	}
-	g.bytes = append(growAligned(g.bytes, len(w.repeated)+journalBlock), w.repeated...)
-	w.next.count = uint32(len(w.repeated) / recordHeaderBytes)
-	w.next.seal(g.bytes)
+	g.bytes = append(growAligned(g.bytes, len(w.repeated)+format.JournalBlock), w.repeated...)
+	w.next.Count = uint32(len(w.repeated) / format.RecordHeaderBytes)
+	w.next.Seal(g.bytes)
 	padded := g.bytes[:end-at]
 	clear(padded[len(g.bytes):])
 	if err := w.sys.writeAt(w.files[file], padded, at); err != nil {
@@ -123,10 +125,10 @@ func (w *journalWriter) write(g *journalGroup) error {
 	if err := w.sys.syncBytes(w.files[file]); err != nil {
 		return err
 	}
-	w.next.block, w.next.number = uint32(end/journalBlock), w.next.number+1
+	w.next.Block, w.next.Number = uint32(end/format.JournalBlock), w.next.Number+1
 	w.repeated = w.repeated[:0]
 	for i := range g.commits {
-		w.repeated = append(w.repeated, g.bytes[g.commits[i].at:][:recordHeaderBytes]...)
+		w.repeated = append(w.repeated, g.bytes[g.commits[i].at:][:format.RecordHeaderBytes]...)
 	}
 	return nil
 }

@@ -7,6 +7,8 @@ import (
 	"path/filepath"
 
 	"golang.org/x/sys/unix"
+
+	"troupe/wal/internal/format"
 )
 
 // lockDirectory takes an exclusive lock and writes holder into the lock file. The operating system
@@ -28,7 +30,7 @@ const heldByReader = " (`troupe log verify` or `troupe log dump`)"
 
 // takeLock is lockDirectory without the advice in ErrLocked. held describes the current holder.
 func takeLock(path, holder string) (lock *os.File, held string, err error) {
-	name := filepath.Join(path, lockName)
+	name := filepath.Join(path, format.LockName)
 	f, err := os.OpenFile(name, os.O_CREATE|os.O_RDWR, 0o640)
 	if err != nil {
 		return nil, "", err
@@ -56,7 +58,7 @@ func takeLock(path, holder string) (lock *os.File, held string, err error) {
 // takeSharedLock excludes brokers and repairs without writing anything. It returns a nil lock if
 // there is no lock file: a process that had the directory open would have created one.
 func takeSharedLock(path string) (lock *os.File, held string, err error) {
-	f, err := os.Open(filepath.Join(path, lockName))
+	f, err := os.Open(filepath.Join(path, format.LockName))
 	if errors.Is(err, os.ErrNotExist) {
 		return nil, "", nil
 	}

@@ -10,11 +10,12 @@ import (
 	"sync"
 	"sync/atomic"
 
+	tidwall "github.com/tidwall/wal"
+
 	"troupe/partitions"
 	"troupe/partitions/id"
-
-	tidwall "github.com/tidwall/wal"
 	"troupe/wal/internal/device"
+	"troupe/wal/internal/format"
 )
 
 // Log is one replica's log in a directory of its own. It implements partitions.Log.
@@ -64,9 +65,9 @@ type Log struct {
 	catchingUp, caughtUp bool
 	// needsDirSync is set if a segment file was created since the last fsync of the directory.
 	needsDirSync bool
-	phase        Phase
-	terms        KnownTerms     // Highest is not maintained
-	repairing    *SegmentRepair // of the segment that is being filled; nil when there is none
+	phase        format.Phase
+	terms        format.KnownTerms     // Highest is not maintained
+	repairing    *format.SegmentRepair // of the segment that is being filled; nil when there is none
 
 	// fileLock is held for reading while files are read, and for writing while segments are cut away or the log is closed.
 	fileLock sync.RWMutex
@@ -116,7 +117,7 @@ type place struct {
 	index id.Index
 	term  id.Term
 	size  int64
-	span  span
+	span  format.Span
 	batch bool // also set for a gap
 	queue bool
 }
@@ -180,7 +181,7 @@ func (l *Log) append(writes []partitions.Write) error {
 			if e.Index != next {
 				panic(&partitions.InvariantError{Invariant: "entries must be appended without gaps", Got: e.Index, Want: next})
 			}
-			if l.phase == PhaseEmpty {
+			if l.phase == format.PhaseEmpty {
 				panic(&partitions.InvariantError{Invariant: "an empty log must begin with a snapshot", Got: e.Index, Want: 0})
 			}
 			if err := l.limitSpan(b, &w, e); err != nil {
@@ -188,7 +189,7 @@ func (l *Log) append(writes []partitions.Write) error {
 			}
 			next++
 			b.places = append(b.places, l.encode(&b.batch, e))
-			b.bytes += FrameOverhead + len(e.Payload)
+			b.bytes += format.FrameOverhead + len(e.Payload)
 			if b.bytes >= flushBytes || b.bytes >= device.BulkBytes && l.isPaced() {
 				if err := l.flush(b); err != nil {
 					return err
@@ -226,10 +227,10 @@ func (l *Log) poisoned(what string, err error) error {
 
 // encode adds the frame of an entry to b.
 func (l *Log) encode(b *tidwall.Batch, e *partitions.Entry) place {
-	frame := AppendFrame(nextEntryBuffer(b, FrameOverhead+len(e.Payload)), l.owner, *e, l.durable)
+	frame := format.AppendFrame(nextEntryBuffer(b, format.FrameOverhead+len(e.Payload)), l.owner, *e, l.durable)
 	b.Write(uint64(e.Index), frame)
-	p := place{index: e.Index, term: e.Term, size: entryBytes(len(frame)), queue: e.Type == partitions.EntryQueue}
-	p.span, p.batch = spanOf(e)
+	p := place{index: e.Index, term: e.Term, size: format.EntryBytes(len(frame)), queue: e.Type == partitions.EntryQueue}
+	p.span, p.batch = format.SpanOf(e)
 	return p
 }
 
@@ -323,7 +324,7 @@ func (l *Log) sync() error {
 	switch {
 	case l.voteChanged():
 		err = l.slots.writeSynced(s)
-	case !l.slots.latest.same(s):
+	case !format.SameState(l.slots.latest, s):
 		rests := l.resting()
 		err = l.slots.writeScratch(s)
 		if rests { // a write that may be lost does not justify keeping the file open
@@ -340,8 +341,8 @@ func (l *Log) sync() error {
 }
 
 // slot returns the log's current state as a Slot.
-func (l *Log) slot() Slot {
-	return Slot{Replica: l.owner, HardState: l.state, Durable: l.durable, Phase: l.phase}
+func (l *Log) slot() format.Slot {
+	return format.Slot{Replica: l.owner, HardState: l.state, Durable: l.durable, Phase: l.phase}
 }
 
 // syncSegments makes the entries and the names of their files durable. tidwall has fsynced each
@@ -364,7 +365,7 @@ func (l *Log) syncSegments() error {
 		if info.Size() != s.size {
 			return fmt.Errorf("segment %s has %d bytes, expected %d: the tidwall/wal library started a new segment "+
 				"at an unexpected size",
-				segmentName(s.first), info.Size(), s.size)
+				format.SegmentName(s.first), info.Size(), s.size)
 		}
 		for i := len(l.segments) - 1; i >= 0 && l.segments[i].first > l.durable; i-- {
 			if err := keepOwner(l.path(l.segments[i])); err != nil { // tidwall created it
@@ -382,7 +383,7 @@ func (l *Log) syncSegments() error {
 	return nil
 }
 
-func (l *Log) path(s *segment) string { return filepath.Join(l.directory, segmentName(s.first)) }
+func (l *Log) path(s *segment) string { return filepath.Join(l.directory, format.SegmentName(s.first)) }
 
 // SaveCheckpoint implements partitions.Log.
 func (l *Log) SaveCheckpoint(c *partitions.Checkpoint) error {
@@ -422,7 +423,7 @@ func (l *Log) Size() partitions.LogSize {
 	size := l.compacted.size()
 	l.mu.Lock()
 	defer l.mu.Unlock()
-	size.Bytes += HardStateBytes + l.checkpoints.bytes.Load()
+	size.Bytes += format.HardStateBytes + l.checkpoints.bytes.Load()
 	size.Segments += len(l.segments)
 	size.Bytes += l.bytesFrom(0) + l.index.fileBytes.Load() + l.termsFile.bytes.Load()
 	return size
@@ -438,7 +439,7 @@ func (l *Log) Close() error {
 	var err error
 	if l.writable() == nil {
 		err = l.sync()
-		if s := l.slot(); err == nil && !l.slots.synced.same(s) {
+		if s := l.slot(); err == nil && !format.SameState(l.slots.synced, s) {
 			if err = l.slots.writeSynced(s); err != nil {
 				err = l.poisoned("close", err)
 			}

@@ -123,7 +123,7 @@ func makeBatch(base id.Offset, n int, newest id.Timestamp, size int) []byte {
 	for i := batch.HeaderSize; i < len(b); i++ {
 		b[i] = byte(int(base) + i)
 	}
-	be.PutUint32(b[17:], crc32.Checksum(b[21:], castagnoli))
+	be.PutUint32(b[17:], crc32.Checksum(b[21:], crc32.MakeTable(crc32.Castagnoli)))
 	return b
 }
 

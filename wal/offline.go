@@ -10,6 +10,7 @@ import (
 
 	"troupe/partitions"
 	"troupe/partitions/id"
+	"troupe/wal/internal/format"
 )
 
 // ErrNoData means that a path is neither a data directory nor a replica's directory.
@@ -23,9 +24,9 @@ type Offline struct {
 	Data string
 	// Identity and Register are the data directory's; their errors unwrap to partitions.ErrDamaged, partitions.ErrNewer or
 	// os.ErrNotExist.
-	Identity    Identity
+	Identity    format.Identity
 	IdentityErr error
-	Register    []Registration
+	Register    []format.Registration
 	RegisterErr error
 	// Replicas are those under the opened path, ordered by partition and replica. All are those of
 	// the whole data directory.
@@ -35,7 +36,7 @@ type Offline struct {
 	readOnly bool
 	sys      system
 	// journal is nil if there is none, or once it was replayed into all logs.
-	journal *JournalContents
+	journal *format.JournalContents
 	// unreplayed is nil until the journal was replayed, and then has the logs for which that failed.
 	unreplayed []*redo
 }
@@ -51,7 +52,7 @@ type Stored struct {
 }
 
 // String returns the standard name of the replica's directory.
-func (s Stored) String() string { return replicaName(s.Partition, s.Replica) }
+func (s Stored) String() string { return format.ReplicaName(s.Partition, s.Replica) }
 
 // OpenOffline locks path and lists its replicas. path is a data directory, or a replica's directory
 // inside or outside one. It returns ErrLocked while a broker is running on it, and ErrNoData if it
@@ -71,19 +72,19 @@ func openOffline(path, holder string, readOnly bool) (*Offline, error) {
 		return nil, err
 	}
 	o := &Offline{sys: disk{}, readOnly: readOnly}
-	alone := !hasAnyFile(path, identityName, registerName, replicasName)
+	alone := !hasAnyFile(path, format.IdentityName, format.RegisterName, format.ReplicasName)
 	data := path
 	if alone {
 		data = filepath.Dir(filepath.Dir(path))
-		if !hasAnyFile(path, hardStateName) && len(segmentsIn(path)) == 0 {
+		if !hasAnyFile(path, format.HardStateName) && len(segmentsIn(path)) == 0 {
 			return nil, fmt.Errorf("%s: %w: expected a data directory (with the files %s and %s) or a replica "+
 				"directory (with the file %s)",
-				path, ErrNoData, identityName, registerName, hardStateName)
+				path, ErrNoData, format.IdentityName, format.RegisterName, format.HardStateName)
 		}
 	}
 	// No broker uses the files in aside/, and neither the register nor the journal describes them.
-	aside := readOnly && filepath.Base(filepath.Dir(path)) == asideName
-	if hasAnyFile(data, identityName, registerName) && !aside || !alone {
+	aside := readOnly && filepath.Base(filepath.Dir(path)) == format.AsideName
+	if hasAnyFile(data, format.IdentityName, format.RegisterName) && !aside || !alone {
 		if err := o.claim(data, holder); err != nil {
 			return nil, err
 		}
@@ -114,7 +115,7 @@ func segmentsIn(directory string) []id.Index {
 	if err != nil {
 		return nil
 	}
-	return segmentNames(names)
+	return format.SegmentNames(names)
 }
 
 // namesIn lists a directory, omitting unfinished files.
@@ -147,21 +148,21 @@ func (o *Offline) claim(data, holder string) error {
 		return err
 	}
 	o.Data, o.lock = data, lock
-	b, err := os.ReadFile(filepath.Join(data, identityName))
+	b, err := os.ReadFile(filepath.Join(data, format.IdentityName))
 	if err == nil {
-		o.Identity, err = ParseIdentity(b)
+		o.Identity, err = format.ParseIdentity(b)
 	}
 	o.IdentityErr = err
-	b, err = os.ReadFile(filepath.Join(data, registerName))
+	b, err = os.ReadFile(filepath.Join(data, format.RegisterName))
 	if err == nil {
-		o.Register, err = ParseRegister(b)
+		o.Register, err = format.ParseRegister(b)
 	}
 	o.RegisterErr = err
 	return nil
 }
 
 // registered returns the register's last record for r. ok is false if there is none.
-func (o *Offline) registered(r id.Replica) (last Registration, ok bool) {
+func (o *Offline) registered(r id.Replica) (last format.Registration, ok bool) {
 	for _, record := range o.Register {
 		if record.Replica == r {
 			last, ok = record, true
@@ -172,20 +173,20 @@ func (o *Offline) registered(r id.Replica) (last Registration, ok bool) {
 
 // list finds all replicas: the registered ones, and directories that are not in the register.
 func (o *Offline) list() error {
-	names, err := namesIn(filepath.Join(o.Data, replicasName))
+	names, err := namesIn(filepath.Join(o.Data, format.ReplicasName))
 	if err != nil && !errors.Is(err, os.ErrNotExist) {
 		return err
 	}
 	for _, name := range names {
-		if p, r, ok := parseReplicaName(name); ok {
-			o.store(Stored{Path: filepath.Join(o.Data, replicasName, name), Partition: p, Replica: r})
+		if p, r, ok := format.ParseReplicaName(name); ok {
+			o.store(Stored{Path: filepath.Join(o.Data, format.ReplicasName, name), Partition: p, Replica: r})
 		}
 	}
 	for _, record := range o.Register {
-		name := replicaName(record.Partition, record.Replica)
+		name := format.ReplicaName(record.Partition, record.Replica)
 		if last, _ := o.registered(record.Replica); last == record && !record.Removed && !slices.Contains(names, name) {
 			o.store(Stored{
-				Path: filepath.Join(o.Data, replicasName, name), Partition: record.Partition, Replica: record.Replica, Missing: true,
+				Path: filepath.Join(o.Data, format.ReplicasName, name), Partition: record.Partition, Replica: record.Replica, Missing: true,
 			})
 		}
 	}
@@ -212,15 +213,15 @@ func (o *Offline) store(s Stored) {
 func (o *Offline) listOne(path string) error {
 	s := Stored{Path: path}
 	var ok bool
-	if s.Partition, s.Replica, ok = parseReplicaName(filepath.Base(path)); !ok {
-		b, err := os.ReadFile(filepath.Join(path, hardStateName))
+	if s.Partition, s.Replica, ok = format.ParseReplicaName(filepath.Base(path)); !ok {
+		b, err := os.ReadFile(filepath.Join(path, format.HardStateName))
 		if err != nil {
 			return err
 		}
-		slot, err := ParseSlots(b)
+		slot, err := format.ParseSlots(b)
 		if err != nil {
 			return fmt.Errorf("%s: cannot identify the replica from the directory name or its %s file: %w",
-				path, hardStateName, err)
+				path, format.HardStateName, err)
 		}
 		s.Replica = slot.Replica
 	}
@@ -248,9 +249,9 @@ func (o *Offline) Problem() error {
 	case o.Data == "":
 		return nil
 	case o.IdentityErr != nil:
-		return fmt.Errorf("%s: %w", identityName, missing(o.IdentityErr))
+		return fmt.Errorf("%s: %w", format.IdentityName, missing(o.IdentityErr))
 	case o.RegisterErr != nil:
-		return fmt.Errorf("%s: %w", registerName, missing(o.RegisterErr))
+		return fmt.Errorf("%s: %w", format.RegisterName, missing(o.RegisterErr))
 	}
 	return nil
 }

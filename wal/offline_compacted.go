@@ -14,6 +14,7 @@ import (
 	"troupe/partitions/batch"
 	"troupe/partitions/compaction"
 	"troupe/partitions/id"
+	"troupe/wal/internal/format"
 )
 
 // CompactedFound describes the compacted segments of a replica that was inspected offline.
@@ -75,7 +76,7 @@ func (i *Inspection) inspectCompacted(names []string) error {
 	files := slices.DeleteFunc(slices.Clone(names), func(name string) bool {
 		return !strings.HasPrefix(name, compaction.SegmentPrefix)
 	})
-	if required == 0 && len(files) == 0 && !slices.Contains(names, manifestName) {
+	if required == 0 && len(files) == 0 && !slices.Contains(names, format.ManifestName) {
 		return nil
 	}
 	c := &CompactedFound{RequiredEnd: required}
@@ -120,11 +121,11 @@ func (i *Inspection) requiredEnd(names []string) (id.Offset, error) {
 	if i.newest == nil {
 		return 0, nil
 	}
-	if i.slot.Phase == PhaseInstalling {
+	if i.slot.Phase == format.PhaseInstalling {
 		return i.newest.RequiredEnd, nil
 	}
 	for _, c := range i.Checkpoints {
-		if c.Name == baseName(i.dropped()) && c.Checkpoint != nil {
+		if c.Name == format.BaseName(i.dropped()) && c.Checkpoint != nil {
 			return c.Checkpoint.RequiredEnd, nil
 		}
 	}
@@ -137,7 +138,7 @@ func (i *Inspection) requiredEnd(names []string) (id.Offset, error) {
 
 func (i *Inspection) inspectManifest() error {
 	c := i.Compacted
-	b, err := os.ReadFile(filepath.Join(i.Stored.Path, manifestName))
+	b, err := os.ReadFile(filepath.Join(i.Stored.Path, format.ManifestName))
 	missing := errors.Is(err, os.ErrNotExist)
 	if err != nil && !missing {
 		return err
@@ -150,7 +151,7 @@ func (i *Inspection) inspectManifest() error {
 	case missing:
 		problem = "is missing"
 	case errors.Is(err, compaction.ErrVersion):
-		i.addFinding(Finding{Health: HealthNewer, File: manifestName, Text: err.Error()})
+		i.addFinding(Finding{Health: HealthNewer, File: format.ManifestName, Text: err.Error()})
 		return nil
 	case err != nil:
 		problem = "is corrupt"
@@ -163,7 +164,7 @@ func (i *Inspection) inspectManifest() error {
 		return nil
 	}
 	c.manifestLost = true
-	i.addFinding(Finding{Health: HealthHole, File: manifestName, Text: "the manifest of the compacted segments " + problem})
+	i.addFinding(Finding{Health: HealthHole, File: format.ManifestName, Text: "the manifest of the compacted segments " + problem})
 	return nil
 }
 

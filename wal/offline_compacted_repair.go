@@ -10,6 +10,7 @@ import (
 	"troupe/partitions/batch"
 	"troupe/partitions/compaction"
 	"troupe/partitions/id"
+	"troupe/wal/internal/format"
 )
 
 // CompactedLoss is what a repair does with the compacted segments of a replica.
@@ -94,12 +95,12 @@ func (l *CompactedLoss) preferLog(i *Inspection) error {
 func (i *Inspection) completeFrom(end id.Offset) (id.Offset, error) {
 	var run partitions.Span // of consecutive batches
 	err := i.overlay.frames(i.Stored, i.First, func(f Stretch) (bool, error) {
-		s, ok := batchSpan(&f.Frame.Entry)
-		if ok && !f.Bad && f.Index <= i.verdict.Last && s.base >= i.Compacted.RequiredEnd {
-			if s.base != run.Next {
-				run.First = s.base
+		s, ok := format.BatchSpan(&f.Frame.Entry)
+		if ok && !f.Bad && f.Index <= i.verdict.Last && s.Base >= i.Compacted.RequiredEnd {
+			if s.Base != run.Next {
+				run.First = s.Base
 			}
-			run.Next = s.next
+			run.Next = s.Next
 		}
 		return run.Next < end, nil
 	})
@@ -157,11 +158,11 @@ func (l *CompactedLoss) chooseSegments(i *Inspection, required id.Offset) error 
 	// A pass continues in the log at the compacted end, so that must not be inside a batch.
 	inside := make([]bool, len(l.segments))
 	err := i.overlay.frames(i.Stored, i.First, func(f Stretch) (bool, error) {
-		if s, ok := batchSpan(&f.Frame.Entry); ok {
-			n, _ := slices.BinarySearchFunc(l.segments, s.base+1, func(s SegmentFound, at id.Offset) int {
+		if s, ok := format.BatchSpan(&f.Frame.Entry); ok {
+			n, _ := slices.BinarySearchFunc(l.segments, s.Base+1, func(s SegmentFound, at id.Offset) int {
 				return cmp.Compare(s.Next, at)
 			})
-			for ; n < len(l.segments) && l.segments[n].Next < s.next; n++ {
+			for ; n < len(l.segments) && l.segments[n].Next < s.Next; n++ {
 				inside[n] = true
 			}
 		}
@@ -202,7 +203,7 @@ func (b *rebuilder) compacted(i *Inspection, l *CompactedLoss) error {
 			m.Segments = append(m.Segments, segment)
 		}
 	}
-	return writeNewFile(b.sys, filepath.Join(b.to, manifestName), m.AppendTo(nil))
+	return writeNewFile(b.sys, filepath.Join(b.to, format.ManifestName), m.AppendTo(nil))
 }
 
 // rewriteCompacted copies the intact batches of a segment that lie within a manifest's offsets. The

@@ -18,6 +18,7 @@ import (
 	"troupe/partitions/compaction"
 	"troupe/partitions/id"
 	"troupe/simulation/testenv"
+	"troupe/wal/internal/format"
 )
 
 // repair damages the scene and accepts the loss. Exactly the records that the loss names must be
@@ -138,14 +139,14 @@ func TestRepairUsesTheLog(t *testing.T) {
 		}))
 		front := id.Offset(-1)
 		for _, f := range entries {
-			span, isBatch := batchSpan(&f.Frame.Entry)
+			span, isBatch := format.BatchSpan(&f.Frame.Entry)
 			if isBatch && front < 0 {
-				front = span.base
+				front = span.Base
 			}
-			end := span.next
+			end := span.Next
 			if front < 0 {
 				continue
-			} else if !isBatch || span.base >= m.Through {
+			} else if !isBatch || span.Base >= m.Through {
 				end = front // the log is complete below the compacted end
 			}
 			what := fmt.Sprintf("%s, entry %d", job, f.Index)
@@ -199,9 +200,9 @@ func TestRebuildManifest(t *testing.T) {
 	foreign := *s.manifest()
 	foreign.Partition.Number++
 	for what, content := range map[string][]byte{
-		"missing": nil, "corrupt": corrupt("flip", s.stored[manifestName], 50), "older": s.olderManifest, "foreign": foreign.AppendTo(nil),
+		"missing": nil, "corrupt": corrupt("flip", s.stored[format.ManifestName], 50), "older": s.olderManifest, "foreign": foreign.AppendTo(nil),
 	} {
-		loss, lost := s.repair(what, map[string][]byte{manifestName: content})
+		loss, lost := s.repair(what, map[string][]byte{format.ManifestName: content})
 		if c := loss.Compacted; !c.Rebuilt || c.End != s.through || len(c.Lost)+len(lost)+c.Rewritten > 0 {
 			t.Fatalf("%s: %+v", what, c)
 		}
@@ -213,7 +214,7 @@ func TestRebuildManifest(t *testing.T) {
 			if at == 0 {
 				content = nil
 			}
-			loss, _ := s.repair(what, map[string][]byte{manifestName: nil, name: content})
+			loss, _ := s.repair(what, map[string][]byte{format.ManifestName: nil, name: content})
 			for _, span := range loss.Compacted.Lost {
 				if x := s.index(name).Segment; span.First < x.First || span.Next > x.Next {
 					t.Fatalf("%s: lost %v", what, span)
@@ -243,7 +244,7 @@ func TestRebuildManifestAfterCrash(t *testing.T) {
 	}
 	refused, repaired := 0, 0
 	for n, image := range disk.images {
-		k.put(with(image.crashes(nil, 0)[0], map[string][]byte{manifestName: []byte("corrupt")}))
+		k.put(with(image.crashes(nil, 0)[0], map[string][]byte{format.ManifestName: []byte("corrupt")}))
 		o, i := k.inspect()
 		loss, err := i.Loss()
 		if err == nil {
@@ -279,7 +280,7 @@ func TestRepairWithWholeLog(t *testing.T) {
 	compactionJobs["first pass"](s.keyedLog)
 	must(t, s.runJob())
 	s.stored = s.files()
-	for _, name := range []string{manifestName, s.manifest().Segments[0].Name()} {
+	for _, name := range []string{format.ManifestName, s.manifest().Segments[0].Name()} {
 		if loss, lost := s.repair(name, map[string][]byte{name: corrupt("flip", s.stored[name], 30)}); !loss.Compacted.Dropped || len(lost) > 0 {
 			t.Fatalf("%s: %+v", name, loss.Compacted)
 		}
@@ -300,20 +301,20 @@ func TestRepairCompactedLog(t *testing.T) {
 		return true, nil
 	}))
 	must(t, o.Close())
-	newest, base := checkpointName(i.newest.Index), baseName(s.base.Index)
+	newest, base := format.CheckpointName(i.newest.Index), format.BaseName(s.base.Index)
 	covered, points := 0, 0
 	for _, f := range all {
-		span, isBatch := batchSpan(&f.Frame.Entry)
+		span, isBatch := format.BatchSpan(&f.Frame.Entry)
 		flipped := map[string][]byte{f.Segment: corrupt("flip", s.stored[f.Segment], int(f.End)-1)}
 		what := fmt.Sprintf("entry %d", f.Index)
 		loss, lost := s.repair(what, flipped)
-		if isBatch && span.next <= s.through {
+		if isBatch && span.Next <= s.through {
 			covered++
 		}
-		if !isBatch || span.next <= s.through {
-			span.next = span.base
+		if !isBatch || span.Next <= s.through {
+			span.Next = span.Base
 		}
-		if c := loss.Compacted; c.End != s.through || c.Rewritten > 0 || len(lost) != int(span.next-span.base) {
+		if c := loss.Compacted; c.End != s.through || c.Rewritten > 0 || len(lost) != int(span.Next-span.Base) {
 			t.Fatalf("%s: %+v, lost %v", what, c, lost)
 		}
 		if f.Frame.Entry.Type == partitions.EntryCompaction {
@@ -332,7 +333,7 @@ func TestRepairCompactedLog(t *testing.T) {
 		gone[f.Segment] = nil
 	}
 	s.repair("all segments missing", gone)
-	s.repair("hard state missing", map[string][]byte{hardStateName: nil})
+	s.repair("hard state missing", map[string][]byte{format.HardStateName: nil})
 }
 
 // TestRepairLosesPendingPoint loses the batch at which a pass that has not run yet must end.
@@ -345,8 +346,8 @@ func TestRepairLosesPendingPoint(t *testing.T) {
 	var last Stretch
 	must(t, frames(Stored{Path: s.replicaPath(), Replica: testReplica}, 0, func(f Stretch) (bool, error) {
 		last = f
-		span, _ := batchSpan(&f.Frame.Entry)
-		return span.next != through, nil
+		span, _ := format.BatchSpan(&f.Frame.Entry)
+		return span.Next != through, nil
 	}))
 	_, lost := s.repair("the last batch", map[string][]byte{last.Segment: corrupt("flip", s.stored[last.Segment], int(last.End)-1)})
 	if len(lost) != 3 || lost[2].Offset != through-1 {
@@ -360,7 +361,7 @@ func TestCompactedRepairInterrupted(t *testing.T) {
 	t.Parallel()
 	s := newCompactedScene(t)
 	name := s.segments[1]
-	damaged := with(s.stored, map[string][]byte{name: corrupt("flip", s.stored[name], 70), manifestName: []byte("corrupt")})
+	damaged := with(s.stored, map[string][]byte{name: corrupt("flip", s.stored[name], 70), format.ManifestName: []byte("corrupt")})
 	for failAt := 1; ; failAt++ {
 		s.put(damaged)
 		o, i := s.inspect()
@@ -393,7 +394,7 @@ func TestCompactedDamageWithPeers(t *testing.T) {
 	newest := *s.log.Recovered().Newest
 	newest.Configuration.Voters = []id.Replica{testReplica, 8, 9}
 	s.put(with(s.stored, map[string][]byte{
-		checkpointName(newest.Index): AppendCheckpoint(nil, testReplica, &newest), s.segments[0]: nil,
+		format.CheckpointName(newest.Index): format.AppendCheckpoint(nil, testReplica, &newest), s.segments[0]: nil,
 	}))
 	o, i := s.inspect()
 	_, err := i.Loss()

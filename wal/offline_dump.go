@@ -2,6 +2,7 @@ package wal
 
 import (
 	"troupe/partitions/id"
+	"troupe/wal/internal/format"
 )
 
 // Position is a byte range in a segment.
@@ -16,7 +17,7 @@ type Stretch struct {
 	Position
 	Index id.Index
 	Bad   bool
-	Frame Frame // unless Bad
+	Frame format.Frame // unless Bad
 }
 
 // Frames calls visit for each frame from an entry on, and for the corrupt bytes between frames,
@@ -45,21 +46,21 @@ func (v journalOverlay) frames(s Stored, from id.Index, visit func(Stretch) (mor
 		if err != nil {
 			return err
 		}
-		w := walk(s.Replica, segment.Bytes, first)
+		w := format.NewWalker(s.Replica, segment.Bytes, first)
 		for {
-			st, ok, err := w.next()
+			st, ok, err := w.Next()
 			if err != nil {
 				return err
 			}
 			if !ok {
 				break
 			}
-			if !st.bad && st.index < from || st.bad && w.expect <= from {
+			if !st.Bad && st.Index < from || st.Bad && w.Expect <= from {
 				continue
 			}
 			more, err := visit(Stretch{
-				Position: Position{Segment: segmentName(first), At: int64(st.at), End: int64(st.end)},
-				Index:    st.index, Bad: st.bad, Frame: st.frame,
+				Position: Position{Segment: format.SegmentName(first), At: int64(st.At), End: int64(st.End)},
+				Index:    st.Index, Bad: st.Bad, Frame: st.Frame,
 			})
 			if err != nil || !more {
 				return err

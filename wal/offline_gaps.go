@@ -5,6 +5,7 @@ import (
 	"path/filepath"
 
 	"troupe/partitions/id"
+	"troupe/wal/internal/format"
 )
 
 // recordGaps adds the new gaps to the checkpoints that follow them, because a replica that starts
@@ -19,7 +20,7 @@ func (b *rebuilder) recordGaps(i *Inspection, l *Loss) error {
 		if err != nil {
 			return err
 		}
-		c, err := ParseCheckpoint(content, b.owner)
+		c, err := format.ParseCheckpoint(content, b.owner)
 		if err != nil {
 			return err
 		}
@@ -28,7 +29,7 @@ func (b *rebuilder) recordGaps(i *Inspection, l *Loss) error {
 				c.Gaps = c.Gaps.With(id.Gap(h.Offsets))
 			}
 		}
-		if err := b.overwrite(f.Name, AppendCheckpoint(nil, b.owner, c)); err != nil {
+		if err := b.overwrite(f.Name, format.AppendCheckpoint(nil, b.owner, c)); err != nil {
 			return err
 		}
 	}

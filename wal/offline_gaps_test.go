@@ -6,6 +6,7 @@ import (
 	"testing"
 
 	"troupe/partitions/id"
+	"troupe/wal/internal/format"
 )
 
 func TestRepairRecordsGapsInLaterCheckpoints(t *testing.T) {
@@ -13,11 +14,11 @@ func TestRepairRecordsGapsInLaterCheckpoints(t *testing.T) {
 	name := s.segments()[1]
 	files := map[string][]byte{name: corrupt("zero", s.files[name], 400)}
 	for _, name := range s.names {
-		if strings.HasPrefix(name, checkpointPrefix) {
-			c, err := ParseCheckpoint(s.files[name], testReplica)
+		if strings.HasPrefix(name, format.CheckpointPrefix) {
+			c, err := format.ParseCheckpoint(s.files[name], testReplica)
 			must(t, err)
 			c.TracksGaps = true
-			files[name] = AppendCheckpoint(nil, testReplica, c)
+			files[name] = format.AppendCheckpoint(nil, testReplica, c)
 		}
 	}
 	l, status := s.repair(s.inspectWith(files))

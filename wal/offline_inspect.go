@@ -13,6 +13,7 @@ import (
 	"troupe/partitions/id"
 	"troupe/partitions/queues"
 	"troupe/partitions/tier"
+	"troupe/wal/internal/format"
 )
 
 // Health classifies the condition of a log. Higher values are worse.
@@ -46,7 +47,7 @@ type Finding struct {
 // SlotFound is one slot of the hard state file. Err is set if it cannot be decoded. A torn slot is
 // normal.
 type SlotFound struct {
-	Slot   Slot
+	Slot   format.Slot
 	Err    error
 	Stands bool // this is the current slot
 }
@@ -91,12 +92,12 @@ type Inspection struct {
 	JournalLost bool
 
 	overlay        journalOverlay
-	slot           Slot // zero where none verifies
+	slot           format.Slot // zero where none verifies
 	newest         *partitions.Checkpoint
 	segmentFiles   []segmentFile
-	accepted       []run
+	accepted       []format.Run
 	contents       []runSummary // of all runs
-	verdict        Verdict
+	verdict        format.Verdict
 	lastConfChange id.Index               // the last entry that changes the configuration; 0: none
 	headless       bool                   // records are missing at the start, and no checkpoint records where they end
 	gaps           bool                   // some entry is a non-empty gap
@@ -138,7 +139,7 @@ func (o *Offline) Inspect(s Stored) (*Inspection, error) {
 	i := &Inspection{Stored: s, next: map[id.Index]id.Offset{}}
 	if s.Missing {
 		f := Finding{Health: HealthAmnesia, Text: "the replica is registered, but its directory is missing"}
-		i.Finishable = hasAnyFile(s.Path+repairedSuffix, hardStateName)
+		i.Finishable = hasAnyFile(s.Path+repairedSuffix, format.HardStateName)
 		if i.Finishable {
 			f.Text = "a repair was interrupted before its last step; run the repair again"
 		}
@@ -159,7 +160,7 @@ func (o *Offline) Inspect(s Stored) (*Inspection, error) {
 	if err := i.inspectCheckpoints(names); err != nil {
 		return nil, err
 	}
-	if i.slot.Phase == PhaseInstalling {
+	if i.slot.Phase == format.PhaseInstalling {
 		i.inspectInstalling()
 	}
 	i.Tier = i.savedTier()
@@ -167,9 +168,9 @@ func (o *Offline) Inspect(s Stored) (*Inspection, error) {
 		return nil, err
 	}
 	switch i.slot.Phase {
-	case PhaseEmpty:
+	case format.PhaseEmpty:
 		return i, i.inspectEmpty(names)
-	case PhaseInstalling:
+	case format.PhaseInstalling:
 		return i, nil
 	}
 	if i.newest == nil {
@@ -184,7 +185,7 @@ func (o *Offline) Inspect(s Stored) (*Inspection, error) {
 
 // inspectEmpty checks that a replica that is waiting for its first snapshot has no other content.
 func (i *Inspection) inspectEmpty(names []string) error {
-	firsts := segmentNames(names)
+	firsts := format.SegmentNames(names)
 	if len(firsts) == 1 && firsts[0] == 1 && len(i.Checkpoints) == 0 {
 		s, err := readSegment(i.Stored.Path, 1)
 		if err != nil || len(s.Bytes) == 0 {
@@ -192,7 +193,7 @@ func (i *Inspection) inspectEmpty(names []string) error {
 			return err
 		}
 	}
-	i.addFinding(Finding{Health: HealthAmnesia, File: hardStateName,
+	i.addFinding(Finding{Health: HealthAmnesia, File: format.HardStateName,
 		Text: fmt.Sprintf("the replica is marked as waiting for its first snapshot, but it already has segments "+
 			"%v and %d checkpoints", firsts, len(i.Checkpoints))})
 	return nil
@@ -200,13 +201,13 @@ func (i *Inspection) inspectEmpty(names []string) error {
 
 // inspectInstalling inspects a log that a snapshot was replacing. Only the snapshot matters.
 func (i *Inspection) inspectInstalling() {
-	name := snapshotName(i.slot.Durable)
-	if hasAnyFile(i.Stored.Path, baseName(i.slot.Durable)) {
-		name = baseName(i.slot.Durable)
+	name := format.SnapshotName(i.slot.Durable)
+	if hasAnyFile(i.Stored.Path, format.BaseName(i.slot.Durable)) {
+		name = format.BaseName(i.slot.Durable)
 	}
 	b, err := os.ReadFile(filepath.Join(i.Stored.Path, name))
 	if err == nil {
-		i.newest, err = ParseCheckpoint(b, i.Stored.Replica)
+		i.newest, err = format.ParseCheckpoint(b, i.Stored.Replica)
 	}
 	if err != nil {
 		i.newest = nil
@@ -222,30 +223,30 @@ func (i *Inspection) inspectInstalling() {
 
 // inspectSlots reads the hard state.
 func (i *Inspection) inspectSlots() error {
-	b, err := os.ReadFile(filepath.Join(i.Stored.Path, hardStateName))
+	b, err := os.ReadFile(filepath.Join(i.Stored.Path, format.HardStateName))
 	if err != nil && !errors.Is(err, os.ErrNotExist) {
 		return err
 	}
-	for place := range slotCount {
+	for place := range format.SlotCount {
 		found := SlotFound{Err: fmt.Errorf("checksum mismatch: %w", partitions.ErrDamaged)}
-		if at := place * slotBlock; at+slotBytes <= len(b) {
-			slot, ok, err := parseSlot(b[at : at+slotBytes])
+		if at := place * format.SlotBlock; at+format.SlotBytes <= len(b) {
+			slot, ok, err := format.ParseSlot(b[at : at+format.SlotBytes])
 			if ok || err != nil {
 				found.Slot, found.Err = slot, err
 			}
 		}
 		i.Slots = append(i.Slots, found)
 	}
-	current, _, err := ReadSlots(b)
+	current, _, err := format.ReadSlots(b)
 	switch {
 	case errors.Is(err, partitions.ErrNewer):
-		i.addFinding(Finding{Health: HealthNewer, File: hardStateName, Text: err.Error()})
+		i.addFinding(Finding{Health: HealthNewer, File: format.HardStateName, Text: err.Error()})
 		return nil
 	case err == nil && current.Replica != i.Stored.Replica:
 		err = fmt.Errorf("it belongs to replica %d: %w", current.Replica, partitions.ErrDamaged)
 	}
 	if err != nil {
-		i.addFinding(Finding{Health: HealthAmnesia, File: hardStateName,
+		i.addFinding(Finding{Health: HealthAmnesia, File: format.HardStateName,
 			Text: fmt.Sprintf("cannot read the hardstate file, so the replica's last vote is unknown: %v", err)})
 		return nil
 	}
@@ -259,8 +260,8 @@ func (i *Inspection) inspectSlots() error {
 // inspectCheckpoints reads all checkpoint files.
 func (i *Inspection) inspectCheckpoints(names []string) error {
 	for _, name := range names {
-		base := indicesOf([]string{name}, basePrefix)
-		index := append(base, indicesOf([]string{name}, checkpointPrefix)...)
+		base := format.IndicesOf([]string{name}, format.BasePrefix)
+		index := append(base, format.IndicesOf([]string{name}, format.CheckpointPrefix)...)
 		if len(index) == 0 {
 			continue
 		}
@@ -268,7 +269,7 @@ func (i *Inspection) inspectCheckpoints(names []string) error {
 		if err != nil {
 			return err
 		}
-		c, err := ParseCheckpoint(b, i.Stored.Replica)
+		c, err := format.ParseCheckpoint(b, i.Stored.Replica)
 		if err == nil && c.Index != index[0] {
 			c, err = nil, fmt.Errorf("the checkpoint is for entry %d, but its file name gives a different entry: %w",
 				c.Index, partitions.ErrDamaged)
@@ -297,7 +298,7 @@ func (i *Inspection) dropped() id.Index {
 	for n, c := range i.Checkpoints {
 		names[n] = c.Name
 	}
-	bases := indicesOf(names, basePrefix)
+	bases := format.IndicesOf(names, format.BasePrefix)
 	if len(bases) == 0 {
 		return 0
 	}
@@ -306,9 +307,9 @@ func (i *Inspection) dropped() id.Index {
 
 // inspectSegments walks all segments except the leftovers of a DropFront.
 func (i *Inspection) inspectSegments(names []string) error {
-	firsts := segmentNames(names)
-	firsts = firsts[FrontSegments(firsts, i.dropped()):]
-	var walked surveyor
+	firsts := format.SegmentNames(names)
+	firsts = firsts[format.FrontSegments(firsts, i.dropped()):]
+	var walked format.Surveyor
 	for n, first := range firsts {
 		s, err := i.overlay.readSegment(i.Stored.Path, first)
 		if err != nil {
@@ -316,15 +317,15 @@ func (i *Inspection) inspectSegments(names []string) error {
 		}
 		p := segmentFile{first: first, size: int64(len(s.Bytes)), intact: true}
 		end := first
-		err = walked.add(i.Stored.Replica, s, func(st step) {
-			p.intact = p.intact && !st.bad
-			if !st.bad {
-				end = st.index + 1
-				i.inspectFrame(&walked, st, segmentName(first))
+		err = walked.Add(i.Stored.Replica, s, func(st format.WalkStep) {
+			p.intact = p.intact && !st.Bad
+			if !st.Bad {
+				end = st.Index + 1
+				i.inspectFrame(&walked, st, format.SegmentName(first))
 			}
 		})
 		if errors.Is(err, partitions.ErrNewer) {
-			i.addFinding(Finding{Health: HealthNewer, File: segmentName(first), Text: err.Error()})
+			i.addFinding(Finding{Health: HealthNewer, File: format.SegmentName(first), Text: err.Error()})
 			return nil
 		}
 		if err != nil {
@@ -345,25 +346,25 @@ func (i *Inspection) inspectSegments(names []string) error {
 }
 
 // inspectFrame checks the entry in a valid frame, and adds it to the summary of its run.
-func (i *Inspection) inspectFrame(w *surveyor, st step, file string) {
-	for len(i.contents) < len(w.runs) {
+func (i *Inspection) inspectFrame(w *format.Surveyor, st format.WalkStep, file string) {
+	for len(i.contents) < len(w.Runs) {
 		i.contents = append(i.contents, runSummary{})
 	}
-	c, e := &i.contents[len(w.runs)-1], &st.frame.Entry
+	c, e := &i.contents[len(w.Runs)-1], &st.Frame.Entry
 	c.frames++
-	if s, ok := spanOf(e); ok {
-		if c.hasOffsets && s.base != c.next {
-			i.addFinding(Finding{Health: HealthWrong, File: file, At: int64(st.at), Index: st.index,
-				Text: fmt.Sprintf("entry %d starts at offset %d, expected %d", st.index, s.base, c.next)})
+	if s, ok := format.SpanOf(e); ok {
+		if c.hasOffsets && s.Base != c.next {
+			i.addFinding(Finding{Health: HealthWrong, File: file, At: int64(st.At), Index: st.Index,
+				Text: fmt.Sprintf("entry %d starts at offset %d, expected %d", st.Index, s.Base, c.next)})
 		}
 		if !c.hasOffsets {
-			c.hasOffsets, c.at, c.base = true, st.index, s.base
+			c.hasOffsets, c.at, c.base = true, st.Index, s.Base
 		}
-		c.next = s.next
+		c.next = s.Next
 		i.gaps = i.gaps || e.Type == partitions.EntryGap
 	}
 	if e.Type == partitions.EntryConfiguration {
-		i.lastConfChange = st.index
+		i.lastConfChange = st.Index
 	}
 	if e.Type == partitions.EntryLogStart && len(e.Payload) == 8 && e.Index <= i.slot.HardState.Commit {
 		i.LogStart = max(i.LogStart, id.Offset(binary.LittleEndian.Uint64(e.Payload))) // it may be in no checkpoint
@@ -372,21 +373,21 @@ func (i *Inspection) inspectFrame(w *surveyor, st step, file string) {
 		i.inspectTierEntry(e)
 	}
 	if err := checkPayload(e); err != nil {
-		i.addFinding(Finding{Health: HealthWrong, File: file, At: int64(st.at), Index: st.index,
-			Text: fmt.Sprintf("entry %d: %v", st.index, err)})
+		i.addFinding(Finding{Health: HealthWrong, File: file, At: int64(st.At), Index: st.Index,
+			Text: fmt.Sprintf("entry %d: %v", st.Index, err)})
 	}
 	if e.Type == partitions.EntryBatch {
 		h, err := batch.Verify(e.Payload)
 		if err != nil {
-			i.addFinding(Finding{Health: HealthWrong, File: file, At: int64(st.at), Index: st.index,
-				Text: fmt.Sprintf("entry %d is not a valid record batch: %v", st.index, err)})
+			i.addFinding(Finding{Health: HealthWrong, File: file, At: int64(st.At), Index: st.Index,
+				Text: fmt.Sprintf("entry %d is not a valid record batch: %v", st.Index, err)})
 		}
 		c.batches, c.records = c.batches+1, c.records+int64(h.Records)
 	}
 	if c.hasOffsets && slices.ContainsFunc(i.Checkpoints, func(f CheckpointFound) bool {
-		return f.Checkpoint != nil && f.Checkpoint.Index == st.index
+		return f.Checkpoint != nil && f.Checkpoint.Index == st.Index
 	}) {
-		i.next[st.index] = c.next
+		i.next[st.Index] = c.next
 	}
 }
 

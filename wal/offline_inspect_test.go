@@ -8,6 +8,7 @@ import (
 
 	"troupe/partitions"
 	"troupe/partitions/id"
+	"troupe/wal/internal/format"
 )
 
 // inspected inspects the bench's replica offline.
@@ -31,7 +32,7 @@ func TestInspectEmpty(t *testing.T) {
 	_, err := o.Repair(i, nil)
 	must(t, err)
 	must(t, o.Close())
-	must(t, os.WriteFile(filepath.Join(b.replicaPath(), segmentName(1)), []byte("something"), 0o640))
+	must(t, os.WriteFile(filepath.Join(b.replicaPath(), format.SegmentName(1)), []byte("something"), 0o640))
 	o, i = inspected(t, b)
 	if i.Health() != HealthAmnesia {
 		t.Fatalf("%+v", i.Findings)
@@ -55,7 +56,7 @@ func TestInspectInstall(t *testing.T) {
 			must(t, s.log.Close())
 			interrupted := 0
 			for n, files := range states {
-				slot, err := ParseSlots(files[hardStateName])
+				slot, err := format.ParseSlots(files[format.HardStateName])
 				must(t, err)
 				s.put(t, files)
 				o, i := inspected(t, s.bench)
@@ -65,7 +66,7 @@ func TestInspectInstall(t *testing.T) {
 				_, err = o.Repair(i, nil)
 				must(t, err)
 				must(t, o.Close())
-				if slot.Phase != PhaseInstalling {
+				if slot.Phase != format.PhaseInstalling {
 					continue
 				}
 				interrupted++
@@ -74,7 +75,7 @@ func TestInspectInstall(t *testing.T) {
 				s.checkReplaced(t, l)
 				must(t, l.Close())
 				for file, b := range files {
-					if file == snapshotName(s.write.Snapshot.Index) || file == baseName(s.write.Snapshot.Index) {
+					if file == format.SnapshotName(s.write.Snapshot.Index) || file == format.BaseName(s.write.Snapshot.Index) {
 						spoiled := map[string][]byte{file: corrupt("flip", b, len(b)/2)}
 						for other, c := range files {
 							if other != file {
@@ -111,7 +112,7 @@ func TestChangedVotersAreNotGivenUp(t *testing.T) {
 		}
 	}
 	files := map[string][]byte{
-		end:   append(bytes.Clone(s.files[end]), AppendEntry(nil, testReplica, change, id.Index(uint64(change.Index)-1))...),
+		end:   append(bytes.Clone(s.files[end]), format.AppendEntry(nil, testReplica, change, id.Index(uint64(change.Index)-1))...),
 		first: corrupt("flip", s.files[first], 60),
 	}
 	o, i := s.inspectWith(files)

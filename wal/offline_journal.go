@@ -9,6 +9,7 @@ import (
 
 	"troupe/partitions"
 	"troupe/partitions/id"
+	"troupe/wal/internal/format"
 )
 
 // After a crash, acknowledged writes may be only in the commit journal. The offline tools show each
@@ -17,7 +18,7 @@ import (
 
 // journalEntries bounds the entries of one log that are durable only in the commit journal. They all
 // belong to one segment, so this also covers a journal that has grown for many logs.
-const journalEntries = maxDefaultJournalBytes / FrameOverhead
+const journalEntries = maxDefaultJournalBytes / format.FrameOverhead
 
 // readJournal reads the data directory's commit journal, if it has one.
 func (o *Offline) readJournal() (err error) {
@@ -49,7 +50,7 @@ func (o *Offline) removeObsoleteJournal() error {
 
 // journalOverlay is what a replay would do to one log. The zero value does nothing.
 type journalOverlay struct {
-	records []JournalRecord // that are not obsolete
+	records []format.JournalRecord // that are not obsolete
 	// onlyExtend is set if the hard state is damaged: the records may be obsolete, so they replace no byte.
 	onlyExtend bool
 	sequence   uint64 // the highest of the log's records, obsolete or not
@@ -58,7 +59,7 @@ type journalOverlay struct {
 
 // overlay returns what a replay would do to a log.
 func (o *Offline) overlay(s Stored) (journalOverlay, error) {
-	if o.journal == nil || s.Partition.Topic == catalogTopic {
+	if o.journal == nil || s.Partition.Topic == format.CatalogTopic {
 		return journalOverlay{}, nil
 	}
 	v := journalOverlay{records: o.journal.Records[s.Replica]}
@@ -69,11 +70,11 @@ func (o *Offline) overlay(s Stored) (journalOverlay, error) {
 		return v, nil
 	}
 	v.sequence = v.records[0].Sequence
-	b, err := os.ReadFile(filepath.Join(s.Path, hardStateName))
+	b, err := os.ReadFile(filepath.Join(s.Path, format.HardStateName))
 	if err != nil && !errors.Is(err, os.ErrNotExist) {
 		return journalOverlay{}, err
 	}
-	switch current, err := ParseSlots(b); {
+	switch current, err := format.ParseSlots(b); {
 	case errors.Is(err, partitions.ErrNewer), err == nil && current.Replica == s.Replica && current.Sequence > v.sequence:
 		v.records = nil
 	case err != nil || current.Replica != s.Replica:
@@ -83,7 +84,7 @@ func (o *Offline) overlay(s Stored) (journalOverlay, error) {
 }
 
 // readSegment reads a segment as a replay would leave it.
-func (v journalOverlay) readSegment(directory string, first id.Index) (SegmentBytes, error) {
+func (v journalOverlay) readSegment(directory string, first id.Index) (format.SegmentBytes, error) {
 	s, err := readSegment(directory, first)
 	if err != nil {
 		return s, err
@@ -123,7 +124,7 @@ func (i *Inspection) inspectJournal(names []string) {
 // replayFor replays the journal before a log is repaired, and reports whether this call did.
 // It is no error if the replay fails for other logs; the journal then stays for them.
 func (o *Offline) replayFor(s Stored) (replayed bool, err error) {
-	if o.journal == nil || s.Partition.Topic == catalogTopic {
+	if o.journal == nil || s.Partition.Topic == format.CatalogTopic {
 		return false, nil
 	}
 	replayed = o.unreplayed == nil
@@ -150,15 +151,15 @@ func (o *Offline) replayJournal() (failed []*redo, err error) {
 	}
 	v.clear = func() error {
 		next := o.Identity
-		next.Journal = JournalState{}
-		if err := replaceFile(o.sys, filepath.Join(o.Data, identityName), next.AppendTo(nil)); err != nil {
+		next.Journal = format.JournalState{}
+		if err := replaceFile(o.sys, filepath.Join(o.Data, format.IdentityName), next.AppendTo(nil)); err != nil {
 			return err
 		}
 		o.Identity = next
 		return nil
 	}
 	for _, s := range o.All {
-		if s.Partition.Topic != catalogTopic {
+		if s.Partition.Topic != format.CatalogTopic {
 			v.directories[s.Replica] = s.Path
 		}
 	}

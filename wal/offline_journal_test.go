@@ -11,6 +11,7 @@ import (
 
 	"troupe/partitions"
 	"troupe/simulation/testenv"
+	"troupe/wal/internal/format"
 )
 
 // offlineView is what the offline tools show of one log.
@@ -93,7 +94,7 @@ func TestOfflineToolsSeeWhatAReplayGives(t *testing.T) {
 
 func TestRepairLeavesADamagedJournal(t *testing.T) {
 	r := crashedWithJournal(t, 0)
-	must(t, os.Truncate(filepath.Join(r.path, journalNames[1]), 3*journalBlock))
+	must(t, os.Truncate(filepath.Join(r.path, format.JournalNames[1]), 3*format.JournalBlock))
 	views, _ := viewOffline(t, r.path)
 	for n, err := range repairOffline(t, r.path) {
 		if views[n].Health != HealthAmnesia || !errors.Is(err, partitions.ErrDamaged) {
@@ -107,7 +108,7 @@ func TestRepairLeavesADamagedJournal(t *testing.T) {
 
 func TestRepairKeepsTheJournalForAMissingReplica(t *testing.T) {
 	r := crashedWithJournal(t, 0)
-	path, away := filepath.Join(r.path, replicasName, replicaName(rigReplica(0))), filepath.Join(r.path, "away")
+	path, away := filepath.Join(r.path, format.ReplicasName, format.ReplicaName(rigReplica(0))), filepath.Join(r.path, "away")
 	must(t, os.Rename(path, away))
 	if errs := repairOffline(t, r.path); errs[0] == nil || errors.Join(errs[1:]...) != nil {
 		t.Errorf("the repairs return %v, want an error for the first log only", errs)

@@ -8,6 +8,7 @@ import (
 	"troupe/partitions"
 	"troupe/partitions/batch"
 	"troupe/partitions/id"
+	"troupe/wal/internal/format"
 )
 
 // ErrBeyondRepair means that even accepting the loss would not make the log usable. The wrapping
@@ -120,7 +121,7 @@ func (i *Inspection) beyondRepair() error {
 	case i.Stored.Missing:
 		return reject("the replica's directory is missing, so its end offset is unknown; " +
 			"restore the directory from a backup, or delete the topic and create a new one")
-	case i.slot.Phase == PhaseEmpty && (health == HealthHole || i.JournalLost):
+	case i.slot.Phase == format.PhaseEmpty && (health == HealthHole || i.JournalLost):
 		return fmt.Errorf("%s: this replica has not received its first snapshot from the leader yet: %w: %w", i.Stored, ErrBeyondRepair, ErrHasPeers)
 	case i.newest == nil:
 		return reject("no valid checkpoint exists, so the partition's replicas are unknown; " +
@@ -129,7 +130,7 @@ func (i *Inspection) beyondRepair() error {
 		return reject("the log is inconsistent although its checksums are valid, so the disk is not the cause; " +
 			"keep the files and report this as a bug")
 	}
-	if i.slot.Phase == PhaseInstalling {
+	if i.slot.Phase == format.PhaseInstalling {
 		return fmt.Errorf("%s: a snapshot from another replica was being installed: %w: %w",
 			i.Stored, ErrBeyondRepair, ErrHasPeers)
 	}
@@ -196,11 +197,11 @@ func (l *Loss) findHoles(i *Inspection) (forgotten bool) {
 		}
 	}
 	for _, r := range i.accepted {
-		if r.last < r.first {
+		if r.Last < r.First {
 			continue
 		}
-		hole(r.first - 1)
-		next = r.last + 1
+		hole(r.First - 1)
+		next = r.Last + 1
 	}
 	tail := max(i.slot.Durable, i.slot.HardState.Commit, i.newest.Index, i.verdict.Durable)
 	forgotten = next <= tail || i.slot.Replica != i.Stored.Replica || i.JournalLost
@@ -221,7 +222,7 @@ func (l *Loss) assignOffsets(i *Inspection, forgotten bool) error {
 	for n := range l.Holes {
 		h := &l.Holes[n]
 		for k, r := range i.accepted {
-			if r.last < h.From && i.contents[k].hasOffsets {
+			if r.Last < h.From && i.contents[k].hasOffsets {
 				at = max(at, i.contents[k].next)
 			}
 		}
@@ -268,7 +269,7 @@ func (l *Loss) assignOffsets(i *Inspection, forgotten bool) error {
 func (i *Inspection) offsetAfter(index id.Index) (next id.Offset, known bool) {
 	var by id.Index // the entry that next comes from
 	for k, r := range i.accepted {
-		if c := &i.contents[k]; r.first > index && c.hasOffsets && !known {
+		if c := &i.contents[k]; r.First > index && c.hasOffsets && !known {
 			next, by, known = c.base, c.at, true
 		}
 	}

@@ -8,6 +8,7 @@ import (
 
 	"troupe/partitions"
 	"troupe/partitions/id"
+	"troupe/wal/internal/format"
 )
 
 // rebuilder writes a log into a new directory: the valid entries of an old log, with gaps in place
@@ -66,8 +67,8 @@ func (b *rebuilder) build(i *Inspection, l *Loss) error {
 		return err
 	}
 	sequence := max(i.slot.Sequence, i.overlay.sequence) + 1 // no record of the journal applies to the new log
-	slot := Slot{Sequence: sequence, Replica: b.owner, HardState: l.state, Durable: l.state.Commit}
-	if err := writeNewFile(b.sys, filepath.Join(b.to, hardStateName), NewSlots(slot)); err != nil {
+	slot := format.Slot{Sequence: sequence, Replica: b.owner, HardState: l.state, Durable: l.state.Commit}
+	if err := writeNewFile(b.sys, filepath.Join(b.to, format.HardStateName), format.NewSlots(slot)); err != nil {
 		return err
 	}
 	return errors.Join(b.sys.syncDirectory(b.to), b.sys.syncDirectory(filepath.Dir(b.to)))
@@ -79,8 +80,8 @@ func (b *rebuilder) linkAborted() error {
 	if err != nil {
 		return err
 	}
-	for _, index := range indicesOf(names, abortedPrefix) {
-		if err := b.link(abortedName(index)); err != nil {
+	for _, index := range format.IndicesOf(names, format.AbortedPrefix) {
+		if err := b.link(format.AbortedName(index)); err != nil {
 			return err
 		}
 	}
@@ -114,7 +115,7 @@ func (b *rebuilder) fill(before id.Index) error {
 			g.First = g.Next
 		}
 		e := partitions.Entry{Index: b.next, Term: b.term, Type: partitions.EntryGap, AppendTime: b.time, Payload: g.AppendTo(nil)}
-		if err := b.put(e, AppendEntry(nil, b.owner, e, b.next-1)); err != nil {
+		if err := b.put(e, format.AppendEntry(nil, b.owner, e, b.next-1)); err != nil {
 			return err
 		}
 	}
@@ -127,7 +128,7 @@ func (b *rebuilder) put(e partitions.Entry, bytes []byte) error {
 		panic(&partitions.InvariantError{
 			Invariant: "a log must be rebuilt in entry order", Got: fmt.Sprint(e.Index, " of term ", e.Term), Want: fmt.Sprint(b.next, " of term ", b.term)})
 	}
-	if len(b.bytes) >= defaultSegmentBytes {
+	if len(b.bytes) >= format.DefaultSegmentBytes {
 		if err := b.finish(); err != nil {
 			return err
 		}
@@ -152,30 +153,30 @@ func (b *rebuilder) segment(p segmentFile, last id.Index) error {
 		if err := b.finish(); err != nil {
 			return err
 		}
-		if err := b.link(segmentName(p.first)); err != nil {
+		if err := b.link(format.SegmentName(p.first)); err != nil {
 			return err
 		}
 	}
-	w := walk(b.owner, s.Bytes, s.First)
+	w := format.NewWalker(b.owner, s.Bytes, s.First)
 	for {
-		st, ok, err := w.next()
+		st, ok, err := w.Next()
 		if err != nil || !ok {
 			return err
 		}
-		if st.bad {
+		if st.Bad {
 			continue
 		}
 		if whole {
-			b.next, b.term, b.time = st.index+1, st.frame.Entry.Term, max(b.time, st.frame.Entry.AppendTime)
+			b.next, b.term, b.time = st.Index+1, st.Frame.Entry.Term, max(b.time, st.Frame.Entry.AppendTime)
 			continue
 		}
-		if st.index < b.next || st.index > last {
+		if st.Index < b.next || st.Index > last {
 			continue
 		}
-		if err := b.fill(st.index); err != nil {
+		if err := b.fill(st.Index); err != nil {
 			return err
 		}
-		if err := b.put(st.frame.Entry, s.Bytes[st.at:st.end]); err != nil {
+		if err := b.put(st.Frame.Entry, s.Bytes[st.At:st.End]); err != nil {
 			return err
 		}
 	}
@@ -194,7 +195,7 @@ func (b *rebuilder) finish() error {
 	if b.first == 0 {
 		return nil
 	}
-	err := writeNewFile(b.sys, filepath.Join(b.to, segmentName(b.first)), b.bytes)
+	err := writeNewFile(b.sys, filepath.Join(b.to, format.SegmentName(b.first)), b.bytes)
 	b.first, b.bytes = 0, nil
 	return err
 }

@@ -9,6 +9,7 @@ import (
 
 	"troupe/partitions"
 	"troupe/partitions/id"
+	"troupe/wal/internal/format"
 )
 
 // A repair never modifies a damaged directory. It builds the repaired log beside it, makes that
@@ -21,10 +22,7 @@ import (
 //
 // A crash before step 3 leaves the damaged log, and one between steps 3 and 4 leaves the directory
 // missing. Running the repair again completes it.
-const (
-	repairedSuffix = ".repaired"
-	asideName      = "aside"
-)
+const repairedSuffix = ".repaired"
 
 // Repaired describes what a repair did.
 type Repaired struct {
@@ -93,7 +91,7 @@ func (o *Offline) keepAndRepair(i *Inspection) (*Repaired, error) {
 	if i.Torn > 0 {
 		var names []string
 		for _, p := range i.segmentFiles[i.verdict.Segment:] {
-			names = append(names, segmentName(p.first))
+			names = append(names, format.SegmentName(p.first))
 		}
 		var err error
 		if done.Aside, err = o.keep(i.Stored, names); err != nil {
@@ -106,7 +104,7 @@ func (o *Offline) keepAndRepair(i *Inspection) (*Repaired, error) {
 
 // reopen opens a log, which repairs it, and closes it.
 func (o *Offline) reopen(path string, owner id.Replica) (partitions.Recovered, error) {
-	opening := &opening{sys: o.sys, directory: path, owner: owner, segmentBytes: defaultSegmentBytes}
+	opening := &opening{sys: o.sys, directory: path, owner: owner, segmentBytes: format.DefaultSegmentBytes}
 	l, err := opening.open()
 	if err != nil {
 		return partitions.Recovered{}, err
@@ -144,7 +142,7 @@ func (o *Offline) aside(s Stored) (string, error) {
 // asidePath returns an unused path for name in a data directory's aside/, which it creates if
 // necessary.
 func asidePath(sys system, data, name string) (string, error) {
-	directory := filepath.Join(data, asideName)
+	directory := filepath.Join(data, format.AsideName)
 	if err := makeDirectory(directory); err != nil {
 		return "", err
 	}

@@ -15,6 +15,7 @@ import (
 	"troupe/partitions"
 	"troupe/partitions/id"
 	"troupe/simulation/testenv"
+	"troupe/wal/internal/format"
 )
 
 // scene is the files of a closed log of many segments. Tests damage, inspect and repair it.
@@ -303,9 +304,9 @@ func TestForgottenEnd(t *testing.T) {
 		{"the last segment is cut", map[string][]byte{end: s.files[end][:10]}},
 		{"the last segment is gone", map[string][]byte{end: nil}},
 		{"the last two are gone", map[string][]byte{end: nil, segments[len(segments)-2]: nil}},
-		{"the hard state is gone", map[string][]byte{hardStateName: nil}},
-		{"no slot verifies", map[string][]byte{hardStateName: make([]byte, HardStateBytes)}},
-		{"hard state and end are gone", map[string][]byte{hardStateName: nil, end: nil}},
+		{"the hard state is gone", map[string][]byte{format.HardStateName: nil}},
+		{"no slot verifies", map[string][]byte{format.HardStateName: make([]byte, format.HardStateBytes)}},
+		{"hard state and end are gone", map[string][]byte{format.HardStateName: nil, end: nil}},
 	} {
 		o, i := s.inspectWith(c.files)
 		if i.Health() != HealthAmnesia {
@@ -315,7 +316,7 @@ func TestForgottenEnd(t *testing.T) {
 		if h := l.Holes[len(l.Holes)-1]; h.Exact || status.HighWatermark != h.Offsets.Next || h.Offsets.Next < s.story.offset+maxEntryOffsets {
 			t.Fatalf("%s: %+v, %+v", c.name, h, status)
 		}
-		if status.Term <= s.story.term || c.files[hardStateName] == nil && status.Term < forgottenEntries {
+		if status.Term <= s.story.term || c.files[format.HardStateName] == nil && status.Term < forgottenEntries {
 			t.Fatalf("%s: term %d", c.name, status.Term)
 		}
 	}
@@ -329,9 +330,9 @@ func TestBadFrameWithoutHardState(t *testing.T) {
 	s := newScene(t)
 	end := s.segments()[len(s.segments())-1]
 	first := s.story.next - 3 // of the last group commit: no frame records that it was durable
-	at, err := bytesBeforeEntry(testReplica, SegmentBytes{First: segmentNames([]string{end})[0], Bytes: s.files[end]}, first)
+	at, err := bytesBeforeEntry(testReplica, format.SegmentBytes{First: format.SegmentNames([]string{end})[0], Bytes: s.files[end]}, first)
 	must(t, err)
-	o, i := s.inspectWith(map[string][]byte{hardStateName: nil, end: corrupt("flip", s.files[end], len(at)+60)})
+	o, i := s.inspectWith(map[string][]byte{format.HardStateName: nil, end: corrupt("flip", s.files[end], len(at)+60)})
 	l, _ := s.repair(o, i)
 	if l.Holes[0].From != first {
 		t.Fatalf("%+v", l.Holes)
@@ -348,9 +349,9 @@ func TestBeyondRepair(t *testing.T) {
 	spoiled := corrupt("flip", s.files[bad], 60)
 	peers := initialCheckpoint()
 	peers.Configuration.Voters = append(peers.Configuration.Voters, 8, 9)
-	newer := bytes.Clone(s.files[hardStateName])
+	newer := bytes.Clone(s.files[format.HardStateName])
 	newer[8] = 99
-	crc := checksum(0, newer[8:slotBytes])
+	crc := format.Checksum(0, newer[8:format.SlotBytes])
 	newer[4], newer[5], newer[6], newer[7] = byte(crc), byte(crc>>8), byte(crc>>16), byte(crc>>24)
 	without := map[string][]byte{bad: spoiled}
 	for _, name := range s.names {
@@ -358,14 +359,14 @@ func TestBeyondRepair(t *testing.T) {
 			without[name] = nil
 		}
 	}
-	with := map[string][]byte{bad: spoiled, checkpointName(18): nil, checkpointName(bornAt): AppendCheckpoint(nil, testReplica, &peers)}
+	with := map[string][]byte{bad: spoiled, format.CheckpointName(18): nil, format.CheckpointName(bornAt): format.AppendCheckpoint(nil, testReplica, &peers)}
 	for _, name := range s.names {
-		if name != checkpointName(bornAt) && (name[0] == 'c' || name[0] == 'b') {
+		if name != format.CheckpointName(bornAt) && (name[0] == 'c' || name[0] == 'b') {
 			with[name] = nil
 		}
 	}
 	for name, files := range map[string]map[string][]byte{
-		"it has peers": with, "no checkpoint": without, "newer": {hardStateName: newer, bad: spoiled},
+		"it has peers": with, "no checkpoint": without, "newer": {format.HardStateName: newer, bad: spoiled},
 	} {
 		o, i := s.inspectWith(files)
 		before := s.read()

@@ -6,6 +6,7 @@ import (
 
 	"troupe/partitions"
 	"troupe/partitions/tier"
+	"troupe/wal/internal/format"
 )
 
 // savedTier returns the newest state of tiered storage in the checkpoints that verify. The log is
@@ -46,12 +47,12 @@ func (b *rebuilder) keepTierState(i *Inspection) error {
 		if err != nil {
 			return err
 		}
-		c, err := ParseCheckpoint(content, b.owner)
+		c, err := format.ParseCheckpoint(content, b.owner)
 		if err != nil {
 			return err
 		}
 		c.Tier = saved
-		if err := b.overwrite(f.Name, AppendCheckpoint(nil, b.owner, c)); err != nil {
+		if err := b.overwrite(f.Name, format.AppendCheckpoint(nil, b.owner, c)); err != nil {
 			return err
 		}
 	}

@@ -8,6 +8,7 @@ import (
 	"troupe/partitions"
 	"troupe/partitions/id"
 	"troupe/partitions/tier"
+	"troupe/wal/internal/format"
 )
 
 // tieredScene is a log that was trimmed after one upload, and has had a second one since.
@@ -83,7 +84,7 @@ func TestLogThatStartsInTheTierIsNotDamaged(t *testing.T) {
 	if s.base.NextOffset == 0 {
 		t.Fatal("nothing was trimmed")
 	}
-	base := baseName(s.base.Index)
+	base := format.BaseName(s.base.Index)
 	for name, c := range map[string]struct {
 		files map[string][]byte
 		want  Health
@@ -106,8 +107,8 @@ func TestLogThatStartsInTheTierIsNotDamaged(t *testing.T) {
 func TestInspectAppliesTierEntries(t *testing.T) {
 	t.Parallel()
 	s := newTieredScene(t)
-	checkpoints := indicesOf(s.names, checkpointPrefix)
-	o, i := s.inspectWith(map[string][]byte{checkpointName(slices.Max(checkpoints)): nil})
+	checkpoints := format.IndicesOf(s.names, format.CheckpointPrefix)
+	o, i := s.inspectWith(map[string][]byte{format.CheckpointName(slices.Max(checkpoints)): nil})
 	must(t, o.Close())
 	if i.savedTier() != s.first || i.Tier != s.second {
 		t.Errorf("saved %+v, applied %+v", i.savedTier(), i.Tier)
@@ -119,15 +120,15 @@ func TestInspectAppliesTierEntries(t *testing.T) {
 func TestRepairKeepsTierState(t *testing.T) {
 	t.Parallel()
 	s := newTieredScene(t)
-	for _, first := range segmentNames(s.names) {
+	for _, first := range format.SegmentNames(s.names) {
 		for _, withBase := range []bool{true, false} {
 			if first > s.secondAt {
 				continue
 			}
-			name := segmentName(first)
+			name := format.SegmentName(first)
 			files := map[string][]byte{name: make([]byte, len(s.files[name]))}
 			if !withBase {
-				files[baseName(s.base.Index)] = nil
+				files[format.BaseName(s.base.Index)] = nil
 			}
 			loss, status := s.repair(s.inspectWith(files))
 			found := s.recovered()
@@ -143,8 +144,8 @@ func TestSalvageKeepsTierState(t *testing.T) {
 	t.Parallel()
 	s := newTieredScene(t)
 	name := s.segments()[1]
-	for _, base := range [][]byte{s.files[baseName(s.base.Index)], []byte("corrupt"), nil} {
-		s.put(map[string][]byte{name: make([]byte, len(s.files[name])), baseName(s.base.Index): base})
+	for _, base := range [][]byte{s.files[format.BaseName(s.base.Index)], []byte("corrupt"), nil} {
+		s.put(map[string][]byte{name: make([]byte, len(s.files[name])), format.BaseName(s.base.Index): base})
 		s.start()
 		from, lost, err := s.directory.Salvage(testPartition, testReplica)
 		must(t, err)

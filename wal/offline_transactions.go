@@ -8,6 +8,7 @@ import (
 
 	"troupe/partitions"
 	"troupe/partitions/id"
+	"troupe/wal/internal/format"
 )
 
 // correctCheckpoints rewrites the checkpoints that follow a gap in the rebuilt log, so that they abort
@@ -20,7 +21,7 @@ func (b *rebuilder) correctCheckpoints(i *Inspection, l *Loss) error {
 	stale := map[id.Index]*partitions.Checkpoint{}
 	for _, f := range i.Checkpoints {
 		c := f.Checkpoint
-		if c != nil && c.Transactions != nil && c.Index >= l.Holes[gap].From && f.Name == checkpointName(c.Index) {
+		if c != nil && c.Transactions != nil && c.Index >= l.Holes[gap].From && f.Name == format.CheckpointName(c.Index) {
 			stale[c.Index] = c
 		}
 	}
@@ -38,12 +39,12 @@ func (b *rebuilder) correctCheckpoints(i *Inspection, l *Loss) error {
 		c := replay.Correct(*stale[s.Index])
 		for ; saved < len(c.Aborted.Files); saved++ {
 			f := &c.Aborted.Files[saved]
-			if err := b.overwrite(abortedName(f.Index), f.AppendTo(nil)); err != nil {
+			if err := b.overwrite(format.AbortedName(f.Index), f.AppendTo(nil)); err != nil {
 				return false, err
 			}
 		}
 		delete(stale, s.Index)
-		return len(stale) > 0, b.overwrite(checkpointName(c.Index), AppendCheckpoint(nil, b.owner, c))
+		return len(stale) > 0, b.overwrite(format.CheckpointName(c.Index), format.AppendCheckpoint(nil, b.owner, c))
 	})
 }
 

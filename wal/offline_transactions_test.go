@@ -12,6 +12,7 @@ import (
 	"troupe/partitions"
 	"troupe/partitions/batch"
 	"troupe/partitions/id"
+	"troupe/wal/internal/format"
 )
 
 // A replica that is added after a repair has no checkpoint but the base, and replays the gap. It must
@@ -65,7 +66,7 @@ func TestRepairedReplicaAgreesWithReplay(t *testing.T) {
 	}
 
 	for name := range repaired {
-		if strings.HasPrefix(name, checkpointPrefix) && name != checkpointName(loss.base.Index) {
+		if strings.HasPrefix(name, format.CheckpointPrefix) && name != format.CheckpointName(loss.base.Index) {
 			delete(repaired, name)
 		}
 	}

@@ -5,35 +5,36 @@ import (
 
 	"troupe/partitions"
 	"troupe/partitions/id"
+	"troupe/wal/internal/format"
 )
 
 // decide classifies torn writes and damage in the whole log, by the rules that Open applies to its
 // end.
-func (i *Inspection) decide(w *surveyor) {
-	for len(i.contents) < len(w.runs) {
+func (i *Inspection) decide(w *format.Surveyor) {
+	for len(i.contents) < len(w.Runs) {
 		i.contents = append(i.contents, runSummary{})
 	}
-	known := Known{
+	known := format.Known{
 		Durable: max(i.slot.Durable, i.newest.Index), Commit: max(i.slot.HardState.Commit, i.newest.Index),
 	}
 	if i.slot.Replica == 0 || i.JournalLost {
 		// There is no record of what was durable. Keep every entry that verifies, and treat those
 		// missing before one as damage.
-		for _, r := range w.runs {
-			known.Durable = max(known.Durable, r.last)
+		for _, r := range w.Runs {
+			known.Durable = max(known.Durable, r.Last)
 		}
 	}
-	i.verdict, i.accepted = w.decide(known)
+	i.verdict, i.accepted = w.Decide(known)
 	v := i.verdict
-	i.First, i.Last, i.Durable = w.firsts[0], v.Last, v.Durable
+	i.First, i.Last, i.Durable = w.Firsts[0], v.Last, v.Durable
 	i.decideFront()
 	for n, r := range i.accepted {
 		c := &i.contents[n]
 		i.Frames, i.Batches, i.Records = i.Frames+c.frames, i.Batches+c.batches, i.Records+c.records
 		if n > 0 {
 			before := i.accepted[n-1]
-			i.addFinding(Finding{Health: HealthHole, File: segmentName(w.firsts[before.segment]), At: int64(before.end), Index: before.last + 1,
-				Text: missingEntries(before.last+1, r.first-1)})
+			i.addFinding(Finding{Health: HealthHole, File: format.SegmentName(w.Firsts[before.Segment]), At: int64(before.End), Index: before.Last + 1,
+				Text: missingEntries(before.Last+1, r.First-1)})
 		}
 		if c.hasOffsets {
 			i.Next = max(i.Next, c.next)
@@ -43,9 +44,9 @@ func (i *Inspection) decide(w *surveyor) {
 	case d != nil && d.Kind == partitions.DamageAmnesia:
 		i.addFinding(Finding{Health: HealthAmnesia, File: d.File, At: d.At, Index: d.Index, Text: d.Reason})
 	case d == nil:
-		i.Torn = w.bytesAfter(v)
+		i.Torn = w.BytesAfter(v)
 		if i.Torn > 0 {
-			i.addFinding(Finding{Health: HealthTorn, File: segmentName(w.firsts[v.Segment]), At: int64(v.At), Index: v.Last + 1,
+			i.addFinding(Finding{Health: HealthTorn, File: format.SegmentName(w.Firsts[v.Segment]), At: int64(v.At), Index: v.Last + 1,
 				Text: fmt.Sprintf("the last %d bytes were never acknowledged and will be truncated when the log is "+
 					"next opened", i.Torn)})
 		}
@@ -74,14 +75,14 @@ func (i *Inspection) decide(w *surveyor) {
 func (i *Inspection) decideFront() {
 	first := i.First
 	if first > i.newest.Index+1 {
-		i.addFinding(Finding{Health: HealthAmnesia, File: segmentName(first), Index: i.newest.Index + 1,
+		i.addFinding(Finding{Health: HealthAmnesia, File: format.SegmentName(first), Index: i.newest.Index + 1,
 			Text: fmt.Sprintf("entries are missing: the log starts at entry %d, but the newest valid checkpoint is "+
 				"at entry %d",
 				first, i.newest.Index)})
 		return
 	}
 	for _, c := range i.Checkpoints {
-		if c.Name == baseName(first-1) || c.Name == checkpointName(first-1) {
+		if c.Name == format.BaseName(first-1) || c.Name == format.CheckpointName(first-1) {
 			return
 		}
 	}
@@ -98,7 +99,7 @@ func (i *Inspection) decideFront() {
 		return
 	}
 	i.headless = true
-	i.addFinding(Finding{Health: HealthHole, File: segmentName(first), Index: first - 1,
+	i.addFinding(Finding{Health: HealthHole, File: format.SegmentName(first), Index: first - 1,
 		Text: fmt.Sprintf("the log starts at entry %d without a base checkpoint, and earlier records are missing",
 			first)})
 }

@@ -11,6 +11,7 @@ import (
 	"troupe/partitions/compaction"
 	"troupe/partitions/id"
 	"troupe/wal/internal/device"
+	"troupe/wal/internal/format"
 )
 
 // opening is the state of opening a replica's log, which takes these steps:
@@ -44,15 +45,15 @@ type opening struct {
 	firsts       []id.Index // of all segments but the leftovers
 	sizes        []int64    // of the leading segments that checkClosed has checked
 	leftovers    []id.Index // of segments that the base has replaced; still on disk
-	slot         Slot
+	slot         format.Slot
 	durablePlace int // the position at which slot is certainly durable; -1: none
 	checkpoints  *checkpoints
 	newest       *partitions.Checkpoint
 	base         *partitions.Checkpoint
-	lo           int            // the first segment surveyed, in firsts
-	segments     []SegmentBytes // those surveyed
+	lo           int                   // the first segment surveyed, in firsts
+	segments     []format.SegmentBytes // those surveyed
 	derived      derivedFiles
-	verdict      Verdict
+	verdict      format.Verdict
 	recovered    partitions.Recovered
 
 	manifest    *compaction.Manifest
@@ -134,29 +135,29 @@ func (o *opening) readState() (*partitions.Damage, error) {
 	if err != nil && !errors.Is(err, os.ErrNotExist) {
 		return nil, err
 	}
-	o.slot, o.durablePlace, err = ReadSlots(b)
+	o.slot, o.durablePlace, err = format.ReadSlots(b)
 	if errors.Is(err, partitions.ErrNewer) {
-		return nil, fmt.Errorf("%s: %w", hardStateName, err)
+		return nil, fmt.Errorf("%s: %w", format.HardStateName, err)
 	}
 	if err == nil && o.slot.Replica != o.owner {
 		err = fmt.Errorf("it belongs to replica %d: %w", o.slot.Replica, partitions.ErrDamaged)
 	}
 	if err != nil {
-		o.slot, o.durablePlace = Slot{Replica: o.owner}, -1
+		o.slot, o.durablePlace = format.Slot{Replica: o.owner}, -1
 		damage = &partitions.Damage{
-			Kind: partitions.DamageAmnesia, File: hardStateName,
+			Kind: partitions.DamageAmnesia, File: format.HardStateName,
 			Reason: fmt.Sprintf("cannot read the hardstate file, so the replica's last vote is unknown: %v", err),
 		}
 	}
-	if o.slot.Phase == PhaseInstalling {
+	if o.slot.Phase == format.PhaseInstalling {
 		if err := o.finishInstall(); err != nil {
 			return nil, err
 		}
 	}
 	o.checkpoints = openCheckpoints(o.sys, o.directory, o.owner, o.names)
 	o.checkpoints.spare = o.spare
-	o.firsts = segmentNames(o.names)
-	if n := FrontSegments(o.firsts, o.checkpoints.dropped()); n > 0 {
+	o.firsts = format.SegmentNames(o.names)
+	if n := format.FrontSegments(o.firsts, o.checkpoints.dropped()); n > 0 {
 		o.leftovers, o.firsts = o.firsts[:n], o.firsts[n:]
 	}
 	var first id.Index
@@ -166,7 +167,7 @@ func (o *opening) readState() (*partitions.Damage, error) {
 	if o.newest, o.base, err = o.checkpoints.load(first); err != nil {
 		return nil, err
 	}
-	if o.slot.Phase == PhaseEmpty {
+	if o.slot.Phase == format.PhaseEmpty {
 		return damage, o.checkEmpty()
 	}
 	if o.newest == nil || len(o.firsts) == 0 {
@@ -183,7 +184,7 @@ func (o *opening) checkEmpty() error {
 		return fmt.Errorf("%s must be empty until its first snapshot arrives, but has segments %v and checkpoints %v: %w",
 			o.directory, o.firsts, slices.Concat(o.checkpoints.indices, o.checkpoints.bases), partitions.ErrDamaged)
 	}
-	info, err := os.Stat(filepath.Join(o.directory, segmentName(1)))
+	info, err := os.Stat(filepath.Join(o.directory, format.SegmentName(1)))
 	if err == nil && info.Size() > 0 {
 		err = fmt.Errorf("%s is waiting for its first snapshot, but has entries: %w",
 			o.directory, partitions.ErrDamaged)
@@ -197,7 +198,7 @@ func (o *opening) checkEmpty() error {
 // them. It stops sooner if all earlier segments are settled: see open_closed.go.
 func (o *opening) survey() error {
 	index, _ := checkpointPosition(o.newest)
-	known := Known{
+	known := format.Known{
 		Durable:  max(o.slot.Durable, index),
 		Commit:   max(o.slot.HardState.Commit, index),
 		Poisoned: o.failure.poisoned,
@@ -211,12 +212,12 @@ func (o *opening) survey() error {
 		if err != nil {
 			return err
 		}
-		o.segments = append([]SegmentBytes{s}, o.segments...)
+		o.segments = append([]format.SegmentBytes{s}, o.segments...)
 		settled := o.settledBefore(o.lo)
 		if len(o.segments) < 2 && o.lo > 0 && !settled {
 			continue
 		}
-		if o.verdict, err = Survey(o.owner, o.segments, known); err != nil {
+		if o.verdict, err = format.Survey(o.owner, o.segments, known); err != nil {
 			return err
 		}
 		if o.lo == 0 || settled && o.verdict.Damage == nil ||
@@ -232,7 +233,7 @@ func (o *opening) discontinuity(terms termStarts) (*partitions.Damage, error) {
 	index, _ := checkpointPosition(o.newest)
 	if want := index + 1; o.firsts[0] > want {
 		return &partitions.Damage{
-			Kind: partitions.DamageAmnesia, File: segmentName(o.firsts[0]), Index: want,
+			Kind: partitions.DamageAmnesia, File: format.SegmentName(o.firsts[0]), Index: want,
 			Reason: fmt.Sprintf("entries are missing: the log starts at entry %d, but the newest valid checkpoint is "+
 				"at entry %d",
 				o.firsts[0], want-1),
@@ -241,7 +242,7 @@ func (o *opening) discontinuity(terms termStarts) (*partitions.Damage, error) {
 	begins, dropped := o.checkpoints.baseIndex(), o.checkpoints.dropped()
 	if begins != 0 && o.firsts[0] > begins+1 || dropped != 0 && o.firsts[0] != dropped+1 {
 		return &partitions.Damage{
-			Kind: partitions.DamageHole, File: segmentName(o.firsts[0]), Index: begins + 1,
+			Kind: partitions.DamageHole, File: format.SegmentName(o.firsts[0]), Index: begins + 1,
 			Reason: fmt.Sprintf("entries are missing: the log starts at entry %d, but was only trimmed up to entry %d",
 				o.firsts[0], begins),
 		}, nil
@@ -272,7 +273,7 @@ func (o *opening) headless() (*partitions.Damage, error) {
 		}
 		x, err := scan(o.owner, s, 0)
 		if err != nil {
-			return nil, fmt.Errorf("segment %s: %w", segmentName(segment), err)
+			return nil, fmt.Errorf("segment %s: %w", format.SegmentName(segment), err)
 		}
 		if len(x.points) > 0 && x.points[0].base <= max(o.newest.LogStart, o.manifest.Through, o.newest.Tier.End) {
 			return nil, nil
@@ -282,7 +283,7 @@ func (o *opening) headless() (*partitions.Damage, error) {
 		}
 	}
 	return &partitions.Damage{
-		Kind: partitions.DamageHole, File: segmentName(first), Index: first - 1,
+		Kind: partitions.DamageHole, File: format.SegmentName(first), Index: first - 1,
 		Reason: fmt.Sprintf("the log starts at entry %d without a base checkpoint, and earlier records are missing",
 			first),
 	}, nil
@@ -323,7 +324,7 @@ func (o *opening) log() *Log {
 	if begins := o.checkpoints.baseIndex(); begins != 0 && begins < l.begin {
 		l.begin = begins + 1
 	}
-	l.terms = KnownTerms{Found: o.recovered.Terms, Last: o.recovered.Last}
+	l.terms = format.KnownTerms{Found: o.recovered.Terms, Last: o.recovered.Last}
 	if o.base != nil {
 		l.front, l.terms.Base = o.base.NextOffset, o.base.Term
 	}
@@ -407,7 +408,7 @@ func (o *opening) repairTail() error {
 		return err
 	}
 	end := o.segments[v.Segment]
-	path := filepath.Join(o.directory, segmentName(end.First))
+	path := filepath.Join(o.directory, format.SegmentName(end.First))
 	if o.failure.poisoned {
 		// The old file may have pages that are marked clean but are not on disk. A new file has
 		// none.
@@ -430,7 +431,7 @@ func (o *opening) repairTail() error {
 // renewSlots writes the hard state to a new file and fsyncs the directory, which may have new
 // segments. A log must be readable on a full disk, so it then falls back to the existing file,
 // unless the log was poisoned.
-func (o *opening) renewSlots(next Slot) error {
+func (o *opening) renewSlots(next format.Slot) error {
 	next.Sequence = o.slot.Sequence + 1
 	err := createSlots(o.sys, o.directory, next)
 	if err == nil || o.failure.poisoned || !errors.Is(err, partitions.ErrDiskFull) {
@@ -444,14 +445,14 @@ func (o *opening) renewSlots(next Slot) error {
 // was read may exist only in the page cache, even marked clean if an fsync failed in an earlier
 // process. So it is first made durable in the scratch slot. After that, it is safe to tear the
 // write to another slot, and then the next write to the scratch slot.
-func (o *opening) rewriteSlots(next Slot) error {
+func (o *opening) rewriteSlots(next format.Slot) error {
 	buffer := slotsBuffers.Get().(*slotsBuffer)
 	defer slotsBuffers.Put(buffer)
 	b, err := buffer.read(o.directory)
 	if err != nil {
 		return err
 	}
-	f := slotsOf(o.sys, o.directory, o.slot, NewestPlace(b))
+	f := slotsOf(o.sys, o.directory, o.slot, format.NewestPlace(b))
 	if err = f.writeScratch(o.slot); err == nil {
 		err = f.sys.syncBytes(f.file)
 	}
@@ -478,7 +479,7 @@ func (o *opening) rewrite() error {
 		if err != nil {
 			continue // the segment ends at or below the durable index
 		}
-		if err := rewriteFile(o.sys, filepath.Join(o.directory, segmentName(s.First)), s.Bytes, len(from)); err != nil {
+		if err := rewriteFile(o.sys, filepath.Join(o.directory, format.SegmentName(s.First)), s.Bytes, len(from)); err != nil {
 			return err
 		}
 	}

@@ -7,6 +7,7 @@ import (
 	"slices"
 
 	"troupe/partitions"
+	"troupe/wal/internal/format"
 )
 
 // A start must not take longer because a log is long. So a log with a usable terms file is opened
@@ -66,15 +67,15 @@ func (o *opening) checkClosed(terms termStarts) (*partitions.Damage, error) {
 			o.sizes = append(o.sizes, int64(r.size))
 			continue
 		}
-		info, err := os.Stat(filepath.Join(o.directory, segmentName(first)))
+		info, err := os.Stat(filepath.Join(o.directory, format.SegmentName(first)))
 		if err != nil {
 			return nil, err
 		}
 		o.sizes = append(o.sizes, info.Size())
 		if info.Size() == 0 {
 			return &partitions.Damage{
-				Kind: partitions.DamageHole, File: segmentName(first), Index: first,
-				Reason: fmt.Sprintf("segment %s is empty, but is not the last segment", segmentName(first)),
+				Kind: partitions.DamageHole, File: format.SegmentName(first), Index: first,
+				Reason: fmt.Sprintf("segment %s is empty, but is not the last segment", format.SegmentName(first)),
 			}, nil
 		}
 		if r != nil && (!recorded || info.Size() != int64(r.size)) {
@@ -92,7 +93,7 @@ func (o *opening) verifyClosed(i int) (*partitions.Damage, error) {
 	if err != nil {
 		return nil, err
 	}
-	repair, err := NewSegmentRepair(o.owner, s, o.firsts[i+1])
+	repair, err := format.NewSegmentRepair(o.owner, s, o.firsts[i+1])
 	if err != nil {
 		return nil, err
 	}
@@ -101,7 +102,7 @@ func (o *opening) verifyClosed(i int) (*partitions.Damage, error) {
 		return nil, nil
 	}
 	return &partitions.Damage{
-		Kind: partitions.DamageHole, File: segmentName(s.First), Index: holes[0].First,
+		Kind: partitions.DamageHole, File: format.SegmentName(s.First), Index: holes[0].First,
 		Reason: missingEntries(holes[0].First, holes[0].Last),
 	}, nil
 }

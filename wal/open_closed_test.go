@@ -8,6 +8,7 @@ import (
 
 	"troupe/partitions"
 	"troupe/partitions/id"
+	"troupe/wal/internal/format"
 )
 
 // newElectedLog creates a log of 30 segments, with an election in most, and a checkpoint at its end.
@@ -115,7 +116,7 @@ func TestSettledDamageIsFoundAndFilled(t *testing.T) {
 		"an old one is missing":  {6, os.Remove, true},
 		"a recent one is cut":    {29, cut(300), true},
 		"an old one is cut":      {6, cut(300), false},
-		"it is cut at an entry":  {6, cut(entryBytes(FrameOverhead + timedBatchBytes)), false},
+		"it is cut at an entry":  {6, cut(format.EntryBytes(format.FrameOverhead + timedBatchBytes)), false},
 		"an old one is empty":    {6, cut(0), false},
 		"an old one is all zero": {6, func(path string) error { zeroFile(t, path); return nil }, false},
 	} {
@@ -162,7 +163,7 @@ func TestTermThatBeginsInDamageAfterTheCheckpoint(t *testing.T) {
 	must(t, k.log.Close())
 	b, err := os.ReadFile(path)
 	must(t, err)
-	must(t, os.WriteFile(path, bytes.Replace(b, frameMagic[:], []byte("gone"), 2), 0o640))
+	must(t, os.WriteFile(path, bytes.Replace(b, []byte("\xf5TRF"), []byte("gone"), 2), 0o640))
 	k.restart()
 	if d := k.open().Recovered().Damage; d == nil || d.Kind != partitions.DamageAmnesia {
 		t.Errorf("found %+v, want amnesia", d)

@@ -13,6 +13,7 @@ import (
 
 	"troupe/partitions"
 	"troupe/partitions/id"
+	"troupe/wal/internal/format"
 )
 
 // TestMisnamedSegment: a segment that has the name of another segment of its log does not verify.
@@ -22,7 +23,7 @@ func TestMisnamedSegment(t *testing.T) {
 	w := newCrashedLog(t)
 	whole := w.files[crashedSegment]
 	end := whole[w.ends[8]:]
-	l, err := w.with(map[string][]byte{crashedSegment: whole[:w.ends[5]], segmentName(6): end})
+	l, err := w.with(map[string][]byte{crashedSegment: whole[:w.ends[5]], format.SegmentName(6): end})
 	w.damaged(l, err, partitions.DamageHole, 6, func(i id.Index) bool { return i < 6 || i > 10 })
 }
 
@@ -35,7 +36,7 @@ func TestNameLost(t *testing.T) {
 		s.commit(t, l, s.batches(3, 100)...)
 		must(t, l.Append([]partitions.Write{{Entries: s.batches(40, 100)}}))
 		end := l.segments[lost].first
-		must(t, os.Remove(filepath.Join(b.replicaPath(), segmentName(end))))
+		must(t, os.Remove(filepath.Join(b.replicaPath(), format.SegmentName(end))))
 		b.restart()
 		l = b.open()
 		got := l.Recovered()
@@ -77,8 +78,8 @@ func TestDurableFarBack(t *testing.T) {
 // disk and the entries did not.
 func TestCommitClamped(t *testing.T) {
 	w := newCrashedLog(t)
-	slots := NewSlots(Slot{Sequence: 9, Replica: testReplica, HardState: partitions.HardState{Term: 1, Vote: 3, Commit: 14}, Durable: 11})
-	l, err := w.with(map[string][]byte{hardStateName: slots, crashedSegment: w.files[crashedSegment][:w.ends[12]+5]})
+	slots := format.NewSlots(format.Slot{Sequence: 9, Replica: testReplica, HardState: partitions.HardState{Term: 1, Vote: 3, Commit: 14}, Durable: 11})
+	l, err := w.with(map[string][]byte{format.HardStateName: slots, crashedSegment: w.files[crashedSegment][:w.ends[12]+5]})
 	must(t, err)
 	want := partitions.HardState{Term: 1, Vote: 3, Commit: 12}
 	if diff := cmp.Diff(want, l.Recovered().HardState); diff != "" {
@@ -91,7 +92,7 @@ func TestCommitClamped(t *testing.T) {
 // in that term was ever sent.
 func TestTermOfTheLog(t *testing.T) {
 	w := newCrashedLog(t)
-	segment := AppendEntry(bytes.Clone(w.files[crashedSegment]), testReplica,
+	segment := format.AppendEntry(bytes.Clone(w.files[crashedSegment]), testReplica,
 		partitions.Entry{Index: 15, Term: 6, Type: partitions.EntryEmpty}, 11)
 	l, err := w.with(map[string][]byte{crashedSegment: segment})
 	must(t, err)
@@ -111,7 +112,7 @@ func TestTermOfTheLog(t *testing.T) {
 // TestUnfinishedFiles: files that a crash left unfinished are removed.
 func TestUnfinishedFiles(t *testing.T) {
 	w := newCrashedLog(t)
-	for _, name := range []string{checkpointName(9), hardStateName, crashedSegment} {
+	for _, name := range []string{format.CheckpointName(9), format.HardStateName, crashedSegment} {
 		l, err := w.with(map[string][]byte{name + newSuffix: []byte("half")})
 		w.torn(l, err, wreckLast, 0)
 		if _, err := os.Stat(filepath.Join(w.replicaPath(), name+newSuffix)); !errors.Is(err, os.ErrNotExist) {
@@ -176,7 +177,7 @@ func TestTornBeforeReported(t *testing.T) {
 	b := newBench(t, Options{system: &faulty{}})
 	l, s := b.open(), newStory()
 	s.commit(t, l, s.batches(3, 100)...)
-	from := l.Size().Bytes - HardStateBytes - l.checkpoints.bytes.Load()
+	from := l.Size().Bytes - format.HardStateBytes - l.checkpoints.bytes.Load()
 	must(t, l.Append([]partitions.Write{{Entries: s.batches(2, 100)}}))
 	must(t, l.Append([]partitions.Write{{Entries: s.batches(2, 100)}}))
 	path := filepath.Join(b.replicaPath(), crashedSegment)
@@ -197,7 +198,7 @@ func TestTornBeforeReported(t *testing.T) {
 func TestKeepSparesTheNewest(t *testing.T) {
 	b := newBench(t, Options{system: &faulty{}})
 	l := b.open()
-	path := filepath.Join(b.replicaPath(), hardStateName)
+	path := filepath.Join(b.replicaPath(), format.HardStateName)
 	for term := id.Term(2); term < 7; term++ {
 		before, err := os.ReadFile(path)
 		must(t, err)
@@ -206,18 +207,18 @@ func TestKeepSparesTheNewest(t *testing.T) {
 		must(t, l.Sync())
 		content, err := os.ReadFile(path)
 		must(t, err)
-		got, err := ParseSlots(content)
+		got, err := format.ParseSlots(content)
 		must(t, err)
 		if got.HardState != state {
 			t.Fatalf("term %d: %+v", term, got)
 		}
-		for place := range slotCount {
-			block := content[place*slotBlock:][:slotBlock]
-			if !bytes.Equal(block, before[place*slotBlock:][:slotBlock]) {
+		for place := range format.SlotCount {
+			block := content[place*format.SlotBlock:][:format.SlotBlock]
+			if !bytes.Equal(block, before[place*format.SlotBlock:][:format.SlotBlock]) {
 				clear(block)
 			}
 		}
-		got, err = ParseSlots(content)
+		got, err = format.ParseSlots(content)
 		must(t, err)
 		if got.HardState.Term != term-1 {
 			t.Fatalf("without what term %d wrote: %+v", term, got)
@@ -261,8 +262,8 @@ func TestTermsInFrontOfTornSegments(t *testing.T) {
 	s.term = 2
 	s.commit(t, l, s.batch(2000), s.batch(2000))
 	must(t, l.Close())
-	must(t, os.WriteFile(filepath.Join(b.replicaPath(), segmentName(s.next)), []byte{200, 1, 2, 3}, 0o600))
-	must(t, os.WriteFile(filepath.Join(b.replicaPath(), segmentName(s.next+1)), nil, 0o600))
+	must(t, os.WriteFile(filepath.Join(b.replicaPath(), format.SegmentName(s.next)), []byte{200, 1, 2, 3}, 0o600))
+	must(t, os.WriteFile(filepath.Join(b.replicaPath(), format.SegmentName(s.next+1)), nil, 0o600))
 	l = b.open()
 	want := []partitions.TermStart{{Index: 2, Term: 1}, {Index: 3, Term: 2}}
 	if r := l.Recovered(); r.Last != s.next-1 || r.Torn != 4 || r.Damage != nil || !slices.Equal(r.Terms, want) {

@@ -13,6 +13,8 @@ import (
 	"unicode"
 
 	"golang.org/x/sys/unix"
+
+	"troupe/wal/internal/format"
 )
 
 // keepOwner gives a newly created file or directory the mode of the one that it will replace. If
@@ -63,20 +65,20 @@ func ownerOf(info os.FileInfo) (uid, gid int) {
 // access, since its log could never be opened. It ignores foreign files, and those that a repair
 // has set aside. Of a log's numbered files, it checks only the newest of each kind.
 func checkAccess(data string) error {
-	for _, name := range []string{"", lockName, identityName, registerName, replicasName} {
+	for _, name := range []string{"", format.LockName, format.IdentityName, format.RegisterName, format.ReplicasName} {
 		if err := mayUse(data, name, true); err != nil {
 			return err
 		}
 	}
-	entries, err := os.ReadDir(filepath.Join(data, replicasName))
+	entries, err := os.ReadDir(filepath.Join(data, format.ReplicasName))
 	if err != nil {
 		return nil // it does not exist yet, or opening it will report the error
 	}
 	for _, e := range entries {
-		if _, _, ok := parseReplicaName(e.Name()); !ok {
+		if _, _, ok := format.ParseReplicaName(e.Name()); !ok {
 			continue
 		}
-		replica := filepath.Join(replicasName, e.Name())
+		replica := filepath.Join(format.ReplicasName, e.Name())
 		if err := mayUse(data, replica, true); err != nil {
 			return err
 		}
@@ -84,9 +86,9 @@ func checkAccess(data string) error {
 		if err != nil {
 			continue
 		}
-		written := []string{hardStateName} // other files are only read or replaced
-		if firsts := segmentNames(names); len(firsts) > 0 {
-			written = append(written, segmentName(firsts[len(firsts)-1]))
+		written := []string{format.HardStateName} // other files are only read or replaced
+		if firsts := format.SegmentNames(names); len(firsts) > 0 {
+			written = append(written, format.SegmentName(firsts[len(firsts)-1]))
 		}
 		for i, name := range names {
 			if i+checkedFiles < len(names) && fileKind(name) == fileKind(names[i+checkedFiles]) {

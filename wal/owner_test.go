@@ -10,6 +10,7 @@ import (
 	"github.com/google/go-cmp/cmp"
 
 	"troupe/simulation/testenv"
+	"troupe/wal/internal/format"
 )
 
 // The broker's user and group, for tests that run as root.
@@ -22,7 +23,7 @@ func chownAll(t *testing.T, b *bench) {
 	must(t, filepath.WalkDir(b.path, func(name string, _ fs.DirEntry, err error) error {
 		return errors.Join(err, os.Chown(name, testUser, testGroup))
 	}))
-	must(t, os.Chmod(filepath.Join(b.replicaPath(), hardStateName), 0o660))
+	must(t, os.Chmod(filepath.Join(b.replicaPath(), format.HardStateName), 0o660))
 }
 
 // checkOwner checks that the broker's user still owns everything.
@@ -63,7 +64,7 @@ func TestRootLeavesTheOwner(t *testing.T) {
 		s.commit(t, l, s.batch(restBytes)) // from this size on a log that rests begins a segment
 		must(t, l.Rest())
 		must(t, l.Close())
-		info, err := os.Stat(filepath.Join(b.replicaPath(), hardStateName))
+		info, err := os.Stat(filepath.Join(b.replicaPath(), format.HardStateName))
 		must(t, err)
 		if info.Mode().Perm() != 0o660 {
 			t.Errorf("the hard state has the mode %v", info.Mode())

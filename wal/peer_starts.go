@@ -11,6 +11,7 @@ import (
 
 	"troupe/partitions"
 	"troupe/partitions/id"
+	"troupe/wal/internal/format"
 )
 
 // The file "lives" in a data directory records the last seen start of every other broker. A broker
@@ -50,7 +51,7 @@ func AppendPeerStarts(dst []byte, starts []PeerStart) []byte {
 		dst = le.AppendUint64(dst, l.Incarnation)
 		dst = le.AppendUint64(dst, l.Nonce)
 	}
-	le.PutUint32(dst[at+4:], checksum(0, dst[at+8:]))
+	le.PutUint32(dst[at+4:], format.Checksum(0, dst[at+8:]))
 	return dst
 }
 
@@ -58,7 +59,7 @@ func AppendPeerStarts(dst []byte, starts []PeerStart) []byte {
 // partitions.ErrNewer.
 func ParsePeerStarts(b []byte) ([]PeerStart, error) {
 	le := binary.LittleEndian
-	if len(b) < peerStartsHeader || [4]byte(b) != peerStartsMagic || le.Uint32(b[4:]) != checksum(0, b[8:]) {
+	if len(b) < peerStartsHeader || [4]byte(b) != peerStartsMagic || le.Uint32(b[4:]) != format.Checksum(0, b[8:]) {
 		return nil, fmt.Errorf("checksum mismatch: %w", partitions.ErrDamaged)
 	}
 	var starts []PeerStart

@@ -10,6 +10,7 @@ import (
 
 	"troupe/partitions"
 	"troupe/partitions/id"
+	"troupe/wal/internal/format"
 )
 
 // TestPoisoned: after a failed fsync the log rejects writes. The next open trusts nothing above the
@@ -24,7 +25,7 @@ func TestPoisoned(t *testing.T) {
 				s.commit(t, l, s.empty())
 				s.commit(t, l, s.batches(4, 90)...)
 				durable := *s
-				tail := filepath.Join(b.replicaPath(), segmentName(2))
+				tail := filepath.Join(b.replicaPath(), format.SegmentName(2))
 				before, err := os.Stat(tail)
 				must(t, err)
 
@@ -293,7 +294,7 @@ func TestPoisonRemembersDurable(t *testing.T) {
 	sys := &faulty{}
 	b := newBench(t, Options{system: sys})
 	l, s := b.open(), newStory()
-	path := filepath.Join(b.replicaPath(), hardStateName)
+	path := filepath.Join(b.replicaPath(), format.HardStateName)
 	old, err := os.ReadFile(path)
 	must(t, err)
 	s.commit(t, l, s.batches(3, 90)...)

@@ -8,6 +8,7 @@ import (
 	"testing"
 
 	"troupe/partitions"
+	"troupe/wal/internal/format"
 )
 
 // The journal still has what a failed background fsync drops, so a reader must not report damage.
@@ -18,7 +19,7 @@ func TestReadAfterFailedFlushIsNotDamage(t *testing.T) {
 	r.age()
 	l := r.logs[0]
 	for _, s := range l.segments {
-		must(t, os.Truncate(filepath.Join(l.directory, segmentName(s.first)), 0))
+		must(t, os.Truncate(filepath.Join(l.directory, format.SegmentName(s.first)), 0))
 	}
 	_, err := l.ReadBatches(0, math.MaxInt64, 1<<20)
 	if !errors.Is(err, partitions.ErrPoisoned) || errors.Is(err, partitions.ErrDamaged) {

@@ -9,6 +9,8 @@ import (
 	"path/filepath"
 	"slices"
 	"testing"
+
+	"troupe/wal/internal/format"
 )
 
 // volatileDisk is a Steps that tracks which names and bytes of one directory are durable, so that
@@ -108,7 +110,7 @@ func (d *volatileDisk) Do(s Step, do func() error) error {
 		d.names = d.list()
 	}
 	for name, f := range d.list() {
-		tail := (s.Kind == StepSyncTail || s.Kind == StepCloseTail) && len(segmentNames([]string{name})) == 1
+		tail := (s.Kind == StepSyncTail || s.Kind == StepCloseTail) && len(format.SegmentNames([]string{name})) == 1
 		if tail || s.Kind == StepSync && s.Path == filepath.Join(d.directory, name) {
 			f.durable = d.read(f)
 		}

@@ -6,12 +6,8 @@ import (
 	"path/filepath"
 	"strings"
 
-	"troupe/partitions/id"
+	"troupe/wal/internal/format"
 )
-
-// catalogTopic is the catalog's topic id in every cluster. Its log holds the credentials derived
-// from passwords, so only the owner may read its files.
-const catalogTopic id.TopicID = 1
 
 // The modes of a log's files.
 const (
@@ -22,7 +18,7 @@ const (
 // modeIn returns the mode for new files in a replica's directory, which may still have its
 // temporary name.
 func modeIn(directory string) fs.FileMode {
-	if p, _, ok := parseReplicaName(strings.TrimSuffix(filepath.Base(directory), newSuffix)); ok && p.Topic == catalogTopic {
+	if p, _, ok := format.ParseReplicaName(strings.TrimSuffix(filepath.Base(directory), newSuffix)); ok && p.Topic == format.CatalogTopic {
 		return privateMode
 	}
 	return logMode

@@ -8,13 +8,14 @@ import (
 
 	"troupe/partitions"
 	"troupe/partitions/id"
+	"troupe/wal/internal/format"
 )
 
 // The catalog's log holds credentials, so only the owner can read its files, including those that
 // an older version created.
 func TestCatalogIsPrivate(t *testing.T) {
 	b := newBench(t, Options{})
-	catalog, replica := id.Partition{Topic: catalogTopic}, id.Replica(99)
+	catalog, replica := id.Partition{Topic: format.CatalogTopic}, id.Replica(99)
 	must(t, b.directory.Create(catalog, replica, newInitial(), partitions.HardState{Term: 1, Commit: 1}))
 	path := b.directory.replica(catalog, replica)
 	modes := func(directory string, want fs.FileMode) {

@@ -6,6 +6,7 @@ import (
 
 	"troupe/partitions"
 	"troupe/partitions/id"
+	"troupe/wal/internal/format"
 )
 
 // A log may hold millions of small queue entries in a row. This file lets lookups by index, offset
@@ -62,17 +63,17 @@ func (v *view) skipRun(index id.Index) (next mark, ok bool) {
 // skipRun moves the cursor over the run of queue entries that it is in, if there is one. It returns
 // how many of the skipped bytes had already been read.
 func (c *cursor) skipRun(v *view) (wasted int) {
-	to, ok := v.skipRun(c.expect)
+	to, ok := v.skipRun(c.Expect)
 	if !ok || to.at > c.size {
 		return 0
 	}
-	if at := to.at - c.base; at <= int64(len(c.bytes)) {
-		wasted = int(at) - c.at
-		c.at, c.expect = int(at), to.index
+	if at := to.at - c.base; at <= int64(len(c.Bytes)) {
+		wasted = int(at) - c.At
+		c.At, c.Expect = int(at), to.index
 		return wasted
 	}
-	wasted = len(c.bytes) - c.at
-	c.base, c.walker = to.at, walk(c.owner, nil, to.index)
+	wasted = len(c.Bytes) - c.At
+	c.base, c.Walker = to.at, format.NewWalker(c.Owner, nil, to.index)
 	return wasted
 }
 
@@ -136,7 +137,7 @@ func (l *Log) SkipToOffsets(from id.Index) (id.Index, error) {
 // smaller than the header that a message between brokers gives it, so its frame counts too.
 func ReadCost(e *partitions.Entry) int {
 	if e.Type == partitions.EntryQueue {
-		return FrameOverhead + len(e.Payload)
+		return format.FrameOverhead + len(e.Payload)
 	}
 	return len(e.Payload)
 }

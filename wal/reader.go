@@ -11,6 +11,7 @@ import (
 
 	"troupe/partitions"
 	"troupe/partitions/id"
+	"troupe/wal/internal/format"
 )
 
 // Cold reads use pread on the segment files, from any number of goroutines, while the writer
@@ -114,8 +115,8 @@ func (l *Log) scanSegment(v view, cache bool) (_ view, err error) {
 	if *buffer, err = l.readStart(v, *buffer); err != nil && !errors.Is(err, os.ErrNotExist) {
 		return view{}, err
 	}
-	if v.index, err = scan(l.owner, SegmentBytes{First: v.first, Bytes: *buffer}, v.want); err != nil {
-		return view{}, fmt.Errorf("segment %s: %w", segmentName(v.first), err)
+	if v.index, err = scan(l.owner, format.SegmentBytes{First: v.first, Bytes: *buffer}, v.want); err != nil {
+		return view{}, fmt.Errorf("segment %s: %w", format.SegmentName(v.first), err)
 	}
 	v.bounds, v.known = v.index.bounds, true
 	l.mu.Lock()
@@ -147,7 +148,7 @@ func (l *Log) Entries(lo, hi id.Index, maxBytes int) ([]partitions.Entry, error)
 	}
 	if lo < first || hi > last+1 || lo >= hi {
 		return nil, fmt.Errorf("cannot read entries %d to %d (exclusive): replica %d has entries %d to %d: %w",
-			lo, hi, l.owner, first, last, ErrRange)
+			lo, hi, l.owner, first, last, format.ErrRange)
 	}
 	var entries []partitions.Entry
 	for left := maxBytes; lo < hi; {
@@ -193,24 +194,24 @@ func (l *Log) entriesOfSegment(lo, hi id.Index, maxBytes int, always bool) (entr
 	defer c.close()
 	l.pacer.LimitReadahead(c.file)
 	for left := maxBytes; lo < min(hi, v.want); {
-		if len(entries) > 0 && c.need()-FrameOverhead-binary.MaxVarintLen32 > left {
+		if len(entries) > 0 && c.need()-format.FrameOverhead-binary.MaxVarintLen32 > left {
 			return entries, true, nil // the next entry cannot fit, so it is not read
 		}
 		st, ok, err := c.next()
 		if err != nil {
 			return entries, false, err
 		}
-		if !ok || st.index > lo {
-			return entries, false, l.damaged(v, c.base+int64(st.at), lo)
+		if !ok || st.Index > lo {
+			return entries, false, l.damaged(v, c.base+int64(st.At), lo)
 		}
-		if st.bad || st.index < lo {
+		if st.Bad || st.Index < lo {
 			continue
 		}
-		left -= ReadCost(&st.frame.Entry)
+		left -= ReadCost(&st.Frame.Entry)
 		if left < 0 && (len(entries) > 0 || !always) {
 			return entries, true, nil
 		}
-		entries = append(entries, st.frame.Entry)
+		entries = append(entries, st.Frame.Entry)
 		lo++
 	}
 	return entries, false, nil
@@ -219,7 +220,7 @@ func (l *Log) entriesOfSegment(lo, hi id.Index, maxBytes int, always bool) (entr
 // damaged returns the error for bytes that do not verify.
 func (l *Log) damaged(v view, at int64, index id.Index) error {
 	return l.unlessPoisoned(fmt.Errorf("replica %d, segment %s, byte %d, entry %d: %w",
-		l.owner, segmentName(v.first), at, index, partitions.ErrDamaged))
+		l.owner, format.SegmentName(v.first), at, index, partitions.ErrDamaged))
 }
 
 // unlessPoisoned returns a read's error, but ErrPoisoned instead of damage after a failed fsync or
@@ -374,17 +375,17 @@ func (l *Log) batchesOfSegment(v view, q *query) error {
 		if err != nil {
 			return err
 		}
-		if st.bad || !ok && v.index.damagedEnd {
-			q.lost = l.damaged(v, c.base+int64(st.at), c.expect)
+		if st.Bad || !ok && v.index.damagedEnd {
+			q.lost = l.damaged(v, c.base+int64(st.At), c.Expect)
 			q.done = len(q.batches) > 0
 		}
 		if !ok {
 			return nil
 		}
-		if s, ok := batchSpan(&st.frame.Entry); ok && !st.bad {
-			q.take(s, st.frame.Entry.Payload)
-		} else if st.frame.Entry.Type == partitions.EntryQueue {
-			q.slack -= st.end - st.at
+		if s, ok := format.BatchSpan(&st.Frame.Entry); ok && !st.Bad {
+			q.take(s, st.Frame.Entry.Payload)
+		} else if st.Frame.Entry.Type == partitions.EntryQueue {
+			q.slack -= st.End - st.At
 		}
 		q.takeRun(c)
 	}
@@ -396,29 +397,29 @@ func (l *Log) batchesOfSegment(v view, q *query) error {
 func (q *query) readAhead(c *cursor, index *sparse) error {
 	for {
 		need := c.need()
-		q.done = len(q.batches) > 0 && (need-FrameOverhead-binary.MaxVarintLen32 > q.left || q.slack < 0)
-		if q.done || need <= len(c.bytes)-c.at || c.base+int64(len(c.bytes)) >= c.size {
+		q.done = len(q.batches) > 0 && (need-format.FrameOverhead-binary.MaxVarintLen32 > q.left || q.slack < 0)
+		if q.done || need <= len(c.Bytes)-c.At || c.base+int64(len(c.Bytes)) >= c.size {
 			return nil
 		}
-		if err := c.fill(max(need, index.readSize(c.base+int64(c.at), c.size, q.left))); err != nil {
+		if err := c.fill(max(need, index.readSize(c.base+int64(c.At), c.size, q.left))); err != nil {
 			return err
 		}
 	}
 }
 
 // take adds the log's next batch to the result, skips it, or ends the query.
-func (q *query) take(s span, payload []byte) {
+func (q *query) take(s format.Span, payload []byte) {
 	switch {
-	case s.next <= q.from:
+	case s.Next <= q.from:
 		q.lost = nil // the damage was before the requested offset
-	case s.next > q.until:
+	case s.Next > q.until:
 		q.done = true
-	case q.lost != nil && s.base > q.from:
+	case q.lost != nil && s.Base > q.from:
 		q.done = true
 	case len(q.batches) > 0 && len(payload) > q.left:
 		q.done = true
 	default:
 		q.batches, q.left, q.lost = append(q.batches, payload), q.left-len(payload), nil
-		q.done = s.next == q.until
+		q.done = s.Next == q.until
 	}
 }

@@ -14,6 +14,7 @@ import (
 	"troupe/partitions"
 	"troupe/partitions/batch"
 	"troupe/partitions/id"
+	"troupe/wal/internal/format"
 )
 
 // TestReadersBesideWriter reads at random while the writer appends, rolls, cuts and closes. Run it with -race.
@@ -74,7 +75,7 @@ func readEnd(t *testing.T, l *Log) {
 		if errors.Is(err, partitions.ErrClosed) {
 			return
 		}
-		if err != nil && !errors.Is(err, ErrRange) {
+		if err != nil && !errors.Is(err, format.ErrRange) {
 			t.Errorf("reader of the end: %v", err)
 			return
 		}
@@ -150,7 +151,7 @@ func TestReadBatchesBounds(t *testing.T) {
 	}
 	for _, c := range [][2]id.Index{{1, 3}, {2, 34}, {5, 5}, {33, 34}} {
 		_, err := l.Entries(c[0], c[1], 1)
-		wantErr(t, err, ErrRange)
+		wantErr(t, err, format.ErrRange)
 	}
 }
 
@@ -244,7 +245,7 @@ func oldSegment(t *testing.T, spoil func([]byte) []byte, size int) {
 	s.commit(t, l, s.batches(60, size)...)
 	must(t, l.Close())
 	victim, next := l.segments[3].first, l.segments[4].first
-	path := filepath.Join(b.replicaPath(), segmentName(victim))
+	path := filepath.Join(b.replicaPath(), format.SegmentName(victim))
 	content, err := os.ReadFile(path)
 	must(t, err)
 	whole := bytes.Clone(content)
@@ -255,7 +256,7 @@ func oldSegment(t *testing.T, spoil func([]byte) []byte, size int) {
 		content = spoil(content)
 		must(t, os.WriteFile(path, content, 0o640))
 	}
-	entry := entryBytes(FrameOverhead + size)
+	entry := format.EntryBytes(format.FrameOverhead + size)
 	b.restart()
 	l = b.open()
 	for i := id.Index(3); i < s.next; i++ {
@@ -293,13 +294,13 @@ func oldSegment(t *testing.T, spoil func([]byte) []byte, size int) {
 // offset.
 func TestDamageInFrontOfAGap(t *testing.T) {
 	q := query{from: 30, until: 52, left: 1, lost: partitions.ErrDamaged}
-	q.take(span{base: 0, next: 2}, nil)
-	q.take(span{base: 50, next: 52}, nil)
+	q.take(format.Span{Base: 0, Next: 2}, nil)
+	q.take(format.Span{Base: 50, Next: 52}, nil)
 	if q.lost != nil || len(q.batches) != 1 {
 		t.Fatalf("%+v", q)
 	}
 	q = query{from: 30, until: 52, left: 1, lost: partitions.ErrDamaged}
-	q.take(span{base: 50, next: 52}, nil)
+	q.take(format.Span{Base: 50, Next: 52}, nil)
 	if q.lost == nil || len(q.batches) != 0 {
 		t.Fatalf("%+v", q)
 	}

@@ -9,6 +9,7 @@ import (
 
 	"troupe/partitions"
 	"troupe/partitions/id"
+	"troupe/wal/internal/format"
 )
 
 // minRemovedToCompact is the number of removed replicas below which the register is not compacted.
@@ -68,7 +69,7 @@ func (d *Directory) removedBelow(below id.Replica) map[id.Replica]id.Partition {
 func (r *register) compact(obsolete map[id.Replica]id.Partition) (id.Replica, error) {
 	r.writing.Lock()
 	defer r.writing.Unlock()
-	records, floor, err := parseRegister(r.contents)
+	records, floor, err := format.ParseRegisterWithFloor(r.contents)
 	if err := errors.Join(err, r.err()); err != nil {
 		return 0, err
 	}
@@ -80,7 +81,7 @@ func (r *register) compact(obsolete map[id.Replica]id.Partition) (id.Replica, er
 			contents = record.AppendTo(contents)
 		}
 	}
-	err = r.replace(appendFloor(contents, floor))
+	err = r.replace(format.AppendFloor(contents, floor))
 	if err != nil && !errors.Is(err, errNotReplaced) { // a full disk must not prevent further removals
 		r.mu.Lock()
 		defer r.mu.Unlock()

@@ -8,6 +8,7 @@ import (
 
 	"troupe/partitions"
 	"troupe/partitions/id"
+	"troupe/wal/internal/format"
 )
 
 // The replicas from firstRemoved up to endRemoved are created and removed.
@@ -28,7 +29,7 @@ func createEmpty(b *bench, r id.Replica) error {
 }
 
 func readRegister(t *testing.T, b *bench) []byte {
-	contents, err := os.ReadFile(filepath.Join(b.path, registerName))
+	contents, err := os.ReadFile(filepath.Join(b.path, format.RegisterName))
 	must(t, err)
 	return contents
 }
@@ -67,7 +68,7 @@ func TestRegisterIsNotCompactedBelowItsLevel(t *testing.T) {
 	b.start()
 	b.directory.SetFeatureLevel(RegisterFloorLevel - 1)
 	must(t, b.directory.CompactRegister(endRemoved))
-	if _, floor, _ := parseRegister(readRegister(t, b)); floor != 0 {
+	if _, floor, _ := format.ParseRegisterWithFloor(readRegister(t, b)); floor != 0 {
 		t.Errorf("the floor is %d", floor)
 	}
 }
@@ -78,7 +79,7 @@ func TestCompactedRegisterKeepsUnfinishedRemovals(t *testing.T) {
 	must(t, b.directory.CompactRegister(endRemoved))
 	b.kill()
 	b.start()
-	if hasAnyFile(b.directory.replicas(), replicaName(testPartition, firstRemoved)) {
+	if hasAnyFile(b.directory.replicas(), format.ReplicaName(testPartition, firstRemoved)) {
 		t.Error("the removed replica's directory is left")
 	}
 }
@@ -106,10 +107,10 @@ func TestRegisterCompactionInterrupted(t *testing.T) {
 }
 
 func TestDamageNeitherHidesTheFloorNorRemovesAReplica(t *testing.T) {
-	for at := range 3 * recordBytes {
-		b := appendFloor(Registration{Replica: 1}.AppendTo(nil), 9)
+	for at := range 3 * format.RecordBytes {
+		b := format.AppendFloor(format.Registration{Replica: 1}.AppendTo(nil), 9)
 		b[at] ^= 1
-		records, floor, err := parseRegister(b)
+		records, floor, err := format.ParseRegisterWithFloor(b)
 		if err == nil && (floor != 9 || len(records) != 1) || err != nil && floor != 0 {
 			t.Errorf("damage at byte %d: records %v, floor %d, error %v", at, records, floor, err)
 		}

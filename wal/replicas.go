@@ -8,6 +8,7 @@ import (
 
 	"troupe/partitions"
 	"troupe/partitions/id"
+	"troupe/wal/internal/format"
 )
 
 // Create durably creates a replica's log, with an initial checkpoint, the hard state and an empty
@@ -21,7 +22,7 @@ func (d *Directory) Create(p id.Partition, r id.Replica, initial *partitions.Che
 	if exists, err := d.reserveID(p, r); exists || err != nil {
 		return err
 	}
-	record := Registration{Replica: r, Partition: p}
+	record := format.Registration{Replica: r, Partition: p}
 	d.creations.begin()
 	n, err := d.prepare(d.replica(p, r), r, initial, state)
 	n.record = record
@@ -42,7 +43,7 @@ func (d *Directory) reserveID(p id.Partition, r id.Replica) (exists bool, err er
 	d.mu.Lock()
 	defer d.mu.Unlock()
 	if found, ok := d.register.find(p, r); ok {
-		return true, found.check(p)
+		return true, checkRegistration(found, p)
 	}
 	registerErr := d.register.err()
 	switch {
@@ -82,23 +83,23 @@ func (d *Directory) build(n *newReplica, r id.Replica, initial *partitions.Check
 		}
 		return err
 	}
-	slot := Slot{Sequence: 1, Replica: r, HardState: state, Phase: PhaseEmpty}
+	slot := format.Slot{Sequence: 1, Replica: r, HardState: state, Phase: format.PhaseEmpty}
 	if initial != nil {
-		slot.Durable, slot.Phase = initial.Index, PhaseBegun
-		if err := begin(checkpointName(initial.Index), AppendCheckpoint(nil, r, initial)); err != nil {
+		slot.Durable, slot.Phase = initial.Index, format.PhaseBegun
+		if err := begin(format.CheckpointName(initial.Index), format.AppendCheckpoint(nil, r, initial)); err != nil {
 			return err
 		}
 	}
 	buffer := slotsBuffers.Get().(*slotsBuffer)
 	defer slotsBuffers.Put(buffer)
-	if err := begin(hardStateName, fillSlots(buffer[:], slot)); err != nil {
+	if err := begin(format.HardStateName, format.FillSlots(buffer[:], slot)); err != nil {
 		return err
 	}
-	return beginSegment(filepath.Join(tmp, segmentName(slot.Durable+1)))
+	return beginSegment(filepath.Join(tmp, format.SegmentName(slot.Durable+1)))
 }
 
-// check returns an error if the replica was removed or belongs to another partition.
-func (r Registration) check(p id.Partition) error {
+// checkRegistration returns an error if the replica was removed or belongs to another partition.
+func checkRegistration(r format.Registration, p id.Partition) error {
 	if r.Partition != p {
 		return fmt.Errorf("replica %d belongs to %v, not to %v: %w", r.Replica, r.Partition, p, partitions.ErrMisplaced)
 	}
@@ -117,7 +118,7 @@ func (d *Directory) Open(p id.Partition, r id.Replica) (partitions.Log, error) {
 	if err != nil {
 		return nil, err
 	}
-	if p.Topic == catalogTopic {
+	if p.Topic == format.CatalogTopic {
 		restrict(o.directory)
 		o.journal = nil // the catalog must outlive the loss of the journal
 	}
@@ -174,7 +175,7 @@ func (d *Directory) claim(p id.Partition, r id.Replica) error {
 	if !ok {
 		return fmt.Errorf("replica %d of %v: %w", r, p, ErrNotRegistered)
 	}
-	if err := found.check(p); err != nil {
+	if err := checkRegistration(found, p); err != nil {
 		return err
 	}
 	if d.open[r] {
@@ -216,7 +217,7 @@ func (d *Directory) unregister(p id.Partition, r id.Replica) error {
 		return err
 	}
 	defer d.release(r, nil, 0)
-	record := Registration{Replica: r, Partition: p, Removed: true}
+	record := format.Registration{Replica: r, Partition: p, Removed: true}
 	if err := d.register.add(record); err != nil {
 		return err
 	}

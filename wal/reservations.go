@@ -5,6 +5,8 @@ import (
 	"fmt"
 	"os"
 	"path/filepath"
+
+	"troupe/wal/internal/format"
 )
 
 // A running broker reserves incarnation numbers as its logs grow, and announces the highest one to
@@ -21,15 +23,15 @@ var errMoved = errors.New("wal: the data directory was moved, deleted or unmount
 
 // Initialized reports whether path is a data directory that has been opened before. It creates nothing.
 func Initialized(path string) (bool, error) {
-	_, err := os.Stat(filepath.Join(path, identityName))
+	_, err := os.Stat(filepath.Join(path, format.IdentityName))
 	if errors.Is(err, os.ErrNotExist) {
-		return hasAnyFile(path, registerName) && holdsReplicas(path), nil // OpenDirectory reports the damage
+		return hasAnyFile(path, format.RegisterName) && holdsReplicas(path), nil // OpenDirectory reports the damage
 	}
 	return err == nil, err
 }
 
 func holdsReplicas(path string) bool {
-	names, _ := os.ReadDir(filepath.Join(path, replicasName))
+	names, _ := os.ReadDir(filepath.Join(path, format.ReplicasName))
 	return len(names) > 0
 }
 
@@ -47,10 +49,10 @@ func (d *Directory) Reserve(n uint64) (uint64, error) {
 }
 
 // storeIdentity writes the identity file without lowering its incarnation. The caller holds storedMu.
-func (d *Directory) storeIdentity(i Identity) error {
+func (d *Directory) storeIdentity(i format.Identity) error {
 	i.Incarnation = max(i.Incarnation, d.stored.Incarnation)
-	if err := replaceUsingSpare(d.options.system, filepath.Join(d.path, identityName), i.AppendTo(nil)); err != nil {
-		return fmt.Errorf("%s: %w", identityName, err)
+	if err := replaceUsingSpare(d.options.system, filepath.Join(d.path, format.IdentityName), i.AppendTo(nil)); err != nil {
+		return fmt.Errorf("%s: %w", format.IdentityName, err)
 	}
 	d.stored = i
 	return nil
@@ -84,7 +86,7 @@ func (d *Directory) checkPath() error {
 	if err != nil {
 		return err
 	}
-	if now, err := os.Stat(filepath.Join(d.path, lockName)); err != nil || !os.SameFile(opened, now) {
+	if now, err := os.Stat(filepath.Join(d.path, format.LockName)); err != nil || !os.SameFile(opened, now) {
 		return errMoved
 	}
 	return nil

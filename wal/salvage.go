@@ -9,6 +9,7 @@ import (
 
 	"troupe/partitions"
 	"troupe/partitions/id"
+	"troupe/wal/internal/format"
 )
 
 // Salvage opens a replica's log as the source of a recovery, and verifies all of it. For a damaged
@@ -126,7 +127,7 @@ func (d *Directory) linkAside(directory string) {
 }
 
 func (d *Directory) recoveredPath(directory string) string {
-	return filepath.Join(d.path, asideName, filepath.Base(directory)+"-recovered")
+	return filepath.Join(d.path, format.AsideName, filepath.Base(directory)+"-recovered")
 }
 
 // KeepAside saves the files of a closed replica in aside/, and returns their directory. It copies

@@ -11,6 +11,7 @@ import (
 
 	"troupe/partitions"
 	"troupe/partitions/id"
+	"troupe/wal/internal/format"
 )
 
 // salvaged is the log of an heir that has inherited from a damaged one.
@@ -77,7 +78,7 @@ func (k *transactionLog) salvage(changes map[string][]byte, folded bool) (s salv
 }
 
 func (k *transactionLog) zeroed(segment int) map[string][]byte {
-	name := segmentName(k.log.segments[segment].first)
+	name := format.SegmentName(k.log.segments[segment].first)
 	return map[string][]byte{name: make([]byte, len(k.files()[name]))}
 }
 
@@ -88,9 +89,9 @@ func TestSalvageAfterJournalLossKeepsAllRecords(t *testing.T) {
 	stable := k.stable()
 	k.write(2) // stays open, so the gap aborts it
 	end := k.replica.Bounds().HighWatermark
-	s := k.salvage(map[string][]byte{journalLostName: {}}, false)
+	s := k.salvage(map[string][]byte{format.JournalLostName: {}}, false)
 	want := []partitions.Span{{First: end, Next: end + partitions.InheritedOffsets}}
-	if !slices.Equal(s.gaps, want) || hasAnyFile(k.path, asideName) {
+	if !slices.Equal(s.gaps, want) || hasAnyFile(k.path, format.AsideName) {
 		t.Fatalf("gaps %v, want %v and nothing kept aside", s.gaps, want)
 	}
 	k.restart(s.files)
@@ -105,7 +106,7 @@ func TestSalvageKeepsRecordsAroundAHole(t *testing.T) {
 	k.alternate(48)
 	stable := k.stable()
 	s := k.salvage(k.zeroed(2), false)
-	if kept, _ := filepath.Glob(filepath.Join(k.path, asideName, "*", "0*")); len(s.gaps) < 2 || len(kept) == 0 {
+	if kept, _ := filepath.Glob(filepath.Join(k.path, format.AsideName, "*", "0*")); len(s.gaps) < 2 || len(kept) == 0 {
 		t.Fatalf("gaps %v; kept aside: %v", s.gaps, kept)
 	}
 	k.restart(s.files)
@@ -144,7 +145,7 @@ func TestSalvageWithoutBaseCheckpoint(t *testing.T) {
 	k := newTransactionLog(t, Options{}, 1)
 	k.alternate(32)
 	stable := k.stable()
-	k.restart(k.salvage(map[string][]byte{checkpointName(bornAt): []byte("corrupt")}, false).files)
+	k.restart(k.salvage(map[string][]byte{format.CheckpointName(bornAt): []byte("corrupt")}, false).files)
 	k.checkReads("all", k.fetch, 0, stable)
 }
 

@@ -11,6 +11,7 @@ import (
 	"troupe/partitions/compaction"
 	"troupe/partitions/id"
 	"troupe/wal/internal/device"
+	"troupe/wal/internal/format"
 )
 
 // scrubBytes is the size of a scrub's reads.
@@ -35,7 +36,7 @@ func (l *Log) scrubManifest() error {
 	if l.compacted.Manifest().Through == 0 {
 		return nil
 	}
-	b, err := os.ReadFile(l.compacted.path(manifestName))
+	b, err := os.ReadFile(l.compacted.path(format.ManifestName))
 	if errors.Is(err, os.ErrNotExist) {
 		return fmt.Errorf("replica %d: the manifest of the compacted segments is missing: %w", l.owner, partitions.ErrDamaged)
 	}
@@ -76,8 +77,8 @@ func (l *Log) scrubSegment(from id.Index) (next id.Index, read int64, err error)
 		switch {
 		case err != nil:
 			return v.want, c.size, err
-		case ok && st.bad, !ok && c.expect != v.want:
-			return v.want, c.size, l.damaged(v, c.base+int64(st.at), st.index)
+		case ok && st.Bad, !ok && c.Expect != v.want:
+			return v.want, c.size, l.damaged(v, c.base+int64(st.At), st.Index)
 		case !ok:
 			return v.want, c.size, nil
 		}

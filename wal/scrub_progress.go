@@ -9,6 +9,7 @@ import (
 
 	"troupe/partitions"
 	"troupe/partitions/id"
+	"troupe/wal/internal/format"
 )
 
 // The file "scrub" holds a partitions.ScrubProgress, from feature level 21 on. Little endian:
@@ -43,7 +44,7 @@ func encodeScrubProgress(p partitions.ScrubProgress) []byte {
 	for _, f := range p.Findings {
 		b = appendScrubPlace(b, f.Partition, f.Position)
 	}
-	le.PutUint32(b[4:], checksum(0, b[8:]))
+	le.PutUint32(b[4:], format.Checksum(0, b[8:]))
 	return b
 }
 
@@ -63,7 +64,7 @@ func appendScrubPlace(b []byte, p id.Partition, at partitions.ScrubPosition) []b
 func parseScrubProgress(b []byte) partitions.ScrubProgress {
 	le := binary.LittleEndian
 	if len(b) < scrubProgressBytes || string(b[:4]) != scrubProgressMagic ||
-		le.Uint32(b[4:]) != checksum(0, b[8:scrubProgressBytes]) || le.Uint32(b[8:]) != scrubProgressVersion {
+		le.Uint32(b[4:]) != format.Checksum(0, b[8:scrubProgressBytes]) || le.Uint32(b[8:]) != scrubProgressVersion {
 		return partitions.ScrubProgress{}
 	}
 	p := partitions.ScrubProgress{Completed: id.Timestamp(le.Uint64(b[12:])), Elapsed: time.Duration(le.Uint64(b[20:]))}

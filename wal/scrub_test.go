@@ -10,6 +10,7 @@ import (
 	"troupe/partitions"
 	"troupe/partitions/id"
 	"troupe/simulation/testenv"
+	"troupe/wal/internal/format"
 )
 
 // scrubAll scrubs every old segment, and returns the first index of each that does not verify, and the bytes read.
@@ -41,7 +42,7 @@ func TestScrub(t *testing.T) {
 	names := s.segments()
 	old := names[:len(names)-2] // an opening surveys the last two
 	for _, name := range old {
-		first := segmentNames([]string{name})[0]
+		first := format.SegmentNames([]string{name})[0]
 		for _, what := range []string{"flip", "zero", "cut", "missing"} {
 			for at := 0; at < len(s.files[name]); at += 53 {
 				spoiled := corrupt(what, s.files[name], at)

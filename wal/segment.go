@@ -1,17 +1,16 @@
 package wal
 
 import (
-	"encoding/binary"
 	"io"
 	"math"
 	"os"
 	"path/filepath"
 	"slices"
-	"strconv"
 	"sync/atomic"
 
 	"troupe/partitions/id"
 	"troupe/wal/internal/device"
+	"troupe/wal/internal/format"
 )
 
 // segment is the in-memory state of one segment file.
@@ -61,30 +60,15 @@ func (s *segment) queueBytes() int64 {
 	return 0
 }
 
-// segmentNames returns the first indices of the segment files among names, ascending.
-func segmentNames(names []string) []id.Index {
-	var firsts []id.Index
-	for _, name := range names {
-		if len(name) != 20 {
-			continue
-		}
-		if first, err := strconv.ParseUint(name, 10, 64); err == nil && first > 0 {
-			firsts = append(firsts, id.Index(first))
-		}
-	}
-	slices.Sort(firsts)
-	return firsts
-}
-
 // readSegment reads a whole segment file.
-func readSegment(directory string, first id.Index) (SegmentBytes, error) {
-	b, err := os.ReadFile(filepath.Join(directory, segmentName(first)))
-	return SegmentBytes{First: first, Bytes: b}, err
+func readSegment(directory string, first id.Index) (format.SegmentBytes, error) {
+	b, err := os.ReadFile(filepath.Join(directory, format.SegmentName(first)))
+	return format.SegmentBytes{First: first, Bytes: b}, err
 }
 
 // readStart reads up to n bytes from the start of a segment file. It uses buffer if that is large enough.
 func readStart(p *device.Pacer, directory string, first id.Index, n int64, buffer []byte) ([]byte, error) {
-	f, err := os.Open(filepath.Join(directory, segmentName(first)))
+	f, err := os.Open(filepath.Join(directory, format.SegmentName(first)))
 	if err != nil {
 		return buffer[:0], err
 	}
@@ -95,10 +79,4 @@ func readStart(p *device.Pacer, directory string, first id.Index, n int64, buffe
 		err = nil
 	}
 	return buffer[:read], err
-}
-
-// entryBytes returns the size in a segment of an entry whose frame has n bytes.
-func entryBytes(n int) int64 {
-	var length [binary.MaxVarintLen64]byte
-	return int64(binary.PutUvarint(length[:], uint64(n)) + n)
 }

@@ -6,6 +6,8 @@ import (
 	"os"
 	"path/filepath"
 	"sync"
+
+	"troupe/wal/internal/format"
 )
 
 // slots is an open hard state file. See hardstate.go for the format.
@@ -15,21 +17,21 @@ type slots struct {
 	file *os.File // nil until the next write, which opens it
 	// synced is the newest fsynced slot, and place (0 or 1) is its position. latest is the newest
 	// slot written to any position. synced.Sequence <= latest.Sequence.
-	synced, latest Slot
+	synced, latest format.Slot
 	place          int
-	buffer         [slotBytes]byte
+	buffer         [format.SlotBytes]byte
 }
 
 // slotsBuffer is a temporary buffer for a hard state file. Without pooling, these would be half of
 // the garbage when thousands of logs are created or opened, and collecting it adds latency for
 // clients.
-type slotsBuffer [HardStateBytes]byte
+type slotsBuffer [format.HardStateBytes]byte
 
 var slotsBuffers = sync.Pool{New: func() any { return new(slotsBuffer) }}
 
 // read returns the hard state file of a directory, or as much of it as there is.
 func (b *slotsBuffer) read(directory string) ([]byte, error) {
-	f, err := os.Open(filepath.Join(directory, hardStateName))
+	f, err := os.Open(filepath.Join(directory, format.HardStateName))
 	if err != nil {
 		return nil, err
 	}
@@ -43,18 +45,18 @@ func (b *slotsBuffer) read(directory string) ([]byte, error) {
 
 // createSlots replaces the hard state file with a new one that has s in all slots. A failed fsync
 // in an earlier process may have left any page of the old file marked clean.
-func createSlots(sys system, directory string, s Slot) error {
-	return replaceFile(sys, filepath.Join(directory, hardStateName), NewSlots(s))
+func createSlots(sys system, directory string, s format.Slot) error {
+	return replaceFile(sys, filepath.Join(directory, format.HardStateName), format.NewSlots(s))
 }
 
 // slotsOf returns the hard state file whose current slot is s, durable at position place.
-func slotsOf(sys system, directory string, s Slot, place int) *slots {
-	return &slots{sys: sys, path: filepath.Join(directory, hardStateName), synced: s, latest: s, place: place}
+func slotsOf(sys system, directory string, s format.Slot, place int) *slots {
+	return &slots{sys: sys, path: filepath.Join(directory, format.HardStateName), synced: s, latest: s, place: place}
 }
 
 // writeSynced makes s durable in the older of the two fsynced slots, and then copies it to the
 // scratch slot.
-func (f *slots) writeSynced(s Slot) error {
+func (f *slots) writeSynced(s format.Slot) error {
 	place := 1 - f.place
 	s.Sequence = f.latest.Sequence + 1
 	if err := f.write(s, place); err != nil {
@@ -69,9 +71,9 @@ func (f *slots) writeSynced(s Slot) error {
 
 // writeScratch writes s to the scratch slot without an fsync. s may differ from f.synced only in
 // what is safe to lose: a higher commit or durable index.
-func (f *slots) writeScratch(s Slot) error {
+func (f *slots) writeScratch(s format.Slot) error {
 	s.Sequence = f.latest.Sequence + 1
-	if err := f.write(s, scratchPlace); err != nil {
+	if err := f.write(s, format.ScratchPlace); err != nil {
 		return err
 	}
 	f.latest = s
@@ -79,7 +81,7 @@ func (f *slots) writeScratch(s Slot) error {
 }
 
 // renew makes s durable in all slots of a new file.
-func (f *slots) renew(s Slot) error {
+func (f *slots) renew(s format.Slot) error {
 	s.Sequence = f.latest.Sequence + 1
 	if err := createSlots(f.sys, filepath.Dir(f.path), s); err != nil {
 		return err
@@ -88,11 +90,11 @@ func (f *slots) renew(s Slot) error {
 	return f.close()
 }
 
-func (f *slots) write(s Slot, place int) error {
+func (f *slots) write(s format.Slot, place int) error {
 	if err := f.open(); err != nil {
 		return err
 	}
-	return f.sys.writeAt(f.file, s.AppendTo(f.buffer[:0]), int64(place*slotBlock))
+	return f.sys.writeAt(f.file, s.AppendTo(f.buffer[:0]), int64(place*format.SlotBlock))
 }
 
 func (f *slots) open() (err error) {

@@ -6,11 +6,12 @@ import (
 	"golang.org/x/sys/unix"
 
 	"troupe/partitions"
+	"troupe/wal/internal/format"
 )
 
 const (
 	// inodeBytes is how much a free inode can store: the smallest default segment.
-	inodeBytes = defaultSegmentBytes * 7 / 8
+	inodeBytes = format.DefaultSegmentBytes * 7 / 8
 	// With this much free space for each free inode, small replicas use up the inodes first. It is 16 times
 	// ext4's default.
 	scarceInodeBytes = 256 << 10
@@ -74,7 +75,7 @@ func (s *spare) inspectDisk(path string) {
 	if uint32(stat.Type) == btrfs {
 		s.rewrites = rewriteBytes
 	}
-	if spaceOf(path, stat).Free >= 2*resumeBytes && hasAnyFile(path, identityName) {
+	if spaceOf(path, stat).Free >= 2*resumeBytes && hasAnyFile(path, format.IdentityName) {
 		s.note(s.probe(resumeFiles, resumeBytes))
 	}
 }

@@ -11,6 +11,7 @@ import (
 
 	"troupe/partitions"
 	"troupe/partitions/id"
+	"troupe/wal/internal/format"
 )
 
 // The summary of a closed segment says when its batches expire, and has the replica's state at its end.
@@ -49,7 +50,7 @@ func (l *Log) Summaries() partitions.SummaryStore { return l.summaries() }
 func (l *Log) summaries() summaryStore { return summaryStore{l, &l.checkpoints.summaries} }
 
 func (s summaryStore) path(index id.Index) string {
-	return filepath.Join(s.log.directory, summaryPrefix+segmentName(index))
+	return filepath.Join(s.log.directory, summaryPrefix+format.SegmentName(index))
 }
 
 // fileOf returns the file for the segment that begins at an index, or 0. The caller holds mu.
@@ -156,8 +157,8 @@ func (s summaryStore) Load(last id.Index) (partitions.Summary, bool) {
 	if !ok {
 		return partitions.Summary{}, false
 	}
-	if b, err := os.ReadFile(filepath.Join(l.directory, checkpointName(last))); err == nil {
-		if c, err := ParseCheckpoint(b, l.owner); err == nil && c.Index == last {
+	if b, err := os.ReadFile(filepath.Join(l.directory, format.CheckpointName(last))); err == nil {
+		if c, err := format.ParseCheckpoint(b, l.owner); err == nil && c.Index == last {
 			return partitions.Summary{Last: last, State: c}, true
 		}
 	}

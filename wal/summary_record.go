@@ -6,6 +6,7 @@ import (
 
 	"troupe/partitions"
 	"troupe/partitions/id"
+	"troupe/wal/internal/format"
 )
 
 // A summary file is a sequence of records, each for one closed segment. Little endian:
@@ -34,11 +35,11 @@ func summaryKey(v view) indexRecord {
 func (r summaryRecord) encode(owner id.Replica) []byte {
 	var state []byte
 	if r.state != nil {
-		state = AppendCheckpoint(nil, owner, r.state)
+		state = format.AppendCheckpoint(nil, owner, r.state)
 	}
 	le, b := binary.LittleEndian, r.segment.appendTo(nil, owner)
 	b = append(le.AppendUint32(le.AppendUint32(b, uint32(len(r.expiry))), uint32(len(state))), r.expiry...)
-	return append(le.AppendUint32(b, checksum(owner, b)), state...)
+	return append(le.AppendUint32(b, format.Checksum(owner, b)), state...)
 }
 
 // findSummary returns the record of a segment in a file. It stops at anything that does not verify.
@@ -60,12 +61,12 @@ func findSummary(f *io.SectionReader, owner id.Replica, segment indexRecord, wit
 			size = covered + 4
 		}
 		b := make([]byte, size)
-		if _, err := f.ReadAt(b, at); err != nil || le.Uint32(b[covered:]) != checksum(owner, b[:covered]) {
+		if _, err := f.ReadAt(b, at); err != nil || le.Uint32(b[covered:]) != format.Checksum(owner, b[:covered]) {
 			return summaryRecord{}, false
 		}
 		r := summaryRecord{segment: segment, expiry: b[summaryHeaderBytes:covered]}
 		if state := b[covered+4:]; len(state) > 0 {
-			if r.state, err = ParseCheckpoint(state, owner); err != nil || r.state.Index+1 != segment.end {
+			if r.state, err = format.ParseCheckpoint(state, owner); err != nil || r.state.Index+1 != segment.end {
 				return summaryRecord{}, false
 			}
 		}

@@ -14,6 +14,7 @@ import (
 	"troupe/partitions"
 	"troupe/partitions/batch"
 	"troupe/partitions/id"
+	"troupe/wal/internal/format"
 )
 
 // replayCounter counts the entries that a trim reads.
@@ -278,7 +279,7 @@ func TestFindExpiryIsNeverEarlyAndHardlyLate(t *testing.T) {
 func sampleSummary() []byte {
 	var table expiryTable
 	for i, at := range []id.Timestamp{1000, 1200, 900, 1300, 5000} {
-		table.add(span{base: id.Offset(7 + 100*i), newest: at})
+		table.add(format.Span{Base: id.Offset(7 + 100*i), Newest: at})
 	}
 	state := &partitions.Checkpoint{Index: goldenIndexRecord.end - 1, Term: 3}
 	return summaryRecord{goldenIndexRecord, table.encode(), state}.encode(testReplica)

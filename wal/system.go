@@ -8,13 +8,13 @@ import (
 	"path/filepath"
 	"strings"
 
+	tidwall "github.com/tidwall/wal"
 	"golang.org/x/sys/unix"
 
 	"troupe/partitions"
 	"troupe/partitions/id"
-
-	tidwall "github.com/tidwall/wal"
 	"troupe/wal/internal/device"
+	"troupe/wal/internal/format"
 )
 
 // system is the set of operating system calls whose failures a log must survive. Tests inject
@@ -222,7 +222,7 @@ func makeDirectory(path string) error {
 // segment must never exist without those before it.
 func removeSegments(sys system, directory string, firsts []id.Index) error {
 	for i := len(firsts) - 1; i >= 0; i-- {
-		if err := sys.remove(filepath.Join(directory, segmentName(firsts[i]))); err != nil {
+		if err := sys.remove(filepath.Join(directory, format.SegmentName(firsts[i]))); err != nil {
 			return err
 		}
 		if err := sys.syncDirectory(directory); err != nil {

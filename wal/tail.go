@@ -13,9 +13,10 @@ import (
 	"sync"
 	"unsafe"
 
-	"troupe/partitions/id"
-
 	tidwall "github.com/tidwall/wal"
+
+	"troupe/partitions/id"
+	"troupe/wal/internal/format"
 )
 
 // tidwall keeps the whole last segment of an open log in a buffer that it grows by appending, and
@@ -159,7 +160,7 @@ func openLastSegment(directory string, segmentBytes int, last id.Index) (*tidwal
 	if err != nil {
 		return nil, err
 	}
-	temporary, name := filepath.Join(directory, "tail"+newSuffix), segmentName(last)
+	temporary, name := filepath.Join(directory, "tail"+newSuffix), format.SegmentName(last)
 	defer os.RemoveAll(temporary) // what stays is removed by the next opening
 	if err := os.Mkdir(temporary, 0o750); err != nil {
 		return nil, err
@@ -213,7 +214,7 @@ func (t *tidwallTail) WriteBatch(b *tidwall.Batch) error {
 		entries, data, encoded := 0, 0, 0
 		for entries < len(rest.entries) && (entries == 0 || t.size+encoded < t.segmentBytes) {
 			size := rest.entries[entries].size
-			entries, data, encoded = entries+1, data+size, encoded+int(entryBytes(size))
+			entries, data, encoded = entries+1, data+size, encoded+int(format.EntryBytes(size))
 		}
 		*batchFields(&l.part) = tidwallBatch{rest.entries[:entries], rest.datas[:data]}
 		if err := t.write(l, entries, encoded); err != nil {
@@ -237,7 +238,7 @@ func (t *tidwallTail) writeLarge(l *loan, b tidwallBatch) (rest tidwallBatch, er
 	n, size := 0, t.size
 	for ; n < min(len(b.entries), maxVectorEntries); n++ {
 		e := b.entries[n]
-		end := size + int(entryBytes(e.size))
+		end := size + int(format.EntryBytes(e.size))
 		if e.size < largeEntryBytes || end >= t.segmentBytes || e.index != *last+uint64(n)+1 {
 			break
 		}

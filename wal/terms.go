@@ -8,6 +8,7 @@ import (
 	"troupe/partitions"
 	"troupe/partitions/id"
 	"troupe/wal/internal/device"
+	"troupe/wal/internal/format"
 )
 
 // termFinder finds the first index of each term in a log, by binary search over the segments. Terms
@@ -102,17 +103,17 @@ func (t *termFinder) first(i int) (start, error) {
 	if err != nil {
 		return start{}, err
 	}
-	w := walk(t.owner, s.Bytes, s.First)
+	w := format.NewWalker(t.owner, s.Bytes, s.First)
 	for {
-		st, ok, err := w.next()
+		st, ok, err := w.Next()
 		switch {
 		case err != nil:
-			return start{}, fmt.Errorf("segment %s: %w", segmentName(s.First), err)
+			return start{}, fmt.Errorf("segment %s: %w", format.SegmentName(s.First), err)
 		case !ok:
 			t.damaged(i, w, partitions.DamageHole)
 			return t.first(i + 1)
-		case !st.bad:
-			return start{index: st.index, term: st.frame.Entry.Term}, nil
+		case !st.Bad:
+			return start{index: st.Index, term: st.Frame.Entry.Term}, nil
 		}
 		t.damaged(i, w, partitions.DamageHole)
 	}
@@ -126,9 +127,9 @@ func (t *termFinder) firstEntry(i int) (s start, ok bool) {
 		return start{}, false
 	}
 	b, _ = readStart(device.Unpaced, t.directory, t.firsts[i], int64(n)+int64(size), nil)
-	w := walk(t.owner, b, t.firsts[i])
-	st, ok, _ := w.next()
-	return start{index: st.index, term: st.frame.Entry.Term}, ok && !st.bad
+	w := format.NewWalker(t.owner, b, t.firsts[i])
+	st, ok, _ := w.Next()
+	return start{index: st.Index, term: st.Frame.Entry.Term}, ok && !st.Bad
 }
 
 // within adds the terms that begin in segment i, and the first term of the next segment.
@@ -137,7 +138,7 @@ func (t *termFinder) within(i int, next start) error {
 	if err != nil {
 		return err
 	}
-	w := walk(t.owner, s.Bytes, s.First)
+	w := format.NewWalker(t.owner, s.Bytes, s.First)
 	last := t.found.last() // of the entry before
 	take := func(index id.Index, term id.Term, gap bool) {
 		if gap {
@@ -152,29 +153,29 @@ func (t *termFinder) within(i int, next start) error {
 	}
 	gap := false
 	for {
-		st, ok, err := w.next()
+		st, ok, err := w.Next()
 		switch {
 		case err != nil:
-			return fmt.Errorf("segment %s: %w", segmentName(s.First), err)
+			return fmt.Errorf("segment %s: %w", format.SegmentName(s.First), err)
 		case !ok:
-			take(next.index, next.term, gap || w.expect != next.index)
+			take(next.index, next.term, gap || w.Expect != next.index)
 			return nil
-		case st.bad:
+		case st.Bad:
 			gap = true
 		default:
-			take(st.index, st.frame.Entry.Term, gap)
+			take(st.Index, st.Frame.Entry.Term, gap)
 			gap = false
 		}
 	}
 }
 
 // damaged records damage before w's position in segment i.
-func (t *termFinder) damaged(i int, w walker, kind partitions.DamageKind) {
+func (t *termFinder) damaged(i int, w format.Walker, kind partitions.DamageKind) {
 	if t.damage != nil && t.damage.Kind >= kind {
 		return
 	}
 	t.damage = &partitions.Damage{
-		Kind: kind, File: segmentName(t.firsts[i]), At: int64(w.at), Index: t.firsts[i],
-		Reason: fmt.Sprintf("segment %s has corrupt data before byte %d", segmentName(t.firsts[i]), w.at),
+		Kind: kind, File: format.SegmentName(t.firsts[i]), At: int64(w.At), Index: t.firsts[i],
+		Reason: fmt.Sprintf("segment %s has corrupt data before byte %d", format.SegmentName(t.firsts[i]), w.At),
 	}
 }

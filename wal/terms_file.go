@@ -10,6 +10,7 @@ import (
 
 	"troupe/partitions"
 	"troupe/partitions/id"
+	"troupe/wal/internal/format"
 )
 
 // The terms file lists the first entry of each term, from the start of a log up to a checkpoint, so
@@ -70,7 +71,7 @@ func (t termStarts) encode(owner id.Replica) []byte {
 	for _, s := range t {
 		b = le.AppendUint64(le.AppendUint64(b, uint64(s.Index)), uint64(s.Term))
 	}
-	le.PutUint32(b[4:], checksum(owner, b[8:]))
+	le.PutUint32(b[4:], format.Checksum(owner, b[8:]))
 	return b
 }
 
@@ -78,7 +79,7 @@ func (t termStarts) encode(owner id.Replica) []byte {
 func parseTerms(b []byte, owner id.Replica) (t termStarts) {
 	le := binary.LittleEndian
 	if len(b) < termsHeaderBytes || (len(b)-termsHeaderBytes)%termStartBytes != 0 || [4]byte(b) != termsMagic ||
-		le.Uint32(b[4:]) != checksum(owner, b[8:]) || le.Uint64(b[8:]) != termsVersion {
+		le.Uint32(b[4:]) != format.Checksum(owner, b[8:]) || le.Uint64(b[8:]) != termsVersion {
 		return nil
 	}
 	var previous partitions.TermStart

@@ -11,6 +11,7 @@ import (
 
 	"troupe/partitions"
 	"troupe/partitions/id"
+	"troupe/wal/internal/format"
 )
 
 var goldenTerms = termStarts{{Index: 2, Term: 3}, {Index: 0x0102030405060708, Term: 0x1112131415161718}}
@@ -38,7 +39,7 @@ func FuzzTerms(f *testing.F) {
 	f.Add(goldenTerms.encode(testReplica))
 	f.Fuzz(func(t *testing.T, b []byte) {
 		if b = slices.Clone(b); len(b) >= 8 {
-			binary.LittleEndian.PutUint32(b[4:], checksum(testReplica, b[8:]))
+			binary.LittleEndian.PutUint32(b[4:], format.Checksum(testReplica, b[8:]))
 		}
 		if terms := parseTerms(b, testReplica); terms != nil && !bytes.Equal(terms.encode(testReplica), b) {
 			t.Fatalf("%x decodes to %v, which encodes differently", b, terms)

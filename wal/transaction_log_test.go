@@ -13,6 +13,7 @@ import (
 	"troupe/partitions"
 	"troupe/partitions/batch"
 	"troupe/partitions/id"
+	"troupe/wal/internal/format"
 )
 
 // transactionLog is a keyedLog with transactional producers. Its history has only committed records.
@@ -171,6 +172,6 @@ func (k *transactionLog) restart(files map[string][]byte) {
 
 func abortedNames(files map[string][]byte) []string {
 	return slices.DeleteFunc(slices.Sorted(maps.Keys(files)), func(name string) bool {
-		return !strings.HasPrefix(name, abortedPrefix)
+		return !strings.HasPrefix(name, format.AbortedPrefix)
 	})
 }

@@ -5,6 +5,7 @@ import (
 
 	"troupe/partitions"
 	"troupe/partitions/id"
+	"troupe/wal/internal/format"
 )
 
 // cut removes the entries from index on, which a new leader is replacing. tidwall's truncation is
@@ -85,18 +86,18 @@ func (l *Log) cutFiles(index id.Index) error {
 }
 
 // bytesBeforeEntry returns the part of a segment that precedes an entry. All of it must verify.
-func bytesBeforeEntry(owner id.Replica, s SegmentBytes, index id.Index) ([]byte, error) {
-	w := walk(owner, s.Bytes, s.First)
-	for w.expect < index {
-		st, ok, err := w.next()
+func bytesBeforeEntry(owner id.Replica, s format.SegmentBytes, index id.Index) ([]byte, error) {
+	w := format.NewWalker(owner, s.Bytes, s.First)
+	for w.Expect < index {
+		st, ok, err := w.Next()
 		if err != nil {
 			return nil, err
 		}
-		if !ok || st.bad {
-			return nil, fmt.Errorf("segment %s at byte %d, entry %d: %w", segmentName(s.First), st.at, w.expect, partitions.ErrDamaged)
+		if !ok || st.Bad {
+			return nil, fmt.Errorf("segment %s at byte %d, entry %d: %w", format.SegmentName(s.First), st.At, w.Expect, partitions.ErrDamaged)
 		}
 	}
-	return s.Bytes[:w.at], nil
+	return s.Bytes[:w.At], nil
 }
 
 // checkTail panics if tidwall and this log disagree about the last entry: a later write would be numbered wrongly.

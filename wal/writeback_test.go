@@ -7,6 +7,7 @@ import (
 	"troupe/partitions"
 	"troupe/partitions/id"
 	"troupe/wal/internal/device"
+	"troupe/wal/internal/format"
 )
 
 // writebacks collects the positions of the writebacks from now on.
@@ -91,13 +92,13 @@ func TestSyncfsCanBeDisabled(t *testing.T) {
 
 func TestDefaultSegmentSizesAreStaggered(t *testing.T) {
 	r := newJournalRig(t, 16, Options{})
-	sizes := []int{defaultSegmentBytes * 7 / 8, defaultSegmentBytes}
+	sizes := []int{format.DefaultSegmentBytes * 7 / 8, format.DefaultSegmentBytes}
 	for _, l := range r.logs {
 		sizes = append(sizes, l.segmentBytes)
 	}
 	slices.Sort(sizes)
 	for i, size := range sizes[1:] {
-		if size-sizes[i] > 32<<10 || size > defaultSegmentBytes {
+		if size-sizes[i] > 32<<10 || size > format.DefaultSegmentBytes {
 			t.Fatalf("sizes: %v", sizes)
 		}
 	}

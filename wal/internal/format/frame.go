@@ -1,4 +1,4 @@
-package wal
+package format
 
 import (
 	"encoding/binary"
@@ -62,7 +62,7 @@ func AppendFrame(dst []byte, owner id.Replica, e partitions.Entry, synced id.Ind
 	dst = le.AppendUint64(dst, uint64(e.AppendTime))
 	dst = le.AppendUint64(dst, uint64(synced))
 	dst = append(dst, e.Payload...)
-	le.PutUint32(dst[at+4:], checksum(owner, dst[at+8:]))
+	le.PutUint32(dst[at+4:], Checksum(owner, dst[at+8:]))
 	return dst
 }
 
@@ -81,7 +81,7 @@ func ParseFrame(b []byte, owner id.Replica) (Frame, error) {
 // the many positions that resync tries.
 func parseFrame(b []byte, owner id.Replica) (Frame, error) {
 	le := binary.LittleEndian
-	if len(b) < FrameOverhead || [4]byte(b) != frameMagic || le.Uint32(b[4:]) != checksum(owner, b[8:]) {
+	if len(b) < FrameOverhead || [4]byte(b) != frameMagic || le.Uint32(b[4:]) != Checksum(owner, b[8:]) {
 		return Frame{}, errFrame
 	}
 	version, kind, flags := b[8], partitions.EntryType(b[9]), le.Uint16(b[10:])
@@ -109,9 +109,9 @@ func knownType(t partitions.EntryType) bool {
 	return t >= partitions.EntryEmpty && t <= partitions.EntryReuse
 }
 
-// isBatchFrame reports whether parseFrame would return a batch entry with the given index. seed is
-// the checksumSeed of the log's owner.
-func isBatchFrame(b []byte, seed uint32, index id.Index) bool {
+// IsBatchFrame reports whether parseFrame would return a batch entry with the given index. seed is
+// the ChecksumSeed of the log's owner.
+func IsBatchFrame(b []byte, seed uint32, index id.Index) bool {
 	const kind = frameVersion | uint32(partitions.EntryBatch)<<8 // version, type and no flags
 	le := binary.LittleEndian
 	return len(b) >= FrameOverhead && [4]byte(b) == frameMagic && le.Uint32(b[8:]) == kind &&
@@ -119,14 +119,14 @@ func isBatchFrame(b []byte, seed uint32, index id.Index) bool {
 		le.Uint32(b[4:]) == crc32.Update(seed, castagnoli, b[8:])
 }
 
-// checksum returns the CRC-32C of owner's id followed by b.
-func checksum(owner id.Replica, b []byte) uint32 {
-	return crc32.Update(checksumSeed(owner), castagnoli, b)
+// Checksum returns the CRC-32C of owner's id followed by b.
+func Checksum(owner id.Replica, b []byte) uint32 {
+	return crc32.Update(ChecksumSeed(owner), castagnoli, b)
 }
 
-// checksumSeed returns the CRC-32C of owner's id. It feeds the id's eight bytes by hand, because a
+// ChecksumSeed returns the CRC-32C of owner's id. It feeds the id's eight bytes by hand, because a
 // slice of them would be allocated for every frame.
-func checksumSeed(owner id.Replica) uint32 {
+func ChecksumSeed(owner id.Replica) uint32 {
 	crc := ^uint32(0)
 	for shift := 0; shift < 64; shift += 8 {
 		crc = castagnoli[byte(crc)^byte(owner>>shift)] ^ crc>>8

@@ -1,4 +1,4 @@
-package wal
+package format
 
 import (
 	"encoding/binary"
@@ -25,14 +25,13 @@ import (
 // 2, the scratch slot, is written without an fsync after every group commit and after every fsynced
 // slot write, so that the state is stored twice.
 const (
-	slotVersion   = 1
-	slotBytes     = 64
-	slotBlock     = 4096
-	slotCount     = 3
-	scratchPlace  = 2
-	hardStateName = "hardstate"
+	slotVersion  = 1
+	SlotBytes    = 64
+	SlotBlock    = 4096
+	SlotCount    = 3
+	ScratchPlace = 2
 	// HardStateBytes is the size of a hard state file.
-	HardStateBytes = slotCount * slotBlock
+	HardStateBytes = SlotCount * SlotBlock
 )
 
 var slotMagic = [4]byte{0xF5, 'T', 'R', 'H'}
@@ -75,12 +74,12 @@ func (s Slot) AppendTo(dst []byte) []byte {
 	dst = le.AppendUint64(dst, uint64(s.HardState.Vote))
 	dst = le.AppendUint64(dst, uint64(s.HardState.Commit))
 	dst = le.AppendUint64(dst, uint64(s.Durable))
-	le.PutUint32(dst[at+4:], checksum(0, dst[at+8:]))
+	le.PutUint32(dst[at+4:], Checksum(0, dst[at+8:]))
 	return dst
 }
 
-// same reports whether two slots are equal apart from their sequence numbers.
-func (s Slot) same(t Slot) bool {
+// SameState reports whether two slots are equal apart from their sequence numbers.
+func SameState(s, t Slot) bool {
 	s.Sequence = t.Sequence
 	return s == t
 }
@@ -103,11 +102,11 @@ func ReadSlots(b []byte) (current Slot, durablePlace int, err error) {
 		return Slot{}, -1, fmt.Errorf("the file has %d bytes, expected %d: %w",
 			len(b), HardStateBytes, partitions.ErrDamaged)
 	}
-	var slots [slotCount]Slot
+	var slots [SlotCount]Slot
 	newest := -1
-	for place := range slotCount {
-		at := place * slotBlock
-		s, ok, err := parseSlot(b[at : at+slotBytes])
+	for place := range SlotCount {
+		at := place * SlotBlock
+		s, ok, err := ParseSlot(b[at : at+SlotBytes])
 		if err != nil {
 			return Slot{}, -1, fmt.Errorf("slot %d: %w", place, err)
 		}
@@ -124,8 +123,8 @@ func ReadSlots(b []byte) (current Slot, durablePlace int, err error) {
 			len(b), partitions.ErrDamaged)
 	}
 	current, durablePlace = slots[newest], -1
-	for place := range scratchPlace {
-		if newest == scratchPlace && slots[place].same(current) {
+	for place := range ScratchPlace {
+		if newest == ScratchPlace && SameState(slots[place], current) {
 			durablePlace = place
 		}
 	}
@@ -136,20 +135,21 @@ func ReadSlots(b []byte) (current Slot, durablePlace int, err error) {
 // The next write must go to the other one, or a torn write could destroy the only copy of the vote.
 func NewestPlace(b []byte) int {
 	newest, place := uint64(0), 0
-	for p := range scratchPlace {
-		if len(b) < (p+1)*slotBlock {
+	for p := range ScratchPlace {
+		if len(b) < (p+1)*SlotBlock {
 			break
 		}
-		if s, ok, err := parseSlot(b[p*slotBlock : p*slotBlock+slotBytes]); err == nil && ok && s.Sequence >= newest {
+		if s, ok, err := ParseSlot(b[p*SlotBlock : p*SlotBlock+SlotBytes]); err == nil && ok && s.Sequence >= newest {
 			newest, place = s.Sequence, p
 		}
 	}
 	return place
 }
 
-func parseSlot(b []byte) (s Slot, ok bool, err error) {
+// ParseSlot decodes one slot. ok is false if it does not verify. The only error is partitions.ErrNewer.
+func ParseSlot(b []byte) (s Slot, ok bool, err error) {
 	le := binary.LittleEndian
-	if [4]byte(b) != slotMagic || le.Uint32(b[4:]) != checksum(0, b[8:]) {
+	if [4]byte(b) != slotMagic || le.Uint32(b[4:]) != Checksum(0, b[8:]) {
 		return Slot{}, false, nil
 	}
 	if b[8] != slotVersion || Phase(b[9]) > PhaseInstalling || [6]byte(b[10:]) != [6]byte{} {
@@ -169,13 +169,13 @@ func parseSlot(b []byte) (s Slot, ok bool, err error) {
 }
 
 // NewSlots returns the bytes of a hard state file with s in every slot.
-func NewSlots(s Slot) []byte { return fillSlots(make([]byte, HardStateBytes), s) }
+func NewSlots(s Slot) []byte { return FillSlots(make([]byte, HardStateBytes), s) }
 
-// fillSlots is NewSlots into a buffer of HardStateBytes.
-func fillSlots(b []byte, s Slot) []byte {
+// FillSlots is NewSlots into a buffer of HardStateBytes.
+func FillSlots(b []byte, s Slot) []byte {
 	clear(b)
-	for place := range slotCount {
-		s.AppendTo(b[:place*slotBlock])
+	for place := range SlotCount {
+		s.AppendTo(b[:place*SlotBlock])
 	}
 	return b
 }

@@ -1,4 +1,4 @@
-package wal
+package format
 
 import (
 	"encoding/binary"
@@ -34,17 +34,17 @@ import (
 //	+---------+----------+------+------+--------+------+---------+----+--------+---------+
 const (
 	journalVersion    = 1
-	journalBlock      = 4096
-	groupHeaderBytes  = 48
-	recordHeaderBytes = 64
-	// journalLostName is an empty file in a replica's directory. It says that a journal was lost
+	JournalBlock      = 4096
+	GroupHeaderBytes  = 48
+	RecordHeaderBytes = 64
+	// JournalLostName is an empty file in a replica's directory. It says that a journal was lost
 	// which may have held writes of the replica.
-	journalLostName = "journal-lost"
+	JournalLostName = "journal-lost"
 )
 
 var (
 	groupMagic   = [4]byte{0xF5, 'T', 'R', 'J'}
-	journalNames = [2]string{"journal-0", "journal-1"}
+	JournalNames = [2]string{"journal-0", "journal-1"}
 )
 
 // JournalState is what the identity file says about the commit journal. It is zero if the logs'
@@ -72,8 +72,8 @@ type JournalRecord struct {
 	Bytes   []byte
 }
 
-// appendHeader appends the header of a record with length bytes.
-func (r *JournalRecord) appendHeader(dst []byte, length int) []byte {
+// AppendRecordHeader appends the header of a record with length bytes.
+func AppendRecordHeader(dst []byte, r *JournalRecord, length int) []byte {
 	le := binary.LittleEndian
 	for _, v := range [...]uint64{
 		uint64(r.Replica), r.Sequence, uint64(r.HardState.Term), uint64(r.HardState.Vote), uint64(r.HardState.Commit),
@@ -95,69 +95,69 @@ func parseRecordHeader(b []byte) (r JournalRecord, length int64) {
 	}, int64(le.Uint32(b[60:]))
 }
 
-// groupHeader is the header of a group, without its length.
-type groupHeader struct {
-	id, generation              uint64
-	block, number, prior, count uint32
+// GroupHeader is the header of a group, without its length.
+type GroupHeader struct {
+	ID, Generation              uint64
+	Block, Number, Prior, Count uint32
 }
 
-// seal fills in the header at the start of a group.
-func (h groupHeader) seal(group []byte) {
+// Seal fills in the header at the start of a group.
+func (h GroupHeader) Seal(group []byte) {
 	le := binary.LittleEndian
 	b := append(append(group[:0], groupMagic[:]...), 0, 0, 0, 0, journalVersion, 0, 0, 0)
-	b = le.AppendUint64(le.AppendUint64(le.AppendUint32(b, uint32(len(group))), h.id), h.generation)
-	for _, v := range [...]uint32{h.block, h.number, h.prior, h.count} {
+	b = le.AppendUint64(le.AppendUint64(le.AppendUint32(b, uint32(len(group))), h.ID), h.Generation)
+	for _, v := range [...]uint32{h.Block, h.Number, h.Prior, h.Count} {
 		b = le.AppendUint32(b, v)
 	}
-	le.PutUint32(b[4:], checksum(0, group[8:]))
+	le.PutUint32(b[4:], Checksum(0, group[8:]))
 }
 
-// wholeBlocks rounds a size up to a multiple of the block size.
-func wholeBlocks(n int64) int64 { return (n + journalBlock - 1) &^ (journalBlock - 1) }
+// WholeBlocks rounds a size up to a multiple of the block size.
+func WholeBlocks(n int64) int64 { return (n + JournalBlock - 1) &^ (JournalBlock - 1) }
 
 // parsedGroup is a group as it was found in a file.
 type parsedGroup struct {
-	groupHeader
+	GroupHeader
 	end               int64 // where the next group starts; 0 if no header was found
 	length            int64
-	valid             bool
+	Valid             bool
 	records, repeated []JournalRecord
 }
 
 // parseGroup reads the group of a generation at a position that has a whole block.
 func parseGroup(file []byte, at int64, journal, generation uint64) (g parsedGroup) {
 	le, b := binary.LittleEndian, file[at:]
-	g.groupHeader = groupHeader{
-		id: le.Uint64(b[16:]), generation: le.Uint64(b[24:]),
-		block: le.Uint32(b[32:]), number: le.Uint32(b[36:]), prior: le.Uint32(b[40:]), count: le.Uint32(b[44:]),
+	g.GroupHeader = GroupHeader{
+		ID: le.Uint64(b[16:]), Generation: le.Uint64(b[24:]),
+		Block: le.Uint32(b[32:]), Number: le.Uint32(b[36:]), Prior: le.Uint32(b[40:]), Count: le.Uint32(b[44:]),
 	}
-	if [4]byte(b) != groupMagic || g.id != journal || g.generation != generation || int64(g.block) != at/journalBlock {
+	if [4]byte(b) != groupMagic || g.ID != journal || g.Generation != generation || int64(g.Block) != at/JournalBlock {
 		return parsedGroup{}
 	}
 	length := int64(le.Uint32(b[12:]))
-	g.length, g.end = length, at+wholeBlocks(length)
-	split := length - int64(g.count)*recordHeaderBytes
-	if split < groupHeaderBytes || length > int64(len(b)) || b[8] != journalVersion ||
-		le.Uint32(b[4:]) != checksum(0, b[8:length]) {
+	g.length, g.end = length, at+WholeBlocks(length)
+	split := length - int64(g.Count)*RecordHeaderBytes
+	if split < GroupHeaderBytes || length > int64(len(b)) || b[8] != journalVersion ||
+		le.Uint32(b[4:]) != Checksum(0, b[8:length]) {
 		return g
 	}
-	for rest := b[groupHeaderBytes:split]; len(rest) > 0; {
-		if len(rest) < recordHeaderBytes {
+	for rest := b[GroupHeaderBytes:split]; len(rest) > 0; {
+		if len(rest) < RecordHeaderBytes {
 			return g
 		}
 		r, n := parseRecordHeader(rest)
-		rest = rest[recordHeaderBytes:]
+		rest = rest[RecordHeaderBytes:]
 		if n > int64(len(rest)) {
 			return g
 		}
 		r.Bytes, rest = rest[:n:n], rest[n:]
 		g.records = append(g.records, r)
 	}
-	for rest := b[split:length]; len(rest) > 0; rest = rest[recordHeaderBytes:] {
+	for rest := b[split:length]; len(rest) > 0; rest = rest[RecordHeaderBytes:] {
 		r, _ := parseRecordHeader(rest)
 		g.repeated = append(g.repeated, r)
 	}
-	g.valid = true
+	g.Valid = true
 	return g
 }
 
@@ -177,6 +177,11 @@ type JournalContents struct {
 	groups     uint32
 }
 
+// EndsBefore reports whether a journal lacks some of the first groups of a generation.
+func EndsBefore(c *JournalContents, generation uint64, groups uint32) bool {
+	return c.generation < generation || c.generation == generation && c.groups < groups
+}
+
 // JournalExtent is a range of bytes in a file of the journal.
 type JournalExtent struct {
 	File    string
@@ -184,7 +189,7 @@ type JournalExtent struct {
 }
 
 // JournalFiles returns the names of the journal's files within a data directory.
-func JournalFiles() [2]string { return journalNames }
+func JournalFiles() [2]string { return JournalNames }
 
 // ParseJournal reads the two files of a commit journal. A missing file is nil. The records share
 // memory with the files.
@@ -195,10 +200,10 @@ func JournalFiles() [2]string { return journalNames }
 func ParseJournal(state JournalState, files [2][]byte) *JournalContents {
 	c := &JournalContents{Records: map[id.Replica][]JournalRecord{}, generation: state.Generation}
 	for _, generation := range [...]uint64{state.Generation, state.Generation + 1} {
-		next := firstGroup(files[(generation+1)%2])
-		continued := next.valid && next.id == state.ID && next.generation == generation+1
+		next := FirstGroup(files[(generation+1)%2])
+		continued := next.Valid && next.ID == state.ID && next.Generation == generation+1
 		if problem := c.read(files[generation%2], state.ID, generation, continued); problem != "" && c.Damage == nil {
-			c.Damage = fmt.Errorf("commit journal: %s %s: %w", journalNames[generation%2], problem, partitions.ErrDamaged)
+			c.Damage = fmt.Errorf("commit journal: %s %s: %w", JournalNames[generation%2], problem, partitions.ErrDamaged)
 		}
 	}
 	return c
@@ -213,29 +218,29 @@ func (c *JournalContents) read(file []byte, journal, generation uint64, continue
 	if file == nil {
 		return "is missing"
 	}
-	if g := firstGroup(file); g.valid && g.id == journal && g.generation > generation {
+	if g := FirstGroup(file); g.Valid && g.ID == journal && g.Generation > generation {
 		return "is newer than the identity file"
 	}
-	end := int64(journalBlock) // of the last valid group
-	for at := end; at+journalBlock <= size; {
+	end := int64(JournalBlock) // of the last valid group
+	for at := end; at+JournalBlock <= size; {
 		g := parseGroup(file, at, journal, generation)
-		if !g.valid {
-			at += journalBlock
+		if !g.Valid {
+			at += JournalBlock
 			continue
 		}
 		if missing := c.add(&g); missing != 0 && problem == "" {
 			problem = fmt.Sprintf("has lost %d commits before byte %d", missing, at)
 		}
-		c.Groups = append(c.Groups, JournalExtent{journalNames[generation%2], at, at + g.length})
+		c.Groups = append(c.Groups, JournalExtent{JournalNames[generation%2], at, at + g.length})
 		at, end = g.end, g.end
 	}
 	switch {
 	case problem != "":
 		return problem
-	case end+journalBlock > size || !continued && parseGroup(file, end, journal, generation).end+journalBlock > size:
+	case end+JournalBlock > size || !continued && parseGroup(file, end, journal, generation).end+JournalBlock > size:
 		return fmt.Sprintf("is truncated at byte %d", size)
-	case end == journalBlock:
-		if g := parseGroup(file, 0, journal, 0); !g.valid || uint64(g.number) != generation%2 {
+	case end == JournalBlock:
+		if g := parseGroup(file, 0, journal, 0); !g.Valid || uint64(g.Number) != generation%2 {
 			return "is corrupt, or belongs to another journal"
 		}
 	}
@@ -245,11 +250,11 @@ func (c *JournalContents) read(file []byte, journal, generation uint64, continue
 // add adds the next valid group. It returns how many groups are missing before it, or 0 if the
 // group's repeated headers account for them.
 func (c *JournalContents) add(g *parsedGroup) (missing int64) {
-	missing = int64(g.number) - int64(c.groups)
-	if g.generation != c.generation {
-		missing += int64(g.prior)
+	missing = int64(g.Number) - int64(c.groups)
+	if g.Generation != c.generation {
+		missing += int64(g.Prior)
 	}
-	c.generation, c.groups = g.generation, g.number+1
+	c.generation, c.groups = g.Generation, g.Number+1
 	if missing != 0 {
 		c.addRecords(g.repeated)
 	}
@@ -268,4 +273,13 @@ func (c *JournalContents) addRecords(records []JournalRecord) {
 		}
 		c.Records[r.Replica] = append(known, r)
 	}
+}
+
+// FirstGroup returns the first group of the generation that a file holds, whichever that is.
+func FirstGroup(file []byte) parsedGroup {
+	if len(file) < 2*JournalBlock {
+		return parsedGroup{}
+	}
+	header := file[JournalBlock:]
+	return parseGroup(file, JournalBlock, binary.LittleEndian.Uint64(header[16:]), binary.LittleEndian.Uint64(header[24:]))
 }

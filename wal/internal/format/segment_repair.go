@@ -1,6 +1,7 @@
-package wal
+package format
 
 import (
+	"errors"
 	"fmt"
 	"slices"
 
@@ -38,23 +39,23 @@ type SegmentRepair struct {
 // only error is partitions.ErrNewer.
 func NewSegmentRepair(owner id.Replica, s SegmentBytes, want id.Index) (*SegmentRepair, error) {
 	m := &SegmentRepair{owner: owner, first: s.First, want: want}
-	w := walk(owner, s.Bytes, s.First)
+	w := NewWalker(owner, s.Bytes, s.First)
 	for {
-		st, ok, err := w.next()
+		st, ok, err := w.Next()
 		if err != nil {
-			return nil, fmt.Errorf("segment %s at byte %d: %w", segmentName(s.First), w.at, err)
+			return nil, fmt.Errorf("segment %s at byte %d: %w", SegmentName(s.First), w.At, err)
 		}
 		if !ok {
 			break
 		}
-		m.junk = st.bad || st.index >= want
+		m.junk = st.Bad || st.Index >= want
 		if m.junk {
 			continue
 		}
-		missing := int(st.index-s.First) - len(m.frames)
+		missing := int(st.Index-s.First) - len(m.frames)
 		m.holed = m.holed || missing > 0
-		m.frames = append(append(m.frames, make([][]byte, missing)...), s.Bytes[st.at:st.end:st.end])
-		m.entries = append(append(m.entries, make([]partitions.Entry, missing)...), st.frame.Entry)
+		m.frames = append(append(m.frames, make([][]byte, missing)...), s.Bytes[st.At:st.End:st.End])
+		m.entries = append(append(m.entries, make([]partitions.Entry, missing)...), st.Frame.Entry)
 	}
 	m.body = len(m.frames)
 	if m.junk && m.body > 0 && m.end() == want {
@@ -63,6 +64,9 @@ func NewSegmentRepair(owner id.Replica, s SegmentBytes, want id.Index) (*Segment
 	m.advance()
 	return m, nil
 }
+
+// RepairedSegment returns the first index of the segment that m repairs.
+func RepairedSegment(m *SegmentRepair) id.Index { return m.first }
 
 // advance moves to the next missing entry.
 func (m *SegmentRepair) advance() {
@@ -87,17 +91,17 @@ func (m *SegmentRepair) Holes() []partitions.Hole {
 	var holes []partitions.Hole
 	for i, f := range m.frames {
 		if f == nil {
-			holes = appendHole(holes, partitions.Hole{First: m.first + id.Index(i), Last: m.first + id.Index(i)})
+			holes = AppendHole(holes, partitions.Hole{First: m.first + id.Index(i), Last: m.first + id.Index(i)})
 		}
 	}
 	if m.end() < m.want {
-		holes = appendHole(holes, partitions.Hole{First: m.end(), Last: m.want - 1})
+		holes = AppendHole(holes, partitions.Hole{First: m.end(), Last: m.want - 1})
 	}
 	return holes
 }
 
-// appendHole appends next to holes, merging it with the last one if they are adjacent.
-func appendHole(holes []partitions.Hole, next partitions.Hole) []partitions.Hole {
+// AppendHole appends next to holes, merging it with the last one if they are adjacent.
+func AppendHole(holes []partitions.Hole, next partitions.Hole) []partitions.Hole {
 	if n := len(holes); n > 0 && holes[n-1].Last+1 == next.First {
 		holes[n-1].Last = next.Last
 		return holes
@@ -142,23 +146,23 @@ func (m *SegmentRepair) check(e partitions.Entry, terms KnownTerms) error {
 	if e.Term < low || e.Term > high {
 		return fmt.Errorf("its term must be between %d and %d", low, high)
 	}
-	sp, ok := spanOf(&e)
+	sp, ok := SpanOf(&e)
 	if !ok && e.Type == partitions.EntryBatch {
 		return fmt.Errorf("it is not a record batch")
 	}
 	for j := m.next - 1; j >= 0 && ok; j-- { // all earlier entries are present
-		if before, holds := spanOf(&m.entries[j]); holds {
-			if before.next != sp.base {
-				return fmt.Errorf("the entry starts at offset %d, but the previous entry ends at %d", sp.base,
-					before.next)
+		if before, holds := SpanOf(&m.entries[j]); holds {
+			if before.Next != sp.Base {
+				return fmt.Errorf("the entry starts at offset %d, but the previous entry ends at %d", sp.Base,
+					before.Next)
 			}
 			break
 		}
 	}
 	for j := m.next + 1; j < len(m.frames) && m.frames[j] != nil && ok; j++ {
-		if after, holds := spanOf(&m.entries[j]); holds {
-			if after.base != sp.next {
-				return fmt.Errorf("the entry ends at offset %d, but the next entry starts at %d", sp.next, after.base)
+		if after, holds := SpanOf(&m.entries[j]); holds {
+			if after.Base != sp.Next {
+				return fmt.Errorf("the entry ends at offset %d, but the next entry starts at %d", sp.Next, after.Base)
 			}
 			break
 		}
@@ -219,3 +223,10 @@ func (k KnownTerms) Through(index id.Index) KnownTerms {
 	k.Found = slices.DeleteFunc(slices.Clone(k.Found), func(s partitions.TermStart) bool { return s.Index > index })
 	return k
 }
+
+// ErrRange: the log does not hold the requested entries, or entries passed to Fill are not in a
+// hole.
+var ErrRange = errors.New("wal: entries out of range")
+
+// ErrContradiction: an entry passed to Fill is inconsistent with the entries around the hole.
+var ErrContradiction = errors.New("wal: entry is inconsistent with the log")

@@ -1,4 +1,4 @@
-package wal
+package format
 
 import (
 	"fmt"
@@ -62,55 +62,55 @@ type Verdict struct {
 //
 // The only error is partitions.ErrNewer.
 func Survey(owner id.Replica, segments []SegmentBytes, known Known) (Verdict, error) {
-	var walked surveyor
+	var walked Surveyor
 	for _, s := range segments {
-		if err := walked.add(owner, s, nil); err != nil {
+		if err := walked.Add(owner, s, nil); err != nil {
 			return Verdict{}, err
 		}
 	}
-	v, _ := walked.decide(known)
+	v, _ := walked.Decide(known)
 	if v.Damage != nil {
 		return v, nil
 	}
 	if known.Poisoned && v.Last > v.Durable {
 		v.cutAfter(owner, segments, v.Durable)
 	}
-	v.Torn = walked.bytesAfter(v)
+	v.Torn = walked.BytesAfter(v)
 	return v, nil
 }
 
-// decide computes Survey's verdict, except for Torn, from the walked segments. It also returns the
+// Decide computes Survey's verdict, except for Torn, from the walked segments. It also returns the
 // accepted runs.
-func (w *surveyor) decide(known Known) (v Verdict, accepted []run) {
+func (w *Surveyor) Decide(known Known) (v Verdict, accepted []Run) {
 	v = Verdict{Durable: max(known.Durable, w.synced)}
-	v.accept(w.runs[0])
-	accepted = w.runs[:1]
-	for _, r := range w.runs[1:] {
+	v.accept(w.Runs[0])
+	accepted = w.Runs[:1]
+	for _, r := range w.Runs[1:] {
 		if v.Last >= v.Durable {
 			break
 		}
 		kind := partitions.DamageAmnesia
-		if r.first > v.Last && r.first-1 <= known.Commit && v.lastTerm() != 0 && v.lastTerm() == r.terms[0].Term {
+		if r.First > v.Last && r.First-1 <= known.Commit && v.lastTerm() != 0 && v.lastTerm() == r.terms[0].Term {
 			kind = partitions.DamageHole
 		}
-		v.damage(kind, w.firsts[v.Segment], fmt.Sprintf("entries %d to %d (exclusive) are corrupt; this is not a torn write, "+
+		v.damage(kind, w.Firsts[v.Segment], fmt.Sprintf("entries %d to %d (exclusive) are corrupt; this is not a torn write, "+
 			"because the log was fsynced up to entry %d",
-			v.Last+1, r.first, v.Durable))
-		if r.first <= v.Last {
+			v.Last+1, r.First, v.Durable))
+		if r.First <= v.Last {
 			break // a segment repeats indices, so nothing after it can be placed
 		}
 		v.accept(r)
-		accepted = w.runs[:len(accepted)+1]
+		accepted = w.Runs[:len(accepted)+1]
 	}
 	if v.Last < v.Durable {
-		v.damage(partitions.DamageAmnesia, w.firsts[v.Segment],
+		v.damage(partitions.DamageAmnesia, w.Firsts[v.Segment],
 			fmt.Sprintf("the log ends at entry %d, although it was fsynced up to entry %d", v.Last, v.Durable))
 	}
 	return v, accepted
 }
 
-// bytesAfter counts the bytes after the end of the log according to v.
-func (w *surveyor) bytesAfter(v Verdict) int64 {
+// BytesAfter counts the bytes after the end of the log according to v.
+func (w *Surveyor) BytesAfter(v Verdict) int64 {
 	torn := w.sizes[v.Segment] - int64(v.At)
 	for _, size := range w.sizes[v.Segment+1:] {
 		torn += size
@@ -119,8 +119,8 @@ func (w *surveyor) bytesAfter(v Verdict) int64 {
 }
 
 // accept extends the verdict by a run.
-func (v *Verdict) accept(r run) {
-	v.Last, v.Segment, v.At = r.last, r.segment, r.end
+func (v *Verdict) accept(r Run) {
+	v.Last, v.Segment, v.At = r.Last, r.Segment, r.End
 	for _, t := range r.terms {
 		if t.Term != v.lastTerm() {
 			v.Terms = append(v.Terms, t)
@@ -141,7 +141,7 @@ func (v *Verdict) lastTerm() id.Term {
 func (v *Verdict) damage(kind partitions.DamageKind, first id.Index, reason string) {
 	if v.Damage == nil {
 		v.Damage = &partitions.Damage{
-			Kind: kind, File: segmentName(first), At: int64(v.At), Index: v.Last + 1, Reason: reason,
+			Kind: kind, File: SegmentName(first), At: int64(v.At), Index: v.Last + 1, Reason: reason,
 		}
 	}
 	if kind == partitions.DamageAmnesia && v.Damage.Kind != kind {
@@ -157,13 +157,13 @@ func (v *Verdict) cutAfter(owner id.Replica, segments []SegmentBytes, index id.I
 			break
 		}
 		v.Segment, v.At = i, 0
-		w := walk(owner, s.Bytes, s.First)
-		for w.expect <= index {
-			st, ok, _ := w.next() // verified before: neither bad nor newer
+		w := NewWalker(owner, s.Bytes, s.First)
+		for w.Expect <= index {
+			st, ok, _ := w.Next() // verified before: neither bad nor newer
 			if !ok {
 				break
 			}
-			v.At = st.end
+			v.At = st.End
 		}
 	}
 	for len(v.Terms) > 0 && v.Terms[len(v.Terms)-1].Index > index {
@@ -171,47 +171,47 @@ func (v *Verdict) cutAfter(owner id.Replica, segments []SegmentBytes, index id.I
 	}
 }
 
-// run is a sequence of consecutive frames that verify, with nothing else between them.
-type run struct {
-	first, last  id.Index // last = first - 1: empty; only the first run of a survey may be
+// Run is a sequence of consecutive frames that verify, with nothing else between them.
+type Run struct {
+	First, Last  id.Index // last = first - 1: empty; only the first run of a survey may be
 	terms        []partitions.TermStart
-	segment, end int // where it ends
+	Segment, End int // where it ends
 }
 
-// surveyor walks one segment at a time, so that the whole log need not be in memory.
+// Surveyor walks one segment at a time, so that the whole log need not be in memory.
 //
 // Invariant: after the first segment there is a run, and only the first run may be empty.
-type surveyor struct {
-	firsts []id.Index // of the segments walked, and their sizes
+type Surveyor struct {
+	Firsts []id.Index // of the segments walked, and their sizes
 	sizes  []int64
-	runs   []run
+	Runs   []Run
 	synced id.Index // the highest synced of all valid frames
 	broken bool     // corrupt bytes or missing entries precede the next frame
 }
 
-// add walks the next segment. If visit is not nil, it is called for each step after that was added
+// Add walks the next segment. If visit is not nil, it is called for each step after that was added
 // to the runs.
-func (w *surveyor) add(owner id.Replica, s SegmentBytes, visit func(step)) error {
-	i := len(w.firsts)
-	w.firsts, w.sizes = append(w.firsts, s.First), append(w.sizes, int64(len(s.Bytes)))
+func (w *Surveyor) Add(owner id.Replica, s SegmentBytes, visit func(WalkStep)) error {
+	i := len(w.Firsts)
+	w.Firsts, w.sizes = append(w.Firsts, s.First), append(w.sizes, int64(len(s.Bytes)))
 	if i == 0 {
-		w.runs = []run{{first: s.First, last: s.First - 1}}
+		w.Runs = []Run{{First: s.First, Last: s.First - 1}}
 	}
-	if r := &w.runs[len(w.runs)-1]; i > 0 && s.First != r.last+1 {
+	if r := &w.Runs[len(w.Runs)-1]; i > 0 && s.First != r.Last+1 {
 		w.broken = true
 	} else if !w.broken {
-		r.segment, r.end = i, 0
+		r.Segment, r.End = i, 0
 	}
-	walker := walk(owner, s.Bytes, s.First)
+	walker := NewWalker(owner, s.Bytes, s.First)
 	for {
-		st, ok, err := walker.next()
+		st, ok, err := walker.Next()
 		if err != nil {
-			return fmt.Errorf("segment %s at byte %d: %w", segmentName(s.First), walker.at, err)
+			return fmt.Errorf("segment %s at byte %d: %w", SegmentName(s.First), walker.At, err)
 		}
 		if !ok {
 			return nil
 		}
-		if st.bad {
+		if st.Bad {
 			w.broken = true
 		} else {
 			w.take(st, i)
@@ -223,21 +223,18 @@ func (w *surveyor) add(owner id.Replica, s SegmentBytes, visit func(step)) error
 }
 
 // take adds a frame that verifies to the runs.
-func (w *surveyor) take(st step, segment int) {
+func (w *Surveyor) take(st WalkStep, segment int) {
 	if w.broken {
-		w.runs = append(w.runs, run{first: st.index})
+		w.Runs = append(w.Runs, Run{First: st.Index})
 		w.broken = false
 	}
-	w.runs[len(w.runs)-1].add(st, segment)
-	w.synced = max(w.synced, st.frame.Synced)
+	w.Runs[len(w.Runs)-1].add(st, segment)
+	w.synced = max(w.synced, st.Frame.Synced)
 }
 
-func (r *run) add(st step, segment int) {
-	r.last, r.segment, r.end = st.index, segment, st.end
-	if n := len(r.terms); n == 0 || r.terms[n-1].Term != st.frame.Entry.Term {
-		r.terms = append(r.terms, partitions.TermStart{Index: st.index, Term: st.frame.Entry.Term})
+func (r *Run) add(st WalkStep, segment int) {
+	r.Last, r.Segment, r.End = st.Index, segment, st.End
+	if n := len(r.terms); n == 0 || r.terms[n-1].Term != st.Frame.Entry.Term {
+		r.terms = append(r.terms, partitions.TermStart{Index: st.Index, Term: st.Frame.Entry.Term})
 	}
 }
-
-// segmentName returns tidwall's name for the segment that starts at first.
-func segmentName(first id.Index) string { return fmt.Sprintf("%020d", uint64(first)) }

@@ -1,4 +1,4 @@
-package wal
+package format
 
 import (
 	"encoding/binary"
@@ -31,7 +31,6 @@ const (
 	identityBytes          = 40
 	identityEpochBytes     = 48
 	identityRecovering     = 1
-	identityName           = "identity"
 )
 
 var identityMagic = [4]byte{0xF5, 'T', 'R', 'I'}
@@ -78,14 +77,14 @@ func (i Identity) AppendTo(dst []byte) []byte {
 	if version == identityVersionJournal {
 		dst = le.AppendUint64(le.AppendUint64(dst, i.Journal.ID), i.Journal.Generation)
 	}
-	le.PutUint32(dst[at+4:], checksum(0, dst[at+8:]))
+	le.PutUint32(dst[at+4:], Checksum(0, dst[at+8:]))
 	return dst
 }
 
 // ParseIdentity reads an identity file. Its errors unwrap to partitions.ErrDamaged or partitions.ErrNewer.
 func ParseIdentity(b []byte) (Identity, error) {
 	le := binary.LittleEndian
-	if len(b) < identityBytes || [4]byte(b) != identityMagic || le.Uint32(b[4:]) != checksum(0, b[8:]) {
+	if len(b) < identityBytes || [4]byte(b) != identityMagic || le.Uint32(b[4:]) != Checksum(0, b[8:]) {
 		return Identity{}, fmt.Errorf("checksum mismatch: %w", partitions.ErrDamaged)
 	}
 	i := Identity{

@@ -1,4 +1,4 @@
-package wal
+package format
 
 import (
 	"encoding/binary"
@@ -19,11 +19,11 @@ func TestIsBatchFrameAgreesWithParseFrame(t *testing.T) {
 			changed := slices.Clone(intact)
 			changed[at] = byte(value)
 			sealed := slices.Clone(changed)
-			binary.LittleEndian.PutUint32(sealed[4:], checksum(testReplica, sealed[8:]))
+			binary.LittleEndian.PutUint32(sealed[4:], Checksum(testReplica, sealed[8:]))
 			for _, b := range [][]byte{changed, sealed, changed[:at]} {
 				f, err := parseFrame(b, testReplica)
 				want := err == nil && f.Entry.Type == partitions.EntryBatch && f.Entry.Index == index
-				if got := isBatchFrame(b, checksumSeed(testReplica), index); got != want {
+				if got := IsBatchFrame(b, ChecksumSeed(testReplica), index); got != want {
 					t.Fatalf("isBatchFrame(%x) = %v, want %v", b, got, want)
 				}
 				if want {
