@@ -14,8 +14,8 @@ var plantedInCompaction = []bug{
 	},
 	{
 		name: "the manifest is renamed before the names of its segments are durable",
-		changes: []change{{"wal/compacted.go", "	err := l.sys.syncDirectory(l.directory)\n	if err == nil {\n		err = l.sys.rename(",
-			"	var err error\n	if err == nil {\n		err = l.sys.rename("}},
+		changes: []change{{"wal/compacted.go", "	err := l.sys.SyncDirectory(l.directory)\n	if err == nil {\n		err = l.sys.Rename(",
+			"	var err error\n	if err == nil {\n		err = l.sys.Rename("}},
 		found: []string{"manifest-not-durable"}, workloads: "compaction", nodes: "1", length: "2s", faults: "none",
 	},
 	{
@@ -25,7 +25,7 @@ var plantedInCompaction = []bug{
 	},
 	{
 		name:    "the manifest switch lacks its last fsync",
-		changes: []change{{"wal/compacted.go", "		err = l.sys.syncDirectory(l.directory)\n", ""}},
+		changes: []change{{"wal/compacted.go", "		err = l.sys.SyncDirectory(l.directory)\n", ""}},
 		found:   []string{"manifest-not-durable"}, workloads: "compaction", nodes: "1", length: "2s", faults: "none",
 	},
 	{

@@ -5,7 +5,7 @@ var plantedInJournal = []bug{
 	{
 		name: "acknowledge before the journal is synced",
 		changes: []change{{"wal/journal_writer.go",
-			"if err := w.sys.syncBytes(w.files[file]); err != nil {\n\t\treturn err\n\t}\n\tw.next.Block", "w.next.Block"}},
+			"if err := w.sys.SyncBytes(w.files[file]); err != nil {\n\t\treturn err\n\t}\n\tw.next.Block", "w.next.Block"}},
 		found: []string{"ack-before-durable"},
 		nodes: "1", disk: "real",
 	},
@@ -24,7 +24,7 @@ var plantedInJournal = []bug{
 	},
 	{
 		name:    "a round of fsyncs relies on the writeback before it",
-		changes: []change{{"wal/sync_rounds.go", "return t.group.rounds.sync(t.tail.Sync)", "return nil"}},
+		changes: []change{{"wal/internal/fsys/sync_rounds.go", "return t.group.rounds.sync(t.Tail.Sync)", "return nil"}},
 		found:   []string{"ack-before-durable"},
 		nodes:   "1", disk: "real",
 	},
@@ -90,7 +90,7 @@ var plantedInJournal = []bug{
 	},
 	{
 		name:    "a replay does not sync the segment",
-		changes: []change{{"wal/journal_replay.go", "return sys.syncFile(f)", "return nil"}},
+		changes: []change{{"wal/journal_replay.go", "return sys.SyncFile(f)", "return nil"}},
 		found:   []string{"false-damage"},
 		nodes:   "1", disk: "real",
 	},
@@ -102,7 +102,7 @@ var plantedInJournal = []bug{
 	},
 	{
 		name:    "defer frames that the journal has refused",
-		changes: []change{{"wal/deferred.go", "added.appendTo) {\n\t\treturn false", "added.appendTo) {\nl.journal.run(func() { done(nil) })"}},
+		changes: []change{{"wal/deferred.go", "added.AppendTo) {\n\t\treturn false", "added.AppendTo) {\nl.journal.run(func() { done(nil) })"}},
 		found:   []string{"ack-before-durable", "entry-forgotten"},
 		nodes:   "1", disk: "real",
 	},

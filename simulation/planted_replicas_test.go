@@ -106,7 +106,7 @@ var plantedInReplicas = []bug{
 	},
 	{
 		name:    "wal does not sync a directory in which a segment began",
-		changes: []change{{"wal/log.go", "if err := l.sys.syncDirectory(l.directory); err != nil {", "if err := error(nil); err != nil {"}},
+		changes: []change{{"wal/log.go", "if err := l.sys.SyncDirectory(l.directory); err != nil {", "if err := error(nil); err != nil {"}},
 		found:   []string{"ack-before-durable", "not-live"},
 		disk:    "real",
 	},

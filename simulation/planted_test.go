@@ -144,7 +144,7 @@ var planted = []bug{
 	},
 	{
 		name:    "a syncfs that failed counts",
-		changes: []change{{"wal/group_sync.go", "if failed != nil {", "if false {"}},
+		changes: []change{{"wal/internal/fsys/group_sync.go", "if failed != nil {", "if false {"}},
 		found:   []string{"ack-before-durable"},
 		disk:    "real",
 	},

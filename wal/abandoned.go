@@ -14,6 +14,7 @@ import (
 	"troupe/partitions"
 	"troupe/partitions/id"
 	"troupe/wal/internal/format"
+	"troupe/wal/internal/fsys"
 )
 
 // An abandoned replica's directory moves into a holder, whose name records the time:
@@ -48,7 +49,7 @@ type abandonedLogs struct {
 // holders returns the log that each holder is meant for, without its size, oldest first.
 func (d *Directory) holders(infix string) ([]partitions.AbandonedLog, error) {
 	aside := filepath.Join(d.path, format.AsideName)
-	names, err := namesIn(aside)
+	names, err := fsys.NamesIn(aside)
 	if err != nil && !errors.Is(err, os.ErrNotExist) {
 		return nil, err
 	}
@@ -93,7 +94,7 @@ func (d *Directory) keepLog(p id.Partition, r id.Replica, infix string, now id.T
 		err = d.moveToHolder(path)
 	}
 	if err != nil {
-		return "", markDiskFull(err)
+		return "", fsys.MarkDiskFull(err)
 	}
 	return path, nil
 }
@@ -101,10 +102,10 @@ func (d *Directory) keepLog(p id.Partition, r id.Replica, infix string, now id.T
 func (d *Directory) createHolder(holder string) error {
 	d.abandoned.any.Store(true)
 	for _, path := range []string{filepath.Dir(holder), holder} {
-		if err := makeDirectory(path); err != nil {
+		if err := fsys.MakeDirectory(path); err != nil {
 			return err
 		}
-		if err := d.options.system.syncDirectory(filepath.Dir(path)); err != nil {
+		if err := d.options.system.SyncDirectory(filepath.Dir(path)); err != nil {
 			return err
 		}
 	}
@@ -114,10 +115,10 @@ func (d *Directory) createHolder(holder string) error {
 // moveToHolder durably moves the directory of a removed replica to its path in a holder.
 func (d *Directory) moveToHolder(path string) error {
 	sys := d.options.system
-	if err := sys.rename(filepath.Join(d.replicas(), filepath.Base(path)), path); err != nil {
+	if err := sys.Rename(filepath.Join(d.replicas(), filepath.Base(path)), path); err != nil {
 		return err
 	}
-	return errors.Join(sys.syncDirectory(filepath.Dir(path)), sys.syncDirectory(d.replicas()))
+	return errors.Join(sys.SyncDirectory(filepath.Dir(path)), sys.SyncDirectory(d.replicas()))
 }
 
 // finishAbandoning completes the moves that a crash interrupted. It runs before the directories of
@@ -135,7 +136,7 @@ func (d *Directory) finishAbandoning() error {
 	for _, l := range slices.Backward(append(all, diverged...)) {
 		holder, name := filepath.Split(l.Path)
 		_, r, _ := format.ParseReplicaName(name)
-		if d.register.ids[r].Removed && hasAnyFile(d.replicas(), name) && !hasAnyFile(holder, name) {
+		if d.register.ids[r].Removed && fsys.HasAnyFile(d.replicas(), name) && !fsys.HasAnyFile(holder, name) {
 			if err := d.moveToHolder(l.Path); err != nil {
 				return err
 			}
@@ -166,8 +167,8 @@ func (d *Directory) Abandoned() (logs []partitions.AbandonedLog, err error) {
 		newest[filepath.Base(l.Path)] = l.Since
 	}
 	for _, l := range all {
-		if holder, name := filepath.Split(l.Path); !hasAnyFile(holder, name) {
-			if !hasAnyFile(d.replicas(), name) || l.Since < newest[name] { // an unfinished move needs one holder
+		if holder, name := filepath.Split(l.Path); !fsys.HasAnyFile(holder, name) {
+			if !fsys.HasAnyFile(d.replicas(), name) || l.Since < newest[name] { // an unfinished move needs one holder
 				_ = os.Remove(holder) // fails if the operator has put files there
 			}
 			continue

@@ -8,6 +8,7 @@ import (
 	"troupe/partitions"
 	"troupe/partitions/id"
 	"troupe/wal/internal/format"
+	"troupe/wal/internal/fsys"
 )
 
 // lastEntryIn returns the last entry that the offline tools read in a replica's directory.
@@ -73,7 +74,7 @@ func TestAbandonInterrupted(t *testing.T) {
 			}
 			_, err = b.directory.Abandon(testPartition, testReplica, 2000)
 			must(t, err)
-			if l := onlyAbandoned(t, b.directory); !hasAnyFile(l.Path, format.HardStateName) || len(b.directory.Held()) > 0 {
+			if l := onlyAbandoned(t, b.directory); !fsys.HasAnyFile(l.Path, format.HardStateName) || len(b.directory.Held()) > 0 {
 				t.Fatalf("failed at step %d: the replica was not moved to %s", failAt, l.Path)
 			}
 		}
@@ -91,7 +92,7 @@ func TestOnlyAbandonedLogsAreDeletedFromAside(t *testing.T) {
 	}
 	must(t, b.directory.DeleteAbandoned(onlyAbandoned(t, b.directory)))
 	logs, err := b.directory.Abandoned()
-	if names, _ := namesIn(aside); err != nil || len(logs) > 0 || len(names) != len(others) {
+	if names, _ := fsys.NamesIn(aside); err != nil || len(logs) > 0 || len(names) != len(others) {
 		t.Errorf("aside/ has %v, and lists %v, %v", names, logs, err)
 	}
 }

@@ -10,6 +10,7 @@ import (
 	"troupe/partitions"
 	"troupe/partitions/id"
 	"troupe/wal/internal/format"
+	"troupe/wal/internal/fsys"
 )
 
 // Older aborted ranges are in files named aborted-<index in 20 digits>, which the newest checkpoint
@@ -158,8 +159,8 @@ func (c *checkpoints) saveAborted(p *partitions.Checkpoint) error {
 		}
 		name, b := format.AbortedName(f.Index), f.AppendTo(nil)
 		err := c.writeBytes(name, b)
-		if errors.Is(err, errNotReplaced) && errors.Is(err, partitions.ErrDiskFull) {
-			c.spare.provide(int64(len(b))+tailBytes, spareBytes/2)
+		if errors.Is(err, fsys.ErrNotReplaced) && errors.Is(err, partitions.ErrDiskFull) {
+			c.spare.Provide(int64(len(b))+fsys.TailBytes, fsys.SpareBytes/2)
 			err = c.writeBytes(name, b)
 		}
 		if err != nil {

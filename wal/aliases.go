@@ -4,6 +4,7 @@ import (
 	"troupe/partitions"
 	"troupe/partitions/id"
 	"troupe/wal/internal/format"
+	"troupe/wal/internal/fsys"
 )
 
 // These released names are defined in internal packages. To read the fields and methods of a type,
@@ -186,3 +187,42 @@ func Survey(owner id.Replica, segments []SegmentBytes, known Known) (Verdict, er
 func AppendEntry(dst []byte, owner id.Replica, e partitions.Entry, synced id.Index) []byte {
 	return format.AppendEntry(dst, owner, e, synced)
 }
+
+// ErrAlone means that a syncfs was declined, and each file needs its own fsync. It does not imply
+// that anything is wrong with the files. Steps may return it for a StepSyncAll.
+var ErrAlone = fsys.ErrAlone
+
+// ErrLocked: another process, or another part of this one, has the data directory open.
+var ErrLocked = fsys.ErrLocked
+
+// ErrOwner: this process cannot access a file in the data directory, usually because another
+// user owns it.
+var ErrOwner = fsys.ErrOwner
+
+// Steps intercepts every storage operation of a Directory. The simulator uses it to count steps,
+// fail them, and crash a broker in the middle of one. The files are still real.
+type Steps = fsys.Steps
+
+// Step is one storage operation. Creating a file is not a step of its own, because a write to the
+// file or an fsync of its directory always follows. Neither is removing the unfinished files that a
+// crash left.
+type Step = fsys.Step
+
+// StepKind is what a storage step does.
+type StepKind = fsys.StepKind
+
+// The kinds of steps.
+const (
+	StepWrite         = fsys.StepWrite         // to a file
+	StepSync          = fsys.StepSync          // of a file
+	StepSyncDirectory = fsys.StepSyncDirectory // of the names in a directory
+	StepSyncAll       = fsys.StepSyncAll       // of everything in the data directory; only with Options.SyncAllFrom
+	StepRename        = fsys.StepRename        // of a file, or of a replica's directory
+	StepRemove        = fsys.StepRemove        // of a file
+	StepTruncate      = fsys.StepTruncate      // of a file
+	StepOpenTail      = fsys.StepOpenTail      // opens the segments in a directory for appending
+	StepAppend        = fsys.StepAppend        // to the last segment; fsyncs full segments and starts new ones
+	StepSyncTail      = fsys.StepSyncTail      // of the last segment
+	StepCloseTail     = fsys.StepCloseTail     // makes the last segment durable; do must be called, or its descriptor stays open
+	StepWriteback     = fsys.StepWriteback     // of a file's dirty pages from At; makes nothing durable, and its error counts as a failed fsync
+)

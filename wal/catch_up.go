@@ -57,7 +57,7 @@ func (l *Log) flushPaced(b *buffers) error {
 		return err
 	}
 	r := l.dirtyRange()
-	if err := l.pacer.WriteBack(l.sys.writeBack, r); err != nil {
+	if err := l.pacer.WriteBack(l.sys.WriteBack, r); err != nil {
 		return l.poisoned("writeback", err)
 	}
 	l.segments[len(l.segments)-1].clean += r.N

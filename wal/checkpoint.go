@@ -11,6 +11,7 @@ import (
 	"troupe/partitions"
 	"troupe/partitions/id"
 	"troupe/wal/internal/format"
+	"troupe/wal/internal/fsys"
 )
 
 // checkpointPosition returns c's index and term, or zeros if c is nil.
@@ -23,13 +24,13 @@ func checkpointPosition(c *partitions.Checkpoint) (id.Index, id.Term) {
 
 // checkpoints are the checkpoint files of one replica.
 type checkpoints struct {
-	sys       system
+	sys       fsys.System
 	directory string
 	owner     id.Replica
-	spare     *spare     // provides space for a base or a snapshot, which free more than they take
-	indices   []id.Index // of the files named checkpoint, ascending
-	bases     []id.Index // of the files named base, ascending
-	aborted   []id.Index // of the files of aborted ranges, ascending
+	spare     *fsys.Spare // provides space for a base or a snapshot, which free more than they take
+	indices   []id.Index  // of the files named checkpoint, ascending
+	bases     []id.Index  // of the files named base, ascending
+	aborted   []id.Index  // of the files of aborted ranges, ascending
 	summaries summaryFiles
 	bytes     atomic.Int64
 	// damagedBase is the index of a base file that did not verify, or 0. While that is the base, a
@@ -38,7 +39,7 @@ type checkpoints struct {
 }
 
 // openCheckpoints finds the checkpoint files among names.
-func openCheckpoints(sys system, directory string, owner id.Replica, names []string) *checkpoints {
+func openCheckpoints(sys fsys.System, directory string, owner id.Replica, names []string) *checkpoints {
 	return &checkpoints{
 		sys: sys, directory: directory, owner: owner,
 		indices: format.IndicesOf(names, format.CheckpointPrefix), bases: format.IndicesOf(names, format.BasePrefix),
@@ -124,7 +125,7 @@ func (c *checkpoints) save(p *partitions.Checkpoint) error {
 		return err
 	}
 	err := c.write(format.CheckpointName(p.Index), p)
-	if p.FreesDisk && c.useSpare(p, err, spareBytes/4) { // the rest is for bases
+	if p.FreesDisk && c.useSpare(p, err, fsys.SpareBytes/4) { // the rest is for bases
 		err = c.write(format.CheckpointName(p.Index), p)
 	}
 	if err != nil {
@@ -160,10 +161,10 @@ func (c *checkpoints) writeFreeing(name string, p *partitions.Checkpoint) error 
 // useSpare reports whether the write of p failed only for lack of space. If so, it releases that space from the
 // spare, but leaves at least minSize.
 func (c *checkpoints) useSpare(p *partitions.Checkpoint, err error, minSize int64) bool {
-	if !errors.Is(err, errNotReplaced) || !errors.Is(err, partitions.ErrDiskFull) {
+	if !errors.Is(err, fsys.ErrNotReplaced) || !errors.Is(err, partitions.ErrDiskFull) {
 		return false
 	}
-	c.spare.provide(int64(len(format.AppendCheckpoint(nil, c.owner, p)))+tailBytes, minSize)
+	c.spare.Provide(int64(len(format.AppendCheckpoint(nil, c.owner, p)))+fsys.TailBytes, minSize)
 	return true
 }
 
@@ -174,7 +175,7 @@ func (c *checkpoints) write(name string, p *partitions.Checkpoint) error {
 func (c *checkpoints) writeBytes(name string, b []byte) error {
 	path := filepath.Join(c.directory, name)
 	replaced, _ := os.Stat(path)
-	if err := replaceFile(c.sys, path, b); err != nil {
+	if err := fsys.ReplaceFile(c.sys, path, b); err != nil {
 		return err
 	}
 	c.bytes.Add(int64(len(b)))
@@ -224,7 +225,7 @@ func (c *checkpoints) remove(name string) error {
 	if err != nil {
 		return err
 	}
-	if err := c.sys.remove(path); err != nil {
+	if err := c.sys.Remove(path); err != nil {
 		return err
 	}
 	c.bytes.Add(-info.Size())

@@ -13,6 +13,7 @@ import (
 	"troupe/partitions/compaction"
 	"troupe/wal/internal/device"
 	"troupe/wal/internal/format"
+	"troupe/wal/internal/fsys"
 )
 
 // The compacted segments of a replica are files in its directory, and the file manifest lists them.
@@ -132,17 +133,17 @@ func (s *compactedStore) Install(from, to *compaction.Manifest) error {
 		return fmt.Errorf("cannot install a manifest in %s: %w", s.log.directory, err)
 	}
 	path, b := s.path(format.ManifestName), to.AppendTo(nil)
-	write := func() error { return markDiskFull(writeNewFile(s.log.sys, path+newSuffix, b)) }
+	write := func() error { return fsys.MarkDiskFull(fsys.WriteNewFile(s.log.sys, path+fsys.NewSuffix, b)) }
 	err := s.whileOpen(write)
 	if errors.Is(err, partitions.ErrDiskFull) && to.Bytes() < from.Bytes() { // it frees more than it takes
-		s.log.checkpoints.spare.provide(int64(len(b))+tailBytes, 0)
+		s.log.checkpoints.spare.Provide(int64(len(b))+fsys.TailBytes, 0)
 		err = s.whileOpen(write)
 	}
 	if err == nil {
 		err = s.switchManifest(path)
 	}
 	if err != nil {
-		_ = s.whileOpen(func() error { return os.Remove(path + newSuffix) }) // what stays is removed by the next opening
+		_ = s.whileOpen(func() error { return os.Remove(path + fsys.NewSuffix) }) // what stays is removed by the next opening
 		return fmt.Errorf("cannot write the manifest in %s: %w", s.log.directory, err)
 	}
 	s.use(to)
@@ -186,12 +187,12 @@ func (s *compactedStore) switchManifest(path string) error {
 	if err := l.writable(); err != nil && (l.closed || l.poison != nil) {
 		return err
 	}
-	err := l.sys.syncDirectory(l.directory)
+	err := l.sys.SyncDirectory(l.directory)
 	if err == nil {
-		err = l.sys.rename(path+newSuffix, path)
+		err = l.sys.Rename(path+fsys.NewSuffix, path)
 	}
 	if err == nil {
-		err = l.sys.syncDirectory(l.directory)
+		err = l.sys.SyncDirectory(l.directory)
 	}
 	if err == nil {
 		return nil
@@ -216,7 +217,7 @@ func (s *compactedStore) Sweep() error {
 		if m.Lists(unlisted[0]) {
 			continue
 		}
-		err = s.whileOpen(func() error { return s.log.sys.remove(s.path(unlisted[0].Name())) })
+		err = s.whileOpen(func() error { return s.log.sys.Remove(s.path(unlisted[0].Name())) })
 		if errors.Is(err, os.ErrNotExist) {
 			err = nil
 		} else if err != nil {
@@ -259,7 +260,7 @@ func (o *opening) readManifest() (*partitions.Damage, error) {
 	}
 	for i, segment := range o.manifest.Segments {
 		_, listed := slices.BinarySearch(o.names, segment.Name())
-		if listed && o.firstOpen && i < len(o.manifest.Segments)-checkedFiles {
+		if listed && o.firstOpen && i < len(o.manifest.Segments)-fsys.CheckedFiles {
 			continue // reads and the scrub find a wrong size
 		}
 		switch info, err := os.Stat(filepath.Join(o.directory, segment.Name())); {
@@ -287,11 +288,11 @@ func (o *opening) removeUnlisted() error {
 	if len(unlisted) == 0 {
 		return nil
 	}
-	if err := o.sys.syncDirectory(o.directory); err != nil { // an older manifest must not come back
+	if err := o.sys.SyncDirectory(o.directory); err != nil { // an older manifest must not come back
 		return err
 	}
 	for _, name := range unlisted {
-		if err := o.sys.remove(filepath.Join(o.directory, name)); err != nil {
+		if err := o.sys.Remove(filepath.Join(o.directory, name)); err != nil {
 			return err
 		}
 	}

@@ -6,6 +6,7 @@ import (
 	"troupe/partitions"
 	"troupe/partitions/id"
 	"troupe/wal/internal/format"
+	"troupe/wal/internal/fsys"
 )
 
 // unknownEnd is the required end of a trimmed log that has lost its base checkpoint and its first
@@ -39,7 +40,7 @@ func inferRequiredEnd(directory string, owner id.Replica, names []string, newest
 	}
 	front := newest.NextOffset // if no entry has an offset
 	for n, first := range firsts {
-		s, err := readSegment(directory, first)
+		s, err := fsys.ReadSegment(directory, first)
 		if err != nil {
 			return 0, err
 		}

@@ -6,6 +6,7 @@ import (
 
 	"troupe/partitions/compaction"
 	"troupe/wal/internal/device"
+	"troupe/wal/internal/fsys"
 )
 
 // tempSyncBytes is how much of a temporary file may be unsynced. A large fsync would delay the fsyncs
@@ -27,18 +28,18 @@ type tempFile struct {
 func (s *compactedStore) Create() (compaction.TempFile, error) {
 	s.mu.Lock()
 	s.temps++
-	path := s.path(fmt.Sprintf("compacting-%d%s", s.temps, newSuffix))
+	path := s.path(fmt.Sprintf("compacting-%d%s", s.temps, fsys.NewSuffix))
 	s.mu.Unlock()
 	var f *os.File
 	err := s.whileOpen(func() (err error) {
-		f, err = os.OpenFile(path, os.O_CREATE|os.O_TRUNC|os.O_RDWR, modeIn(s.log.directory))
+		f, err = os.OpenFile(path, os.O_CREATE|os.O_TRUNC|os.O_RDWR, fsys.ModeIn(s.log.directory))
 		return err
 	})
 	if err != nil {
-		return nil, markDiskFull(err)
+		return nil, fsys.MarkDiskFull(err)
 	}
 	t := &tempFile{File: f, store: s}
-	if err := keepOwner(path); err != nil {
+	if err := fsys.KeepOwner(path); err != nil {
 		t.Discard()
 		return nil, err
 	}
@@ -48,7 +49,7 @@ func (s *compactedStore) Create() (compaction.TempFile, error) {
 // Append implements compaction.TempFile.
 func (t *tempFile) Append(b []byte) error {
 	if t.failed == nil {
-		t.failed = markDiskFull(t.store.log.sys.writeAt(t.File, b, t.size))
+		t.failed = fsys.MarkDiskFull(t.store.log.sys.WriteAt(t.File, b, t.size))
 		t.size += int64(len(b))
 	}
 	if t.size-t.synced >= tempSyncBytes {
@@ -63,10 +64,10 @@ func (t *tempFile) sync() {
 	}
 	l := t.store.log
 	if l.pacer.Active() {
-		t.failed = markDiskFull(l.pacer.WriteBack(l.sys.writeBack, device.FileRange{Path: t.Name(), At: t.synced, N: t.size - t.synced}))
+		t.failed = fsys.MarkDiskFull(l.pacer.WriteBack(l.sys.WriteBack, device.FileRange{Path: t.Name(), At: t.synced, N: t.size - t.synced}))
 	}
 	if t.failed == nil {
-		t.failed, t.synced = markDiskFull(l.sys.syncFile(t.File)), t.size
+		t.failed, t.synced = fsys.MarkDiskFull(l.sys.SyncFile(t.File)), t.size
 	}
 }
 
@@ -80,9 +81,9 @@ func (t *tempFile) Commit(segment compaction.Segment) error {
 		return t.failed
 	}
 	s := t.store
-	t.failed = markDiskFull(t.Close())
+	t.failed = fsys.MarkDiskFull(t.Close())
 	if t.failed == nil {
-		t.failed = s.whileOpen(func() error { return markDiskFull(s.log.sys.rename(t.Name(), s.path(segment.Name()))) })
+		t.failed = s.whileOpen(func() error { return fsys.MarkDiskFull(s.log.sys.Rename(t.Name(), s.path(segment.Name()))) })
 	}
 	if t.failed != nil {
 		return t.failed

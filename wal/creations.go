@@ -2,13 +2,12 @@ package wal
 
 import (
 	"errors"
-	"fmt"
 	"os"
-	"path/filepath"
 	"slices"
 	"sync"
 
 	"troupe/wal/internal/format"
+	"troupe/wal/internal/fsys"
 )
 
 // creations makes new replicas durable and registers them. Concurrent creations share one syncfs
@@ -18,7 +17,7 @@ import (
 //
 // It has its own descriptor for syncfs, because Linux reports an error once per descriptor.
 type creations struct {
-	sys      *grouped
+	sys      *fsys.Grouped
 	replicas string                             // the parent of all replica directories
 	register func(...format.Registration) error // makes records durable
 	file     *os.File                           // nil if syncfs is not trusted
@@ -48,9 +47,9 @@ func (n *newReplica) close() {
 }
 
 // newCreations returns the creations of a data directory. lock is the path of a file in it.
-func newCreations(sys *grouped, replicas, lock string) (*creations, error) {
+func newCreations(sys *fsys.Grouped, replicas, lock string) (*creations, error) {
 	b := &creations{sys: sys, replicas: replicas}
-	if sys.group.all == nil {
+	if sys.SyncAllFrom() == 0 {
 		return b, nil
 	}
 	var err error
@@ -70,7 +69,7 @@ func (b *creations) begin() {
 // replicas that arrive meanwhile.
 func (b *creations) finish(n *newReplica, writeErr error) error {
 	if writeErr == nil && n.path != "" && b.syncsAlone() {
-		writeErr = syncNew(b.sys, n.path+newSuffix, n.files)
+		writeErr = fsys.SyncNew(b.sys, n.path+fsys.NewSuffix, n.files)
 		n.synced = true
 	}
 	n.done = make(chan struct{})
@@ -110,7 +109,7 @@ func (b *creations) commit(batch []*newReplica) {
 	var records []format.Registration
 	for _, n := range batch {
 		if n.err == nil && n.path != "" {
-			n.err = b.sys.rename(n.path+newSuffix, n.path)
+			n.err = b.sys.Rename(n.path+fsys.NewSuffix, n.path)
 		}
 		if n.err == nil {
 			records = append(records, n.record)
@@ -118,7 +117,7 @@ func (b *creations) commit(batch []*newReplica) {
 	}
 	var err error
 	if len(records) > 0 {
-		err = b.sys.syncDirectory(b.replicas)
+		err = b.sys.SyncDirectory(b.replicas)
 	}
 	if err == nil && len(records) > 0 {
 		err = b.register(records...)
@@ -142,19 +141,19 @@ func (b *creations) syncFiles(batch []*newReplica) {
 	}
 	const minReplicas = 2 // a syncfs takes as long as the three fsyncs of one replica
 	// all are in one directory
-	if len(unsynced) >= min(minReplicas, b.sys.group.syncAllFrom) && b.sys.group.coversAll(unsynced[0].files) && b.syncAll() == nil {
+	if len(unsynced) >= min(minReplicas, b.sys.SyncAllFrom()) && b.sys.CoversAll(unsynced[0].files) && b.syncAll() == nil {
 		return
 	}
 	for _, n := range unsynced {
-		n.err = syncNew(b.sys, n.path+newSuffix, n.files) // through the descriptors that wrote them
+		n.err = fsys.SyncNew(b.sys, n.path+fsys.NewSuffix, n.files) // through the descriptors that wrote them
 	}
 }
 
 func (b *creations) syncAll() error {
-	err := b.sys.system.syncAll(b.file)
+	err := b.sys.SyncAll(b.file)
 	b.mu.Lock()
 	defer b.mu.Unlock()
-	b.declined = errors.Is(err, ErrAlone)
+	b.declined = errors.Is(err, fsys.ErrAlone)
 	b.failed = err != nil && !b.declined
 	return err
 }
@@ -164,17 +163,4 @@ func (b *creations) close() error {
 		return nil
 	}
 	return b.file.Close()
-}
-
-// syncNew makes new files durable, along with their names in directory.
-func syncNew(sys system, directory string, files []*os.File) error {
-	if s, ok := sys.(*grouped); ok {
-		return s.group.sync(len(files)+1, func() bool { return s.group.coversAll(files) }, func() error { return syncNew(s.system, directory, files) })
-	}
-	for _, f := range files {
-		if err := sys.syncFile(f); err != nil {
-			return fmt.Errorf("fsync of %s: %w", filepath.Base(f.Name()), err)
-		}
-	}
-	return sys.syncDirectory(directory)
 }

@@ -1,38 +1,13 @@
 package wal
 
 import (
-	"encoding/binary"
-	"math/bits"
 	"slices"
-	"sync"
-
-	tidwall "github.com/tidwall/wal"
 
 	"troupe/partitions"
 	"troupe/partitions/id"
 	"troupe/wal/internal/format"
+	"troupe/wal/internal/fsys"
 )
-
-// The buffers of deferred frames have sizes that are powers of two, from 1 KiB to maxDeferredBytes.
-const (
-	minDeferredBits = 10
-	maxDeferredBits = 18
-	// maxDeferredBytes is how much one log may defer. Larger writes cost hardly less CPU per byte.
-	maxDeferredBytes = 1 << maxDeferredBits
-)
-
-var deferredPools [maxDeferredBits + 1]sync.Pool
-
-// deferredFrames are the frames at the end of a log's last segment that its file does not have yet.
-// Each is in a record of the journal, so a replay writes it if the log does not.
-type deferredFrames struct {
-	batch  tidwall.Batch // never grows beyond its capacity, which is charged to journal.deferredBytes
-	at     int64         // the position of the first frame in the segment, and the size of the file
-	frames int           // the number of frames in batch that are part of the log
-	bytes  int           // their size in batch
-}
-
-func (d *deferredFrames) capacity() int { return cap(batchFields(&d.batch).datas) }
 
 // TryCommit is Commit without I/O: it only copies the writes to the commit journal, and defers the
 // append to the segment. It never waits, so an actor may call it.
@@ -53,8 +28,7 @@ func (l *Log) TryCommit(writes []partitions.Write, done func(error)) bool {
 	b.reset()
 	defer bufferPool.Put(b)
 	r := l.record()
-	// Readers see only the frames that deferredFrames counts, so the rest is scratch space.
-	staged := l.deferred.batch
+	staged := l.deferred.Stage()
 	for i := range writes {
 		if writes[i].Changed {
 			r.HardState = writes[i].HardState
@@ -64,8 +38,8 @@ func (l *Log) TryCommit(writes []partitions.Write, done func(error)) bool {
 			r.Last++
 		}
 	}
-	added := l.deferred.after(&staged)
-	if !l.submit(&r, length, done, added.appendTo) {
+	added := l.deferred.After(&staged)
+	if !l.submit(&r, length, done, added.AppendTo) {
 		return false
 	}
 	l.noteCatchUp(writes)
@@ -73,8 +47,7 @@ func (l *Log) TryCommit(writes []partitions.Write, done func(error)) bool {
 	l.mu.Lock()
 	defer l.mu.Unlock()
 	l.commit = l.state.Commit
-	fields := batchFields(&staged)
-	l.deferred.batch, l.deferred.frames, l.deferred.bytes = staged, len(fields.entries), len(fields.datas)
+	l.deferred.Accept(&staged)
 	l.publish(b.places)
 	return true
 }
@@ -90,40 +63,28 @@ func (l *Log) mayDefer(length int) bool {
 func (l *Log) reserveDeferred(n int) bool {
 	old, had := l.deferred, 0
 	if old != nil {
-		n, had = n+old.bytes, old.capacity()
+		n, had = n+old.Size(), old.Capacity()
 	}
 	if n <= had {
 		return true
 	}
 	// A log that is still busy probably needs as much as last time.
-	class := max(bits.Len(uint(max(n, l.lastDeferred)-1)), minDeferredBits)
-	if n > maxDeferredBytes || !l.journal.chargeDeferred(l, 1<<class-had) {
+	capacity := fsys.DeferredCapacity(max(n, l.lastDeferred))
+	if n > fsys.MaxDeferredBytes || !l.journal.chargeDeferred(l, capacity-had) {
 		return false
 	}
-	d, _ := deferredPools[class].Get().(*deferredFrames)
-	if d == nil {
-		d = new(deferredFrames)
-		batchFields(&d.batch).datas = make([]byte, 0, 1<<class)
-	}
-	d.batch.Clear()
-	d.at, d.frames, d.bytes = l.segments[len(l.segments)-1].size, 0, 0
-	if old != nil {
-		from, to := batchFields(&old.batch), batchFields(&d.batch)
-		to.entries, to.datas = append(to.entries, from.entries...), append(to.datas, from.datas...)
-		d.at, d.frames, d.bytes = old.at, old.frames, old.bytes
-	}
-	l.replaceDeferred(d)
+	l.replaceDeferred(fsys.NewDeferred(capacity, l.segments[len(l.segments)-1].size, old))
 	return true
 }
 
 // replaceDeferred sets l.deferred, and returns the old buffer to its pool.
-func (l *Log) replaceDeferred(d *deferredFrames) {
+func (l *Log) replaceDeferred(d *fsys.Deferred) {
 	l.mu.Lock()
 	old := l.deferred
 	l.deferred = d
 	l.mu.Unlock()
 	if old != nil {
-		deferredPools[bits.Len(uint(old.capacity()-1))].Put(old)
+		old.Release()
 	}
 }
 
@@ -134,12 +95,10 @@ func (l *Log) writeDeferred() error {
 	if d == nil {
 		return nil
 	}
-	if d.frames > 0 {
-		if err := l.tail.WriteBatch(&d.batch); err != nil {
-			return l.poisoned("write", err)
-		}
+	if err := d.Flush(l.tail); err != nil {
+		return l.poisoned("write", err)
 	}
-	l.lastDeferred = d.bytes
+	l.lastDeferred = d.Size()
 	l.dropDeferred()
 	return nil
 }
@@ -147,7 +106,7 @@ func (l *Log) writeDeferred() error {
 // dropDeferred frees the deferred frames, whether or not they were written.
 func (l *Log) dropDeferred() {
 	if l.deferred != nil {
-		l.journal.deferredBytes.Add(-int64(l.deferred.capacity()))
+		l.journal.deferredBytes.Add(-int64(l.deferred.Capacity()))
 		l.replaceDeferred(nil)
 	}
 }
@@ -170,26 +129,10 @@ func (l *Log) writeBehind() error {
 func (l *Log) readDeferred(segment id.Index, b []byte, at int64) (inFile int) {
 	l.mu.Lock()
 	defer l.mu.Unlock()
-	d := l.deferred
-	if d == nil || segment != l.segments[len(l.segments)-1].first || at+int64(len(b)) <= d.at {
+	if l.deferred == nil || segment != l.segments[len(l.segments)-1].first {
 		return len(b)
 	}
-	next := int(d.at - at) // the position in b of the next part; negative while it precedes b
-	put := func(part []byte) {
-		if next < len(b) && next+len(part) > 0 {
-			copy(b[max(next, 0):], part[max(-next, 0):])
-		}
-		next += len(part)
-	}
-	fields := batchFields(&d.batch)
-	rest := fields.datas
-	for _, e := range fields.entries {
-		var prefix [binary.MaxVarintLen64]byte
-		put(binary.AppendUvarint(prefix[:0], uint64(e.size)))
-		put(rest[:e.size])
-		rest = rest[e.size:]
-	}
-	return int(max(d.at-at, 0))
+	return l.deferred.Fill(b, at)
 }
 
 // readStart reads the first v.size bytes of a segment, or as many as its file has. It uses buffer if
@@ -202,20 +145,4 @@ func (l *Log) readStart(v view, buffer []byte) ([]byte, error) {
 		return read, err
 	}
 	return buffer, nil
-}
-
-// after returns the frames that staged has in addition to d's.
-func (d *deferredFrames) after(staged *tidwall.Batch) tidwallBatch {
-	fields := batchFields(staged)
-	return tidwallBatch{fields.entries[d.frames:], fields.datas[d.bytes:]}
-}
-
-// appendTo appends the frames as a segment stores them.
-func (f tidwallBatch) appendTo(b []byte) []byte {
-	rest := f.datas
-	for _, e := range f.entries {
-		b = append(binary.AppendUvarint(b, uint64(e.size)), rest[:e.size]...)
-		rest = rest[e.size:]
-	}
-	return b
 }

@@ -7,6 +7,8 @@ import (
 	"testing"
 
 	"troupe/partitions"
+	"troupe/wal/internal/format"
+	"troupe/wal/internal/fsys"
 )
 
 // tryCommit commits one batch with TryCommit, and reports whether the log took it.
@@ -58,8 +60,8 @@ func (r *journalRig) killed(change func(files map[string][]byte)) *journalRig {
 
 func TestDeferredFramesAreReadAndReplayed(t *testing.T) {
 	r := newJournalRig(t, 1, Options{JournalBytes: 1 << 20})
-	r.cache.before = func(s Step) error {
-		if s.Kind == StepAppend {
+	r.cache.before = func(s fsys.Step) error {
+		if s.Kind == fsys.StepAppend {
 			t.Error("a deferred commit wrote to its segment")
 		}
 		return nil
@@ -151,7 +153,7 @@ func TestLimitsOfDeferring(t *testing.T) {
 func TestFailedDeferredWriteLosesNothing(t *testing.T) {
 	r := newJournalRig(t, 1, Options{})
 	r.commitDeferred(0, 100)
-	r.failing("-r10", StepAppend)
+	r.failing("-r10", fsys.StepAppend)
 	r.tick()
 	if len(r.errors) != 1 {
 		t.Errorf("reported errors: %v", r.errors)
@@ -198,7 +200,9 @@ func TestSpareShrinksWithoutAJournal(t *testing.T) {
 	r := newJournalRig(t, 1, Options{})
 	must(t, r.logs[0].Close())
 	must(t, r.directory.Close())
-	if info, err := os.Stat(filepath.Join(r.path, spareName)); err == nil && info.Size() != spareBytes+r.directory.spare.rewrites {
+	fresh := newBench(t, Options{}) // on the same file system, and without a journal
+	want, _ := os.Stat(filepath.Join(fresh.path, format.SpareName))
+	if info, err := os.Stat(filepath.Join(r.path, format.SpareName)); err == nil && info.Size() != want.Size() {
 		t.Errorf("the spare has %d bytes", info.Size())
 	}
 }

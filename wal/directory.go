@@ -15,6 +15,7 @@ import (
 	"troupe/partitions/id"
 	"troupe/wal/internal/device"
 	"troupe/wal/internal/format"
+	"troupe/wal/internal/fsys"
 )
 
 // Options configure a Directory. Zero fields take their defaults.
@@ -59,14 +60,14 @@ type Options struct {
 	// IndexCacheBytes bounds the memory for positions within closed segments: 16 MiB by default.
 	IndexCacheBytes int
 	// Steps, if it is set, intercepts every storage step.
-	Steps Steps
+	Steps fsys.Steps
 	// Measure, if it is set, replaces the file system's own figures of its space. It is for simulations.
 	Measure func() partitions.Space
 	// Saturated, if it is set, decides at each TickJournal whether the device lacks bandwidth. It is for
 	// simulations.
 	Saturated func() bool
 
-	system system // nil for the real one
+	system fsys.System // nil for the real one
 }
 
 // segmentBytes returns the segment size of a replica. The partitions of a topic often grow at one rate.
@@ -112,7 +113,7 @@ type Directory struct {
 	path         string
 	options      Options
 	lock         *os.File
-	spare        spare
+	spare        *fsys.Spare
 	awake        *awakeLogs
 	creations    *creations
 	level        featureLevel
@@ -160,59 +161,60 @@ func OpenDirectory(path string, options Options) (*Directory, error) {
 	}
 	switch {
 	case options.Steps != nil:
-		options.system = stepwise{options.Steps}
+		options.system = fsys.WithSteps(options.Steps)
 	case options.system == nil:
-		options.system = disk{}
+		options.system = fsys.Disk{}
 	}
 	if err := os.MkdirAll(path, 0o750); err != nil {
 		return nil, err
 	}
-	if err := checkAccess(path); err != nil {
+	if err := fsys.CheckAccess(path); err != nil {
 		return nil, err
 	}
 	d := &Directory{
-		path: path, options: options, spare: spare{path: filepath.Join(path, spareName)}, awake: newAwakeLogs(&options),
+		path: path, options: options, spare: fsys.NewSpare(path), awake: newAwakeLogs(&options),
 		open: make(map[id.Replica]bool), creating: make(map[id.Replica]bool), fresh: make(map[id.Replica]bool), failures: make(map[id.Replica]failure),
 		opened: make(map[id.Replica]bool),
 	}
 	d.pacer, d.staggered = device.NewPacer(), staggered
 	d.indexCache.maxBytes = cmp.Or(options.IndexCacheBytes, indexCacheBytes)
 	var err error
-	if d.lock, err = lockDirectory(path, options.Holder); err != nil {
+	if d.lock, err = fsys.LockDirectory(path, options.Holder); err != nil {
 		return nil, err
 	}
-	group, err := newGroup(&options, d.lock)
+	sys, err := fsys.NewGrouped(options.system, d.lock, d.spare, fsys.GroupOptions{
+		Syncs: options.Syncs, SyncAllFrom: options.SyncAllFrom, NoSyncAll: options.NoSyncAll,
+	})
 	if err != nil {
-		return nil, errors.Join(err, unlock(d.lock))
+		return nil, errors.Join(err, fsys.Unlock(d.lock))
 	}
-	sys := &grouped{options.system, group, &d.spare}
 	if d.creations, err = newCreations(sys, d.replicas(), d.lock.Name()); err != nil {
-		return nil, errors.Join(err, unlock(d.lock))
+		return nil, errors.Join(err, fsys.Unlock(d.lock))
 	}
 	d.options.system = sys
 	space, err := d.measure()
 	d.journal = newJournal(d, options.system, space.Total)
-	if options.system == (disk{}) {
-		number, _ := deviceOf(d.lock) // device 0 has no counters
+	if options.system == (fsys.Disk{}) {
+		number, _ := fsys.DeviceOf(d.lock) // device 0 has no counters
 		d.device.Path = device.StatPath(number)
 	}
-	if err == nil && space.Free < startBytes {
-		d.spare.release(startBytes, spareBytes/2)
+	if err == nil && space.Free < fsys.StartBytes {
+		d.spare.Release(fsys.StartBytes, fsys.SpareBytes/2)
 	}
 	d.namesDurable = d.creations.file != nil && d.creations.syncAll() == nil
-	d.spare.starting = true
+	d.spare.SetStarting(true)
 	if options.Measure == nil {
-		d.spare.inspectDisk(path)
+		d.spare.InspectDisk()
 	}
 	if err := d.load(); err != nil {
-		_ = unlock(d.lock)
+		_ = fsys.Unlock(d.lock)
 		d.creations.close()
 		if d.register != nil && d.register.file != nil {
 			d.register.file.Close()
 		}
 		return nil, fmt.Errorf("data directory %s: %w", path, err)
 	}
-	d.spare.starting = false
+	d.spare.SetStarting(false)
 	_, _ = d.Space() // later calls report the error
 	return d, nil
 }
@@ -221,7 +223,7 @@ func OpenDirectory(path string, options Options) (*Directory, error) {
 // it never had a replica.
 func (d *Directory) load() error {
 	sys := d.options.system
-	if _, err := removeUnfinished(d.path); err != nil {
+	if _, err := fsys.RemoveUnfinished(d.path); err != nil {
 		return err
 	}
 	b, err := os.ReadFile(filepath.Join(d.path, format.IdentityName))
@@ -270,13 +272,13 @@ func (d *Directory) create() error {
 	if d.options.Random == nil {
 		return errors.New("Options.Random is required to generate the node id of a new data directory")
 	}
-	if err := makeDirectory(d.replicas()); err != nil {
+	if err := fsys.MakeDirectory(d.replicas()); err != nil {
 		return err
 	}
-	if err := replaceFile(sys, filepath.Join(d.path, format.RegisterName), nil); err != nil {
+	if err := fsys.ReplaceFile(sys, filepath.Join(d.path, format.RegisterName), nil); err != nil {
 		return err
 	}
-	if err := sys.syncDirectory(filepath.Dir(d.path)); err != nil {
+	if err := sys.SyncDirectory(filepath.Dir(d.path)); err != nil {
 		return err
 	}
 	d.identity = format.Identity{Node: id.NewNode(d.options.Random)}
@@ -285,7 +287,7 @@ func (d *Directory) create() error {
 
 // sweep finishes removals that a crash interrupted.
 func (d *Directory) sweep() error {
-	if _, err := removeUnfinished(d.replicas()); err != nil {
+	if _, err := fsys.RemoveUnfinished(d.replicas()); err != nil {
 		return err
 	}
 	if d.finishAbandoning() != nil {

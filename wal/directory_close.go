@@ -4,6 +4,8 @@ import (
 	"errors"
 	"fmt"
 	"sync"
+
+	"troupe/wal/internal/fsys"
 )
 
 // backgroundCalls tracks the calls that change a directory without an open log. Their callers
@@ -49,5 +51,5 @@ func (d *Directory) Close() error {
 	d.mu.Lock()
 	defer d.mu.Unlock()
 	d.journal.close()
-	return errors.Join(d.register.file.Close(), d.creations.close(), unlock(d.lock))
+	return errors.Join(d.register.file.Close(), d.creations.close(), fsys.Unlock(d.lock))
 }

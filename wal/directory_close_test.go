@@ -7,15 +7,17 @@ import (
 	"testing/synctest"
 
 	"troupe/partitions"
+	"troupe/wal/internal/format"
+	"troupe/wal/internal/fsys"
 )
 
 func TestClosedDirectoryDoesNotRestoreSpare(t *testing.T) {
 	b := newBench(t, Options{})
 	must(t, b.directory.Close())
-	must(t, os.RemoveAll(filepath.Join(b.path, spareName)))
+	must(t, os.RemoveAll(filepath.Join(b.path, format.SpareName)))
 	_, err := b.directory.Space()
 	must(t, err)
-	if hasAnyFile(b.path, spareName) {
+	if fsys.HasAnyFile(b.path, format.SpareName) {
 		t.Error("the spare file was created after Close")
 	}
 }

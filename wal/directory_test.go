@@ -15,6 +15,7 @@ import (
 	"troupe/partitions"
 	"troupe/partitions/id"
 	"troupe/wal/internal/format"
+	"troupe/wal/internal/fsys"
 )
 
 func TestDirectoryIdentity(t *testing.T) {
@@ -39,7 +40,7 @@ func TestDirectoryIdentity(t *testing.T) {
 func TestDirectoryLocked(t *testing.T) {
 	b := newBench(t, Options{Holder: "process 7, serving at a place"})
 	_, err := OpenDirectory(b.path, b.options)
-	wantErr(t, err, ErrLocked)
+	wantErr(t, err, fsys.ErrLocked)
 	if !strings.Contains(err.Error(), "another broker is running on it (process 7, serving at a place)") {
 		t.Fatalf("the message says %q", err)
 	}
@@ -179,7 +180,7 @@ func halfDoneCreate(t *testing.T, initial *partitions.Checkpoint, failAt int, af
 		t.Fatalf("recovered (-want +got):\n%s", diff)
 	}
 	must(t, l.Close())
-	left, err := filepath.Glob(filepath.Join(b.path, "replicas", "*"+newSuffix))
+	left, err := filepath.Glob(filepath.Join(b.path, "replicas", "*"+fsys.NewSuffix))
 	if err != nil || len(left) > 0 {
 		t.Fatalf("left over: %v %v", left, err)
 	}

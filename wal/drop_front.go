@@ -7,6 +7,7 @@ import (
 	"troupe/partitions"
 	"troupe/partitions/id"
 	"troupe/wal/internal/format"
+	"troupe/wal/internal/fsys"
 )
 
 // A log's prefix is dropped in whole segments. A crash at any step leaves either the old start, or
@@ -115,13 +116,13 @@ func (l *Log) forgetFront(n int, base *partitions.Checkpoint) {
 }
 
 // dropSegments removes segments that a durable base has replaced.
-func dropSegments(sys system, directory string, firsts []id.Index) error {
+func dropSegments(sys fsys.System, directory string, firsts []id.Index) error {
 	for _, first := range firsts {
-		if err := sys.remove(filepath.Join(directory, format.SegmentName(first))); err != nil {
+		if err := sys.Remove(filepath.Join(directory, format.SegmentName(first))); err != nil {
 			return err
 		}
 	}
-	return sys.syncDirectory(directory)
+	return sys.SyncDirectory(directory)
 }
 
 // trimmed returns the error for an offset before the start of the log.

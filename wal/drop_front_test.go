@@ -15,6 +15,7 @@ import (
 	"troupe/partitions"
 	"troupe/partitions/id"
 	"troupe/wal/internal/format"
+	"troupe/wal/internal/fsys"
 )
 
 // baseAt returns the checkpoint that a trim would take after an entry.
@@ -205,7 +206,7 @@ func TestDropFrontInterrupted(t *testing.T) {
 		must(t, l.Close())
 	}
 	unnamed := maps.Clone(before)
-	unnamed[format.BaseName(base.Index)+newSuffix] = after[format.BaseName(base.Index)][:20]
+	unnamed[format.BaseName(base.Index)+fsys.NewSuffix] = after[format.BaseName(base.Index)][:20]
 	born := initialCheckpoint()
 	open("base without a name", unnamed, &born)
 	for left := range 1 << len(front) {

@@ -8,6 +8,7 @@ import (
 
 	"troupe/partitions/id"
 	"troupe/wal/internal/format"
+	"troupe/wal/internal/fsys"
 )
 
 // If the catalog permanently loses its majority, one survivor's directory begins a new epoch, and
@@ -88,7 +89,7 @@ func (d *Directory) moveAside(p id.Partition, r id.Replica) (string, error) {
 		return "", fmt.Errorf("replica %d of %v: %w", r, p, ErrOpen)
 	}
 	sys, from := d.options.system, d.replica(p, r)
-	to, err := asidePath(sys, d.path, format.ReplicaName(p, r))
+	to, err := fsys.AsidePath(sys, d.path, format.ReplicaName(p, r))
 	if err != nil {
 		return "", err
 	}
@@ -97,5 +98,5 @@ func (d *Directory) moveAside(p id.Partition, r id.Replica) (string, error) {
 	} else if err != nil {
 		return "", err
 	}
-	return to, errors.Join(sys.syncDirectory(filepath.Dir(to)), sys.syncDirectory(d.replicas()))
+	return to, errors.Join(sys.SyncDirectory(filepath.Dir(to)), sys.SyncDirectory(d.replicas()))
 }

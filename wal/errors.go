@@ -5,11 +5,6 @@ import "errors"
 // Errors that this package returns besides partitions.ErrDamaged, ErrPoisoned, ErrClosed and
 // ErrNewer.
 var (
-	// ErrLocked: another process, or another part of this one, has the data directory open.
-	ErrLocked = errors.New("wal: data directory is in use")
-	// ErrOwner: this process cannot access a file in the data directory, usually because another
-	// user owns it.
-	ErrOwner = errors.New("wal: this user cannot access files in the data directory")
 	// ErrRecovering: the recovery of the cluster's catalog in this data directory was interrupted, and must be finished first.
 	ErrRecovering = errors.New("wal: catalog recovery was interrupted in this data directory; " +
 		"run `troupe cluster recover` on it again")

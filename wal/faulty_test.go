@@ -4,9 +4,10 @@ import (
 	"errors"
 	"os"
 
-	"troupe/partitions/id"
-
 	tidwall "github.com/tidwall/wal"
+
+	"troupe/partitions/id"
+	"troupe/wal/internal/fsys"
 )
 
 // errDisk is the error that a faulty system injects.
@@ -40,42 +41,42 @@ func (f *faulty) step(what string, do func() error) error {
 	return errDisk
 }
 
-func (f *faulty) writeAt(file *os.File, b []byte, at int64) error {
-	return f.step("write", func() error { return disk{}.writeAt(file, b, at) })
+func (f *faulty) WriteAt(file *os.File, b []byte, at int64) error {
+	return f.step("write", func() error { return fsys.Disk{}.WriteAt(file, b, at) })
 }
 
-func (f *faulty) syncFile(*os.File) error {
+func (f *faulty) SyncFile(*os.File) error {
 	return f.step("fsync", func() error { return nil })
 }
 
-func (f *faulty) syncBytes(file *os.File) error { return f.syncFile(file) }
+func (f *faulty) SyncBytes(file *os.File) error { return f.SyncFile(file) }
 
-func (f *faulty) writeBack(*os.File, int64, int64) error { return nil }
+func (f *faulty) WriteBack(*os.File, int64, int64) error { return nil }
 
-func (f *faulty) syncDirectory(string) error {
+func (f *faulty) SyncDirectory(string) error {
 	return f.step("fsync directory", func() error { return nil })
 }
 
-func (f *faulty) syncAll(*os.File) error {
+func (f *faulty) SyncAll(*os.File) error {
 	return f.step("syncfs", func() error { return nil })
 }
 
-func (f *faulty) rename(from, to string) error {
-	return f.step("rename", func() error { return disk{}.rename(from, to) })
+func (f *faulty) Rename(from, to string) error {
+	return f.step("rename", func() error { return fsys.Disk{}.Rename(from, to) })
 }
 
-func (f *faulty) remove(path string) error {
-	return f.step("remove", func() error { return disk{}.remove(path) })
+func (f *faulty) Remove(path string) error {
+	return f.step("remove", func() error { return fsys.Disk{}.Remove(path) })
 }
 
-func (f *faulty) truncate(file *os.File, size int64) error {
-	return f.step("truncate", func() error { return disk{}.truncate(file, size) })
+func (f *faulty) Truncate(file *os.File, size int64) error {
+	return f.step("truncate", func() error { return fsys.Disk{}.Truncate(file, size) })
 }
 
-func (f *faulty) openTail(directory string, segmentBytes int, last id.Index) (tail, error) {
-	var t tail
+func (f *faulty) OpenTail(directory string, segmentBytes int, last id.Index) (fsys.Tail, error) {
+	var t fsys.Tail
 	err := f.step("open", func() (err error) {
-		t, err = disk{}.openTail(directory, segmentBytes, last)
+		t, err = fsys.Disk{}.OpenTail(directory, segmentBytes, last)
 		return err
 	})
 	if err != nil {
@@ -84,16 +85,16 @@ func (f *faulty) openTail(directory string, segmentBytes int, last id.Index) (ta
 		}
 		return nil, err
 	}
-	return &faultyTail{tail: t, faulty: f}, nil
+	return &faultyTail{Tail: t, faulty: f}, nil
 }
 
 type faultyTail struct {
-	tail
+	fsys.Tail
 	faulty *faulty
 }
 
 func (t *faultyTail) WriteBatch(b *tidwall.Batch) error {
-	return t.faulty.step("append", func() error { return t.tail.WriteBatch(b) })
+	return t.faulty.step("append", func() error { return t.Tail.WriteBatch(b) })
 }
 
 func (t *faultyTail) Sync() error {
@@ -102,6 +103,6 @@ func (t *faultyTail) Sync() error {
 
 // Close always closes the descriptor, whatever it reports.
 func (t *faultyTail) Close() error {
-	err := t.tail.Close()
+	err := t.Tail.Close()
 	return errors.Join(err, t.faulty.step("close", func() error { return nil }))
 }

@@ -11,6 +11,7 @@ import (
 	"troupe/partitions"
 	"troupe/partitions/id"
 	"troupe/wal/internal/format"
+	"troupe/wal/internal/fsys"
 )
 
 // A hole is filled by writing a whole file under a temporary name, fsyncing it, renaming it, and
@@ -141,27 +142,27 @@ func (l *Log) replaceSegment(s format.SegmentBytes) error {
 	end := l.segments[len(l.segments)-1]
 	validSize := int64(len(s.Bytes))
 	if s.First == end.first { // keep whatever follows the accepted end of the log
-		old, err := readSegment(l.directory, s.First)
+		old, err := fsys.ReadSegment(l.directory, s.First)
 		if err != nil {
 			return err
 		}
 		s.Bytes = append(s.Bytes, old.Bytes[min(int64(len(old.Bytes)), end.size):]...)
 	}
-	if err := writeNewFile(l.sys, path+newSuffix, s.Bytes); err != nil {
-		_ = os.Remove(path + newSuffix) // the next open removes any leftover
-		return fmt.Errorf("%w: %w", errNotReplaced, markDiskFull(err))
+	if err := fsys.WriteNewFile(l.sys, path+fsys.NewSuffix, s.Bytes); err != nil {
+		_ = os.Remove(path + fsys.NewSuffix) // the next open removes any leftover
+		return fmt.Errorf("%w: %w", fsys.ErrNotReplaced, fsys.MarkDiskFull(err))
 	}
 	if err := l.swapSegment(s.First, path, validSize); err != nil {
 		return err
 	}
-	return l.sys.syncDirectory(l.directory)
+	return l.sys.SyncDirectory(l.directory)
 }
 
 // swapSegment renames a new segment file into place, after the reads in progress have finished.
 func (l *Log) swapSegment(first id.Index, path string, size int64) error {
 	l.fileLock.Lock()
 	defer l.fileLock.Unlock()
-	if err := l.sys.rename(path+newSuffix, path); err != nil {
+	if err := l.sys.Rename(path+fsys.NewSuffix, path); err != nil {
 		return err
 	}
 	l.mu.Lock()

@@ -4,6 +4,7 @@ import (
 	"path/filepath"
 
 	"troupe/wal/internal/format"
+	"troupe/wal/internal/fsys"
 )
 
 // Fingerprint returns a text that survives restarts and remounts. It differs for a directory at another
@@ -18,5 +19,5 @@ func (d *Directory) Fingerprint() string {
 	if resolved, err := filepath.EvalSymlinks(path); err == nil {
 		path = resolved
 	}
-	return path + inodeFingerprint(path)
+	return path + fsys.InodeFingerprint(path)
 }

@@ -7,6 +7,7 @@ import (
 
 	"troupe/simulation/testenv"
 	"troupe/wal/internal/format"
+	"troupe/wal/internal/fsys"
 )
 
 func TestFingerprintTellsACopyFromARestart(t *testing.T) {
@@ -21,7 +22,7 @@ func TestFingerprintTellsACopyFromARestart(t *testing.T) {
 	}
 	must(t, os.Rename(path, path+".old"))
 	must(t, os.CopyFS(path, os.DirFS(path+".old")))
-	if inodeFingerprint(path) == "" {
+	if fsys.InodeFingerprint(path) == "" {
 		testenv.Unsupported(t, "needs a file system with stable inode numbers")
 	}
 	if of(path) == original || of(path+".old") == original {

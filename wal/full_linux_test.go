@@ -10,6 +10,7 @@ import (
 	"troupe/partitions"
 	"troupe/simulation/testenv"
 	"troupe/wal/internal/format"
+	"troupe/wal/internal/fsys"
 )
 
 // smallDisk mounts a file system of a few MiB in memory, where that is permitted.
@@ -35,7 +36,7 @@ func TestDiskReallyFull(t *testing.T) {
 	b := &bench{t: t, path: filepath.Join(path, "data"), options: newBench(t, Options{}).options}
 	b.options.SegmentBytes = 1 << 20
 	b.start()
-	t.Cleanup(func() { unlock(b.directory.lock) })
+	t.Cleanup(func() { fsys.Unlock(b.directory.lock) })
 	must(t, b.directory.Create(testPartition, testReplica, newInitial(), partitions.HardState{Term: 1, Commit: 1}))
 	ballast := filepath.Join(path, "ballast")
 	must(t, os.WriteFile(ballast, make([]byte, 3<<20), 0o600))
@@ -95,7 +96,7 @@ func TestNoSyncfsNearlyFull(t *testing.T) {
 	f, err := os.Create(filepath.Join(smallDisk(t, "size=6m"), "file"))
 	must(t, err)
 	defer f.Close()
-	wantErr(t, syncFileSystem(f), ErrAlone)
+	wantErr(t, fsys.Disk{}.SyncAll(f), fsys.ErrAlone)
 }
 
 // TestFullDiskIsFreed: on a disk that another program has filled completely, a resting log,
@@ -107,7 +108,7 @@ func TestFullDiskIsFreed(t *testing.T) {
 			b := &bench{t: t, path: filepath.Join(path, "data"), options: newBench(t, Options{}).options}
 			b.options.SegmentBytes = 1 << 20
 			b.start()
-			t.Cleanup(func() { unlock(b.directory.lock) })
+			t.Cleanup(func() { fsys.Unlock(b.directory.lock) })
 			must(t, b.directory.Create(testPartition, testReplica, newInitial(), partitions.HardState{Term: 1, Commit: 1}))
 			l, s := b.open(), newStory()
 			s.commit(t, l, s.empty())
@@ -158,13 +159,6 @@ func TestFullDiskIsFreed(t *testing.T) {
 	}
 }
 
-func TestUnwrittenBytes(t *testing.T) {
-	meminfo := "MemTotal:       24682604 kB\nDirty:               120 kB\nWriteback:             4 kB\nWritebackTmp:          8 kB\n"
-	if got := unwrittenBytes([]byte(meminfo)); got != 124<<10 {
-		t.Errorf("%d bytes", got)
-	}
-}
-
 // Another program fills the disk while frames are deferred. The log reopens whole, in the same
 // process and after kill -9.
 func TestDeferredFramesOnADiskThatFillsUp(t *testing.T) {
@@ -183,7 +177,7 @@ func TestDeferredFramesOnADiskThatFillsUp(t *testing.T) {
 		}
 		wantErr(t, os.WriteFile(filepath.Join(path, "ballast"), make([]byte, 12<<20), 0o600), unix.ENOSPC)
 		if killed {
-			must(t, unlock(r.directory.lock))
+			must(t, fsys.Unlock(r.directory.lock))
 			r.start()
 		} else {
 			r.tick()
@@ -191,6 +185,6 @@ func TestDeferredFramesOnADiskThatFillsUp(t *testing.T) {
 			must(t, r.logs[0].Close())
 		}
 		r.stories[0].check(t, r.open(0))
-		must(t, unlock(r.directory.lock))
+		must(t, fsys.Unlock(r.directory.lock))
 	}
 }

@@ -11,6 +11,7 @@ import (
 
 	"troupe/partitions"
 	"troupe/wal/internal/format"
+	"troupe/wal/internal/fsys"
 )
 
 var update = flag.Bool("update", false, "write testdata/*.hex anew")
@@ -44,7 +45,7 @@ func TestSegmentIsTidwalls(t *testing.T) {
 	for _, e := range s.entries {
 		want = format.AppendEntry(want, testReplica, e, bornAt)
 	}
-	got, err := readSegment(b.replicaPath(), 2)
+	got, err := fsys.ReadSegment(b.replicaPath(), 2)
 	must(t, err)
 	if diff := cmp.Diff(hex.Dump(want), hex.Dump(got.Bytes)); diff != "" {
 		t.Fatalf("segment (-want +got):\n%s", diff)

@@ -11,18 +11,19 @@ import (
 	"troupe/partitions"
 	"troupe/partitions/id"
 	"troupe/wal/internal/format"
+	"troupe/wal/internal/fsys"
 )
 
 // fullDiskSystem has no space for a new file, and loses power during one of the next slot writes.
 type fullDiskSystem struct {
-	disk
+	fsys.Disk
 	durable      []byte   // the durable content of the hard state file
 	written      []func() // the content that is not durable yet
 	intactWrites int      // writes before the one that is torn
 	torn         bool
 }
 
-func (c *fullDiskSystem) writeAt(f *os.File, b []byte, at int64) error {
+func (c *fullDiskSystem) WriteAt(f *os.File, b []byte, at int64) error {
 	if filepath.Base(f.Name()) != format.HardStateName {
 		return &os.PathError{Op: "write", Path: f.Name(), Err: unix.ENOSPC}
 	}
@@ -38,9 +39,9 @@ func (c *fullDiskSystem) writeAt(f *os.File, b []byte, at int64) error {
 	return nil
 }
 
-// syncBytes makes new writes durable. Earlier pages in the cache are marked clean, because their
+// SyncBytes makes new writes durable. Earlier pages in the cache are marked clean, because their
 // fsync failed.
-func (c *fullDiskSystem) syncBytes(*os.File) error {
+func (c *fullDiskSystem) SyncBytes(*os.File) error {
 	if !c.torn {
 		for _, write := range c.written {
 			write()

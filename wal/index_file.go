@@ -10,6 +10,7 @@ import (
 
 	"troupe/partitions"
 	"troupe/partitions/id"
+	"troupe/wal/internal/fsys"
 )
 
 // The index file stores the bounds of closed segments, so that lookups after a restart need not read the
@@ -158,15 +159,15 @@ func (x *segmentIndex) write(records []byte) error {
 	if at == 0 {
 		flags |= os.O_TRUNC
 	}
-	f, err := os.OpenFile(x.path(), flags, modeIn(x.log.directory))
+	f, err := os.OpenFile(x.path(), flags, fsys.ModeIn(x.log.directory))
 	if err != nil {
 		return err
 	}
 	if at == 0 {
-		err = keepOwner(x.path())
+		err = fsys.KeepOwner(x.path())
 	}
 	if err == nil {
-		err = x.log.sys.writeAt(f, records, at)
+		err = x.log.sys.WriteAt(f, records, at)
 	}
 	return errors.Join(err, f.Close())
 }
@@ -190,8 +191,8 @@ func (x *segmentIndex) shrink() {
 	}
 	l.mu.Unlock()
 	path := x.path()
-	if writeNewFile(l.sys, path+newSuffix, records) != nil || l.sys.rename(path+newSuffix, path) != nil {
-		_ = os.Remove(path + newSuffix) // what stays is removed by the next opening
+	if fsys.WriteNewFile(l.sys, path+fsys.NewSuffix, records) != nil || l.sys.Rename(path+fsys.NewSuffix, path) != nil {
+		_ = os.Remove(path + fsys.NewSuffix) // what stays is removed by the next opening
 		return
 	}
 	x.fileBytes.Store(int64(len(records)))

@@ -17,6 +17,7 @@ import (
 	"troupe/partitions/id"
 	"troupe/simulation/testenv"
 	"troupe/wal/internal/format"
+	"troupe/wal/internal/fsys"
 )
 
 var goldenIndexRecord = indexRecord{
@@ -75,11 +76,11 @@ type indexDisk struct {
 	full bool
 }
 
-func (d *indexDisk) writeAt(f *os.File, b []byte, at int64) error {
-	if !d.full || filepath.Base(f.Name()) != indexName && filepath.Base(f.Name()) != indexName+newSuffix {
-		return disk{}.writeAt(f, b, at)
+func (d *indexDisk) WriteAt(f *os.File, b []byte, at int64) error {
+	if !d.full || filepath.Base(f.Name()) != indexName && filepath.Base(f.Name()) != indexName+fsys.NewSuffix {
+		return fsys.Disk{}.WriteAt(f, b, at)
 	}
-	_ = disk{}.writeAt(f, b[:len(b)/2], at)
+	_ = fsys.Disk{}.WriteAt(f, b[:len(b)/2], at)
 	return &os.PathError{Op: "write", Path: f.Name(), Err: syscall.ENOSPC}
 }
 
@@ -199,7 +200,7 @@ func (k *timedLog) checkSegments() {
 	k.t.Helper()
 	l, bytes, batchBytes := k.log, int64(0), int64(0)
 	for i := len(l.segments) - 1; i >= 0; i-- {
-		file, err := readSegment(l.directory, l.segments[i].first)
+		file, err := fsys.ReadSegment(l.directory, l.segments[i].first)
 		must(k.t, err)
 		x, err := scan(testReplica, file, 0)
 		must(k.t, err)
@@ -465,7 +466,7 @@ func TestLongLogWakesWithoutListing(t *testing.T) {
 	must(t, os.WriteFile(trap, nil, 0o640))
 	k.rising(3)
 	must(t, os.Remove(trap))
-	if hasAnyFile(k.replicaPath(), "tail"+newSuffix) {
+	if fsys.HasAnyFile(k.replicaPath(), "tail"+fsys.NewSuffix) {
 		t.Error("the temporary directory was left")
 	}
 	k.reopen(nil)

@@ -7,6 +7,7 @@ import (
 	"troupe/partitions"
 	"troupe/partitions/id"
 	"troupe/wal/internal/format"
+	"troupe/wal/internal/fsys"
 )
 
 // A snapshot replaces the whole log. A crash at any step leaves the old log, the new log, or a
@@ -51,7 +52,7 @@ func (l *Log) install(w *partitions.Write) error {
 	l.accept(w)
 	s := l.slot()
 	s.Durable, s.HardState.Commit, s.Phase = c.Index, c.Index, format.PhaseInstalling
-	if err := l.slots.writeSynced(s); err != nil {
+	if err := l.slots.WriteSynced(s); err != nil {
 		return err
 	}
 	old := l.forgetAll(c)
@@ -61,7 +62,7 @@ func (l *Log) install(w *partitions.Write) error {
 	l.index.shrink()
 	l.summaries().sweep()
 	s.Phase = format.PhaseBegun
-	return l.slots.renew(s)
+	return l.slots.Renew(s)
 }
 
 // accept applies the hard state of a write. A snapshot's index counts as committed.
@@ -98,19 +99,19 @@ func (l *Log) forgetAll(c *partitions.Checkpoint) (old []id.Index) {
 
 // replaceLog makes a snapshot the base of an empty log. The snapshot's file and the slot that
 // announces it must be durable.
-func replaceLog(sys system, directory string, c *checkpoints, segments []id.Index, index id.Index) error {
+func replaceLog(sys fsys.System, directory string, c *checkpoints, segments []id.Index, index id.Index) error {
 	for i := len(segments) - 1; i >= 0; i-- {
-		if err := sys.remove(filepath.Join(directory, format.SegmentName(segments[i]))); err != nil {
+		if err := sys.Remove(filepath.Join(directory, format.SegmentName(segments[i]))); err != nil {
 			return err
 		}
 	}
 	if err := c.adopt(index); err != nil {
 		return err
 	}
-	if err := beginSegment(filepath.Join(directory, format.SegmentName(index+1))); err != nil {
+	if err := fsys.BeginSegment(filepath.Join(directory, format.SegmentName(index+1))); err != nil {
 		return err
 	}
-	return sys.syncDirectory(directory)
+	return sys.SyncDirectory(directory)
 }
 
 // adopt makes the snapshot at index the only checkpoint.
@@ -136,7 +137,7 @@ func (c *checkpoints) adopt(index id.Index) error {
 	if named {
 		return nil
 	}
-	return c.sys.rename(filepath.Join(c.directory, format.SnapshotName(index)), filepath.Join(c.directory, format.BaseName(index)))
+	return c.sys.Rename(filepath.Join(c.directory, format.SnapshotName(index)), filepath.Join(c.directory, format.BaseName(index)))
 }
 
 // finishInstall completes an interrupted installation. If the snapshot does not verify, it changes
@@ -170,7 +171,7 @@ func (o *opening) finishInstall() error {
 	if err := o.renewSlots(begun); err != nil {
 		return err
 	}
-	o.names, err = removeUnfinished(o.directory)
+	o.names, err = fsys.RemoveUnfinished(o.directory)
 	return err
 }
 
@@ -178,7 +179,7 @@ func (o *opening) finishInstall() error {
 // brings one back, it is removed again.
 func (o *opening) dropSnapshots() error {
 	for _, index := range format.IndicesOf(o.names, format.SnapshotPrefix) {
-		if err := o.sys.remove(filepath.Join(o.directory, format.SnapshotName(index))); err != nil {
+		if err := o.sys.Remove(filepath.Join(o.directory, format.SnapshotName(index))); err != nil {
 			return err
 		}
 	}

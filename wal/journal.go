@@ -9,6 +9,7 @@ import (
 
 	"troupe/partitions/id"
 	"troupe/wal/internal/format"
+	"troupe/wal/internal/fsys"
 )
 
 const (
@@ -33,9 +34,9 @@ const (
 // be held when mu is taken, but not with the others.
 type journal struct {
 	dir          *Directory
-	sys          system // without the group: the journal's fdatasync waits for no other
-	fileBytes    int64  // the size of a generation with few logs
-	maxFileBytes int64  // and with many; mu guards it
+	sys          fsys.System // without the group: the journal's fdatasync waits for no other
+	fileBytes    int64       // the size of a generation with few logs
+	maxFileBytes int64       // and with many; mu guards it
 	recordBytes  int
 	maxMembers   int // new members are refused from here on, so only groups in progress exceed it
 	age          time.Duration
@@ -127,7 +128,7 @@ type JournalStats struct {
 	Active bool
 }
 
-func newJournal(d *Directory, sys system, diskBytes int64) *journal {
+func newJournal(d *Directory, sys fsys.System, diskBytes int64) *journal {
 	o := &d.options
 	base, limit := journalFileSizes(o, diskBytes)
 	return &journal{

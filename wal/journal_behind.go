@@ -1,10 +1,9 @@
 package wal
 
-import "troupe/partitions"
-
-// maxDeferredTotal bounds the memory for the deferred frames of all logs. The size of one journal
-// file bounds it too.
-const maxDeferredTotal = 32 << 20
+import (
+	"troupe/partitions"
+	"troupe/wal/internal/fsys"
+)
 
 // behindJobs is how many logs write their deferred frames at a time. More than one keeps a log that
 // is busy with an fsync from delaying the others.
@@ -23,7 +22,7 @@ type writeBehind struct {
 // append that fails must fail its own commit, and not one that was acknowledged.
 func (j *journal) hasAmpleSpace() bool { return j.free.Load() >= 8*j.fileBytes }
 
-func (j *journal) maxDeferred() int64 { return min(maxDeferredTotal, j.fileBytes) }
+func (j *journal) maxDeferred() int64 { return min(fsys.MaxDeferredTotal, j.fileBytes) }
 
 // spareBytes returns how much disk space to reserve for deferred frames, in case another program
 // fills the disk before they are written.
@@ -38,7 +37,7 @@ func (j *journal) spareBytes() int64 {
 
 // spaceForReplay is spare.spaceForReplay for the directory's disk.
 func (d *Directory) spaceForReplay() (partitions.Space, error) {
-	return d.spare.spaceForReplay(d.measure)
+	return d.spare.SpaceForReplay(d.measure)
 }
 
 // chargeDeferred charges n more bytes for the deferred frames of a log, and reports whether they

@@ -28,7 +28,7 @@ func BenchmarkCommit(b *testing.B) {
 	for _, logs := range []int{1, 6, 100} {
 		for _, size := range []int{200, 16 << 10, 64 << 10, 256 << 10} {
 			for _, way := range ways {
-				if way.name != "syncfs" || logs >= defaultSyncAllFrom {
+				if way.name != "syncfs" || logs >= 32 {
 					b.Run(fmt.Sprintf("logs=%d/bytes=%d/%s", logs, size, way.name), func(b *testing.B) {
 						benchmarkCommit(b, way.options, logs, size)
 					})

@@ -9,6 +9,7 @@ import (
 
 	"troupe/partitions"
 	"troupe/partitions/id"
+	"troupe/wal/internal/fsys"
 )
 
 // logModel is the content of a log.
@@ -152,7 +153,7 @@ func (w *journalWorkload) nextWrite(m *modelledLog) (write partitions.Write) {
 func (w *journalWorkload) crashNow(r *journalRig, again bool) {
 	after := layOutRig(w.t, w.options, r.cache.powerLoss(w.random, 50*w.random.IntN(3)))
 	if again {
-		after.cache.before = func(Step) error {
+		after.cache.before = func(fsys.Step) error {
 			if w.random.IntN(20) == 0 {
 				w.crashNow(after, false)
 			}
@@ -181,7 +182,7 @@ func TestJournalSurvivesCrashesAndErrors(t *testing.T) {
 				m := logModel{base: bornAt, entries: s.entries, state: r.logs[i].state}
 				w.models[i] = modelledLog{acknowledged: m, offered: m}
 			}
-			r.cache.before = func(s Step) error {
+			r.cache.before = func(s fsys.Step) error {
 				switch n := w.random.IntN(100); {
 				case n < 3:
 					w.crashNow(r, n == 0)

@@ -9,6 +9,7 @@ import (
 	"strings"
 
 	"troupe/wal/internal/format"
+	"troupe/wal/internal/fsys"
 )
 
 // A damaged journal is kept while a replay fails, so later starts find the same damage. They must
@@ -23,28 +24,28 @@ func lossMarkedName(state format.JournalState) string {
 
 // lossMarked reports whether the replicas were already marked for the damage of a journal.
 func lossMarked(data string, state format.JournalState) bool {
-	return hasAnyFile(data, lossMarkedName(state))
+	return fsys.HasAnyFile(data, lossMarkedName(state))
 }
 
 // noteLossMarked records that all replicas were durably marked. If that fails, the next start marks
 // them again, which is safe.
-func noteLossMarked(sys system, data string, state format.JournalState) {
-	if writeNewFile(sys, filepath.Join(data, lossMarkedName(state)), nil) == nil {
-		_ = sys.syncDirectory(data)
+func noteLossMarked(sys fsys.System, data string, state format.JournalState) {
+	if fsys.WriteNewFile(sys, filepath.Join(data, lossMarkedName(state)), nil) == nil {
+		_ = sys.SyncDirectory(data)
 	}
 }
 
 // disposeJournal removes a journal that is no longer needed. A damaged one is moved aside instead.
-func disposeJournal(sys system, data string, damaged bool) error {
+func disposeJournal(sys fsys.System, data string, damaged bool) error {
 	for _, name := range format.JournalNames {
-		if !damaged || !hasAnyFile(data, name) {
+		if !damaged || !fsys.HasAnyFile(data, name) {
 			continue
 		}
 		if err := setJournalAside(sys, data, name); err != nil {
 			return err
 		}
 	}
-	names, _ := namesIn(data) // a leftover file is harmless: no other journal has that id
+	names, _ := fsys.NamesIn(data) // a leftover file is harmless: no other journal has that id
 	for _, name := range names {
 		if strings.HasPrefix(name, lossMarkedPrefix) {
 			_ = os.Remove(filepath.Join(data, name))
@@ -59,13 +60,13 @@ const maxDamagedJournals = 3
 
 // setJournalAside moves a journal file to aside/NAME-N, with a higher N than the earlier ones, and
 // deletes the oldest of those.
-func setJournalAside(sys system, data, name string) error {
-	to, err := asidePath(sys, data, name)
+func setJournalAside(sys fsys.System, data, name string) error {
+	to, err := fsys.AsidePath(sys, data, name)
 	if err != nil {
 		return err
 	}
 	aside := filepath.Dir(to)
-	names, err := namesIn(aside)
+	names, err := fsys.NamesIn(aside)
 	if err != nil {
 		return err
 	}

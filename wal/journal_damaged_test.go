@@ -11,6 +11,7 @@ import (
 
 	"troupe/partitions"
 	"troupe/wal/internal/format"
+	"troupe/wal/internal/fsys"
 )
 
 // withUnreplayedDamage returns a started rig whose journal has lost its empty file, and whose log 1
@@ -22,7 +23,7 @@ func withUnreplayedDamage(t *testing.T) *journalRig {
 	r = r.powerLoss()
 	must(t, os.Remove(filepath.Join(r.path, format.JournalNames[0])))
 	delete(r.cache.durable, format.JournalNames[0])
-	r.failing("-r11/0", StepWrite)
+	r.failing("-r11/0", fsys.StepWrite)
 	r.start()
 	wantErr(t, r.directory.JournalDamage(), partitions.ErrDamaged)
 	return r
@@ -45,7 +46,7 @@ func TestDamagedJournalIsKeptWhileAReplayFails(t *testing.T) {
 				name, found.Last, found.Damage, r.stories[1].next-1)
 		}
 		left, _ := filepath.Glob(filepath.Join(r.path, "journal-*"))
-		if len(left) > 0 || !hasAnyFile(filepath.Join(r.path, format.AsideName), format.JournalNames[1]+"-1") {
+		if len(left) > 0 || !fsys.HasAnyFile(filepath.Join(r.path, format.AsideName), format.JournalNames[1]+"-1") {
 			t.Errorf("%s: the journal was not moved aside; left are %v", name, left)
 		}
 	}
@@ -74,27 +75,27 @@ func TestReplayLeavesSpaceForTheNextStart(t *testing.T) {
 	killed.stories = r.stories
 	r = r.powerLoss()
 
-	free = startBytes
+	free = fsys.StartBytes
 	killed.verify() // its segment has the bytes, so the replay needs no space
 	r.start()
 	wantErr(t, errors.Join(r.directory.ReplayErrors()...), partitions.ErrDiskFull)
 	_, err := r.directory.Open(rigReplica(0))
 	wantErr(t, err, partitions.ErrDiskFull)
 
-	free = 2 * startBytes
+	free = 2 * fsys.StartBytes
 	r.stories[0].check(t, r.open(0))
 }
 
 func TestOnlyTheLastDamagedJournalsAreKept(t *testing.T) {
 	data := t.TempDir()
 	aside := filepath.Join(data, format.AsideName)
-	must(t, makeDirectory(aside))
+	must(t, fsys.MakeDirectory(aside))
 	must(t, os.WriteFile(filepath.Join(aside, "journal-0-1.saved"), nil, 0o600))
 	for range 11 {
 		must(t, os.WriteFile(filepath.Join(data, format.JournalNames[0]), nil, 0o600))
-		must(t, disposeJournal(disk{}, data, true))
+		must(t, disposeJournal(fsys.Disk{}, data, true))
 	}
-	got, err := namesIn(aside)
+	got, err := fsys.NamesIn(aside)
 	must(t, err)
 	slices.Sort(got)
 	if want := []string{"journal-0-1.saved", "journal-0-10", "journal-0-11", "journal-0-9"}; !slices.Equal(got, want) {

@@ -160,9 +160,9 @@ func (w *journalWriter) erase(file uint64, at, end int64) (int64, error) {
 		// for damaged. So that block is erased durably before the others.
 		next = at + format.JournalBlock
 	}
-	err := w.sys.writeAt(w.files[file], aligned(zeroBytes[:])[:next-at], at)
+	err := w.sys.WriteAt(w.files[file], aligned(zeroBytes[:])[:next-at], at)
 	if err == nil && (first || next == end || next/eraseSyncBytes != at/eraseSyncBytes) {
-		err = w.sys.syncBytes(w.files[file])
+		err = w.sys.SyncBytes(w.files[file])
 	}
 	return next, err
 }

@@ -9,6 +9,7 @@ import (
 	"time"
 
 	"troupe/wal/internal/format"
+	"troupe/wal/internal/fsys"
 )
 
 // pass ticks the journal as a broker does, and calls each, if it is not nil, before every tick.
@@ -71,7 +72,7 @@ func TestRemovedReplicaLeavesTheJournal(t *testing.T) {
 		}
 		r.powerLoss().verify()
 		r.pass(time.Minute, nil)
-		r.cache.before = func(s Step) error {
+		r.cache.before = func(s fsys.Step) error {
 			t.Errorf("an idle journal does I/O: %v %s", s.Kind, s.Path)
 			return nil
 		}
@@ -83,7 +84,7 @@ func TestRemovedReplicaLeavesTheJournal(t *testing.T) {
 func TestErasureSurvivesPowerLossAtEveryStep(t *testing.T) {
 	r, _ := newErasureRig(t)
 	random := rand.New(rand.NewPCG(1, 1))
-	crash := func(Step) error {
+	crash := func(fsys.Step) error {
 		for _, named := range []bool{true, false} {
 			files := r.cache.powerLoss(random, 50)
 			if !named { // as if the identity file were from a backup
@@ -107,7 +108,7 @@ func TestErasureSurvivesPowerLossAtEveryStep(t *testing.T) {
 }
 
 func TestFailedErasureRemovesTheJournal(t *testing.T) {
-	for _, kind := range []StepKind{StepWrite, StepSync} {
+	for _, kind := range []fsys.StepKind{fsys.StepWrite, fsys.StepSync} {
 		r, gone := newErasureRig(t)
 		r.failing("journal-", kind)
 		r.pass(15*time.Second, nil)
@@ -131,7 +132,7 @@ func TestDroppedSegmentIsErasedOnlyIfTheJournalHasIt(t *testing.T) {
 		must(t, l.Compacted().Roll(s.offset))
 		must(t, l.DropFront(s.baseAt(s.next-1)))
 		steps := 0
-		r.cache.before = func(s Step) error {
+		r.cache.before = func(s fsys.Step) error {
 			if strings.HasPrefix(filepath.Base(s.Path), "journal-") {
 				steps++
 			}

@@ -11,6 +11,7 @@ import (
 
 	"troupe/partitions/id"
 	"troupe/wal/internal/format"
+	"troupe/wal/internal/fsys"
 )
 
 // A generation of the journal is released, so that its file can be reused, in three steps:
@@ -176,7 +177,7 @@ func (j *journal) create() error {
 		return fmt.Errorf("cannot create the commit journal: %w", err)
 	}
 	err = d.storeJournal(state) // after an error the file may have either state, so drain
-	d.spare.measured(j.free.Load(), j.maxDeferred())
+	d.spare.Measured(j.free.Load(), j.maxDeferred())
 	j.writing.Lock()
 	defer j.writing.Unlock()
 	j.mu.Lock()
@@ -326,7 +327,7 @@ func (j *journal) remove() error {
 	j.writing.Lock()
 	defer j.writing.Unlock()
 	j.closeFiles()
-	j.dir.spare.releaseExtra()
+	j.dir.spare.ReleaseExtra()
 	damaged := lossMarked(j.dir.path, j.state)
 	j.mu.Lock()
 	j.state = format.JournalState{}
@@ -342,12 +343,12 @@ func (j *journal) closeFiles() {
 }
 
 // removeJournalFiles removes files that the identity does not name. A power loss may undo that.
-func removeJournalFiles(sys system, data string) error {
+func removeJournalFiles(sys fsys.System, data string) error {
 	for _, name := range format.JournalNames {
-		if !hasAnyFile(data, name) {
+		if !fsys.HasAnyFile(data, name) {
 			continue
 		}
-		if err := sys.remove(filepath.Join(data, name)); err != nil && !errors.Is(err, os.ErrNotExist) {
+		if err := sys.Remove(filepath.Join(data, name)); err != nil && !errors.Is(err, os.ErrNotExist) {
 			return err
 		}
 	}

@@ -80,7 +80,7 @@ func (l *Log) recordLength(writes []partitions.Write) (length int, ok bool) {
 func (l *Log) record() format.JournalRecord {
 	s := l.segments[len(l.segments)-1]
 	return format.JournalRecord{
-		Replica: l.owner, Sequence: l.slots.latest.Sequence, HardState: l.state, Last: l.last, Segment: s.first, At: s.size,
+		Replica: l.owner, Sequence: l.slots.Latest().Sequence, HardState: l.state, Last: l.last, Segment: s.first, At: s.size,
 	}
 }
 
@@ -112,12 +112,12 @@ func (l *Log) submit(r *format.JournalRecord, length int, done func(error), appe
 // needsJournal reports whether some commit of this log is durable only in the journal. Every sync
 // of the log's own files ends that by writing a slot.
 func (l *Log) needsJournal() bool {
-	return l.journaled.sequence != 0 && l.journaled.sequence == l.slots.latest.Sequence
+	return l.journaled.sequence != 0 && l.journaled.sequence == l.slots.Latest().Sequence
 }
 
 // mayBeReplayed reports whether a replay after a power loss could apply records of this log.
 func (l *Log) mayBeReplayed() bool {
-	return l.journaled.sequence != 0 && l.journaled.sequence >= l.slots.synced.Sequence
+	return l.journaled.sequence != 0 && l.journaled.sequence >= l.slots.Synced().Sequence
 }
 
 // hasNewVote reports whether term or vote are durable neither in a slot nor in the journal.
@@ -154,7 +154,7 @@ func (l *Log) fenceJournal() error {
 		if err := l.sync(); err != nil || !l.mayBeReplayed() {
 			return err
 		}
-		if err := l.slots.writeSynced(l.slot()); err != nil {
+		if err := l.slots.WriteSynced(l.slot()); err != nil {
 			return l.poisoned("hard state write", err)
 		}
 		return nil
@@ -166,7 +166,7 @@ func (l *Log) withoutWaking(write func() error) error {
 	if !l.resting() {
 		return write()
 	}
-	return errors.Join(write(), l.slots.close())
+	return errors.Join(write(), l.slots.Close())
 }
 
 // flushGeneration makes the log independent of the journal up to a generation.

@@ -8,11 +8,12 @@ import (
 	"troupe/partitions"
 	"troupe/partitions/id"
 	"troupe/wal/internal/format"
+	"troupe/wal/internal/fsys"
 )
 
 // journalRecovery replays the journal that a crashed process left in a data directory.
 type journalRecovery struct {
-	sys   system
+	sys   fsys.System
 	data  string
 	state format.JournalState
 	// directories has every replica that was not removed for good, except those of the catalog.
@@ -131,7 +132,7 @@ func (d *Directory) ReplayErrors() []error { return d.replayErrors }
 
 // replicaDirectories lists the registered replicas, and those that a damaged register has lost.
 func (d *Directory) replicaDirectories() (map[id.Replica]string, error) {
-	names, err := namesIn(d.replicas())
+	names, err := fsys.NamesIn(d.replicas())
 	if err != nil {
 		return nil, err
 	}
@@ -153,7 +154,7 @@ func (d *Directory) replicaDirectories() (map[id.Replica]string, error) {
 // replayTogether implements journalRecovery.together with syncfs.
 func (d *Directory) replayTogether(batch []*redo) bool {
 	b := d.creations
-	return b.file != nil && !b.failed && len(batch) >= b.sys.group.syncAllFrom &&
-		!slices.ContainsFunc(batch, func(r *redo) bool { return !b.sys.group.coversPath(r.directory) }) &&
-		runTogether(b.sys.system, batch, b.syncAll) == nil
+	return b.file != nil && !b.failed && len(batch) >= b.sys.SyncAllFrom() &&
+		!slices.ContainsFunc(batch, func(r *redo) bool { return !b.sys.CoversPath(r.directory) }) &&
+		runTogether(d.journal.sys, batch, b.syncAll) == nil
 }

@@ -14,6 +14,8 @@ import (
 	"troupe/partitions/id"
 	"troupe/wal/internal/device"
 	"troupe/wal/internal/format"
+	"troupe/wal/internal/fsys"
+	"troupe/wal/internal/hardstate"
 )
 
 // A replay writes the bytes of records to the positions in the segments where they were written
@@ -52,7 +54,8 @@ type redo struct {
 	measure   func() (partitions.Space, error)
 	err       error
 
-	slots *slots // set by writeEntries; nil if the hard state is damaged
+	slots *hardstate.File // set by writeEntries; nil if the hard state is damaged
+	place int             // of the newest fsynced slot
 	next  format.Slot
 }
 
@@ -75,7 +78,7 @@ func (r *redo) prefetch() {
 }
 
 // run replays the records. Between its steps sys must make each file durable.
-func (r *redo) run(sys system) {
+func (r *redo) run(sys fsys.System) {
 	r.err = r.writeEntries(sys)
 	if r.err == nil {
 		r.err = r.writeSlot()
@@ -87,13 +90,13 @@ func (r *redo) run(sys system) {
 
 // writeEntries writes the bytes of the records, unless they are obsolete. It also rewrites the
 // newest slot to the scratch position, so that the next step cannot tear its only durable copy.
-func (r *redo) writeEntries(sys system) error {
+func (r *redo) writeEntries(sys fsys.System) error {
 	if _, err := os.Stat(r.directory); err != nil {
 		return err
 	}
-	buffer := slotsBuffers.Get().(*slotsBuffer)
-	defer slotsBuffers.Put(buffer)
-	b, err := buffer.read(r.directory)
+	buffer := hardstate.Buffers.Get().(*hardstate.Buffer)
+	defer hardstate.Buffers.Put(buffer)
+	b, err := buffer.Read(r.directory)
 	if err != nil && !errors.Is(err, os.ErrNotExist) {
 		return err
 	}
@@ -113,36 +116,29 @@ func (r *redo) writeEntries(sys system) error {
 		r.next.HardState, r.next.Durable = r.records[n-1].HardState, r.records[n-1].Last
 	}
 	r.next.Sequence = max(current.Sequence, r.sequence) + 1
-	r.slots = slotsOf(sys, r.directory, current, format.NewestPlace(b))
-	return r.put(current, format.ScratchPlace, true)
+	r.place = format.NewestPlace(b)
+	r.slots = hardstate.Of(sys, r.directory, current, r.place)
+	return r.slots.Put(current, format.ScratchPlace, true)
 }
 
 func (r *redo) writeSlot() error {
 	if r.slots == nil {
 		return nil
 	}
-	return r.put(r.next, 1-r.slots.place, true)
+	return r.slots.Put(r.next, 1-r.place, true)
 }
 
 func (r *redo) repeatSlot() error {
 	if r.slots == nil {
 		return nil
 	}
-	return r.put(r.next, format.ScratchPlace, false)
-}
-
-func (r *redo) put(s format.Slot, place int, sync bool) error {
-	err := r.slots.write(s, place)
-	if err == nil && sync {
-		err = r.slots.sys.syncBytes(r.slots.file)
-	}
-	return errors.Join(err, r.slots.close())
+	return r.slots.Put(r.next, format.ScratchPlace, false)
 }
 
 // writeSegment writes the bytes of the records, which all belong to one segment: a new segment
 // starts with a sync of the log's own files. A segment that is gone was deleted by retention, or
 // is reported by the opening.
-func (r *redo) writeSegment(sys system, onlyExtend bool) error {
+func (r *redo) writeSegment(sys fsys.System, onlyExtend bool) error {
 	if !slices.ContainsFunc(r.records, func(r format.JournalRecord) bool { return len(r.Bytes) > 0 || r.At > 0 }) {
 		return nil
 	}
@@ -172,12 +168,12 @@ func (r *redo) writeSegment(sys system, onlyExtend bool) error {
 			run = append(run, rest[0].Bytes...)
 		}
 		if skip := max(from-at, 0); skip < int64(len(run)) {
-			if err := sys.writeAt(f, run[skip:], at+skip); err != nil {
+			if err := sys.WriteAt(f, run[skip:], at+skip); err != nil {
 				return err
 			}
 		}
 	}
-	return sys.syncFile(f)
+	return sys.SyncFile(f)
 }
 
 // checkSpace returns an error if the replay would take disk space that the next start needs. The
@@ -191,26 +187,26 @@ func (r *redo) checkSpace(allocated int64) error {
 	if end <= allocated || growth == 0 {
 		return nil
 	}
-	if space, err := r.measure(); err == nil && space.Free < growth+startBytes {
+	if space, err := r.measure(); err == nil && space.Free < growth+fsys.StartBytes {
 		return fmt.Errorf("%w: the replay needs %d free bytes, but the disk has %d",
-			partitions.ErrDiskFull, growth+startBytes, space.Free)
+			partitions.ErrDiskFull, growth+fsys.StartBytes, space.Free)
 	}
 	return nil
 }
 
 func replayError(directory string, err error) error {
-	return fmt.Errorf("cannot replay the commit journal into %s: %w", directory, markDiskFull(err))
+	return fmt.Errorf("cannot replay the commit journal into %s: %w", directory, fsys.MarkDiskFull(err))
 }
 
 // unsynced is a system whose caller makes the files durable by a syncfs.
-type unsynced struct{ system }
+type unsynced struct{ fsys.System }
 
-func (unsynced) syncFile(*os.File) error  { return nil }
-func (unsynced) syncBytes(*os.File) error { return nil }
+func (unsynced) SyncFile(*os.File) error  { return nil }
+func (unsynced) SyncBytes(*os.File) error { return nil }
 
 // runTogether replays many replicas with two calls of syncAll instead of three fsyncs for each.
 // After an error, each must be replayed on its own.
-func runTogether(sys system, batch []*redo, syncAll func() error) error {
+func runTogether(sys fsys.System, batch []*redo, syncAll func() error) error {
 	steps := []func(*redo) error{
 		func(r *redo) error { return r.writeEntries(unsynced{sys}) }, (*redo).writeSlot, (*redo).repeatSlot,
 	}
@@ -230,15 +226,15 @@ func runTogether(sys system, batch []*redo, syncAll func() error) error {
 }
 
 // markLost durably marks a replica's directory, so that its log opens with amnesia.
-func markLost(sys system, directory string) error {
-	err := writeNewFile(sys, filepath.Join(directory, format.JournalLostName), nil)
+func markLost(sys fsys.System, directory string) error {
+	err := fsys.WriteNewFile(sys, filepath.Join(directory, format.JournalLostName), nil)
 	if errors.Is(err, os.ErrNotExist) {
 		return nil // it has amnesia already
 	}
 	if err != nil {
 		return err
 	}
-	return sys.syncDirectory(directory)
+	return sys.SyncDirectory(directory)
 }
 
 // journalLoss returns the damage of a replica whose directory has the given names, or nil.

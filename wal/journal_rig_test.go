@@ -15,6 +15,7 @@ import (
 	"troupe/partitions"
 	"troupe/partitions/id"
 	"troupe/wal/internal/format"
+	"troupe/wal/internal/fsys"
 )
 
 // pageCache is a Steps that tracks which bytes of a data directory are durable. Names count as
@@ -25,18 +26,18 @@ type pageCache struct {
 	durable map[string][]byte
 	syncs   map[string]int // by file name, "segment", or "syncfs"
 	// before is called before each step, and may fail it. A failed fsync drops the file's dirty pages.
-	before func(Step) error
+	before func(fsys.Step) error
 }
 
-func (c *pageCache) Do(s Step, do func() error) error {
-	if s.Kind == StepSyncTail || s.Kind == StepCloseTail {
-		firsts := segmentsIn(s.Path)
+func (c *pageCache) Do(s fsys.Step, do func() error) error {
+	if s.Kind == fsys.StepSyncTail || s.Kind == fsys.StepCloseTail {
+		firsts := fsys.SegmentsIn(s.Path)
 		s.Path = filepath.Join(s.Path, format.SegmentName(firsts[len(firsts)-1]))
 	}
-	sync := s.Kind == StepSync || s.Kind == StepSyncTail || s.Kind == StepCloseTail
+	sync := s.Kind == fsys.StepSync || s.Kind == fsys.StepSyncTail || s.Kind == fsys.StepCloseTail
 	if c.before != nil {
 		if err := c.before(s); err != nil {
-			if s.Kind == StepCloseTail {
+			if s.Kind == fsys.StepCloseTail {
 				_ = do()
 			}
 			if sync {
@@ -47,7 +48,7 @@ func (c *pageCache) Do(s Step, do func() error) error {
 			return &fs.PathError{Op: s.Kind.String(), Path: s.Path, Err: err}
 		}
 	}
-	before := segmentsIn(s.Path)
+	before := fsys.SegmentsIn(s.Path)
 	if err := do(); err != nil {
 		return err
 	}
@@ -59,21 +60,21 @@ func (c *pageCache) Do(s Step, do func() error) error {
 		} else {
 			c.syncs[name]++
 		}
-	case s.Kind == StepAppend: // full segments were synced
-		after := segmentsIn(s.Path)
+	case s.Kind == fsys.StepAppend: // full segments were synced
+		after := fsys.SegmentsIn(s.Path)
 		for _, first := range after[len(before)-1 : len(after)-1] {
 			path := filepath.Join(s.Path, format.SegmentName(first))
 			c.durable[path] = c.read(path)
 		}
-	case s.Kind == StepRename: // only of what is durable
+	case s.Kind == fsys.StepRename: // only of what is durable
 		for path := range c.files() {
-			if strings.HasPrefix(path, strings.TrimSuffix(s.Path, newSuffix)) || strings.Contains(path, "/"+format.BasePrefix) {
+			if strings.HasPrefix(path, strings.TrimSuffix(s.Path, fsys.NewSuffix)) || strings.Contains(path, "/"+format.BasePrefix) {
 				c.durable[path] = c.read(path)
 			}
 		}
-	case s.Kind == StepRemove:
+	case s.Kind == fsys.StepRemove:
 		delete(c.durable, s.Path)
-	case s.Kind == StepSyncAll:
+	case s.Kind == fsys.StepSyncAll:
 		c.syncs["syncfs"]++
 		c.durable = c.files()
 	}
@@ -89,7 +90,7 @@ func (c *pageCache) read(path string) []byte {
 func (c *pageCache) files() map[string][]byte {
 	files := map[string][]byte{}
 	must(c.t, filepath.WalkDir(c.root, func(path string, e fs.DirEntry, err error) error {
-		if err == nil && !e.IsDir() && e.Name() != spareName {
+		if err == nil && !e.IsDir() && e.Name() != format.SpareName {
 			files[path] = c.read(path)
 		}
 		return err
@@ -252,8 +253,8 @@ func (r *journalRig) contents() *format.JournalContents {
 }
 
 // failing makes the steps fail whose kind matches and whose path contains part.
-func (r *journalRig) failing(part string, kinds ...StepKind) {
-	r.cache.before = func(s Step) error {
+func (r *journalRig) failing(part string, kinds ...fsys.StepKind) {
+	r.cache.before = func(s fsys.Step) error {
 		if slices.Contains(kinds, s.Kind) && strings.Contains(s.Path, part) {
 			return syscall.EIO
 		}

@@ -6,6 +6,7 @@ import (
 
 	"troupe/partitions/id"
 	"troupe/wal/internal/format"
+	"troupe/wal/internal/fsys"
 )
 
 func TestJournalSizeFollowsDiskAndMemory(t *testing.T) {
@@ -68,7 +69,7 @@ func TestGrownJournalReturnsItsSpaceEarly(t *testing.T) {
 		r.commit(i%3, 100)
 	}
 	j.free.Store(8 * j.fileBytes)
-	if r.age(); hasAnyFile(r.path, format.JournalNames[:]...) {
+	if r.age(); fsys.HasAnyFile(r.path, format.JournalNames[:]...) {
 		t.Error("the grown files are kept")
 	}
 	r.commit(0, 100)

@@ -13,6 +13,7 @@ import (
 	"troupe/partitions"
 	"troupe/partitions/id"
 	"troupe/wal/internal/format"
+	"troupe/wal/internal/fsys"
 )
 
 func (r *journalRig) wantSyncs(want map[string]int) {
@@ -47,7 +48,7 @@ func TestJournalSyncsOnceForAllLogs(t *testing.T) {
 			t.Errorf("log %d recovered %+v", i, got)
 		}
 	}
-	if after.storedJournal() != (format.JournalState{}) || hasAnyFile(after.path, format.JournalNames[:]...) {
+	if after.storedJournal() != (format.JournalState{}) || fsys.HasAnyFile(after.path, format.JournalNames[:]...) {
 		t.Error("the journal is still there after its replay")
 	}
 }
@@ -66,7 +67,7 @@ func TestJournalIsBypassed(t *testing.T) {
 		"on a full disk": func(r *journalRig) int {
 			r.directory.journal.free.Store(minJournalBytes)
 			r.age()
-			if hasAnyFile(r.path, format.JournalNames[:]...) {
+			if fsys.HasAnyFile(r.path, format.JournalNames[:]...) {
 				t.Error("the journal keeps its space on a full disk")
 			}
 			return 100
@@ -137,7 +138,7 @@ func TestOrderlyStopLeavesNoJournal(t *testing.T) {
 	must(t, r.directory.Close())
 	identity = r.cache.read(filepath.Join(r.path, format.IdentityName))
 	if identity[8] != 1 ||
-		hasAnyFile(r.path, format.JournalNames[:]...) {
+		fsys.HasAnyFile(r.path, format.JournalNames[:]...) {
 		t.Errorf("identity has version %d, or the files remain", identity[8])
 	}
 	r.powerLoss().verify()
@@ -171,7 +172,7 @@ func TestFlushKeepsTheDurableIndex(t *testing.T) {
 func TestFailedJournalWriteFailsNoCommit(t *testing.T) {
 	r := newJournalRig(t, 2, Options{})
 	r.commit(1, 100)
-	r.failing("journal-", StepSync)
+	r.failing("journal-", fsys.StepSync)
 	r.commit(0, 100)
 	if len(r.errors) != 1 || r.storedJournal().ID != 0 {
 		t.Errorf("errors %v, journal %+v", r.errors, r.storedJournal())
@@ -189,7 +190,7 @@ func TestFailedFlushLosesNothing(t *testing.T) {
 	r := newJournalRig(t, 2, Options{})
 	r.commit(0, 100)
 	r.commit(1, 100)
-	r.failing("-r10/", StepSyncTail, StepSync, StepCloseTail)
+	r.failing("-r10/", fsys.StepSyncTail, fsys.StepSync, fsys.StepCloseTail)
 	r.age()
 	wantErr(t, r.logs[0].Sync(), partitions.ErrPoisoned)
 	must(t, r.logs[0].Close())
@@ -214,7 +215,7 @@ func TestReplicaThatCannotBeReplayedHoldsUpNoOther(t *testing.T) {
 		r.commit(0, 100)
 		r.commit(1, 100)
 		r = r.powerLoss()
-		r.failing("-r11/", StepWrite)
+		r.failing("-r11/", fsys.StepWrite)
 		r.start()
 		r.logs = []*Log{r.open(0)}
 		r.commit(0, 100)
@@ -371,7 +372,7 @@ func TestObsoleteJournalFilesAreRemoved(t *testing.T) {
 	after := layOutRig(t, r.options, left)
 	after.stories = r.stories
 	after.verify()
-	if hasAnyFile(after.path, format.JournalNames[:]...) {
+	if fsys.HasAnyFile(after.path, format.JournalNames[:]...) {
 		t.Error("the files remain")
 	}
 }
@@ -426,7 +427,7 @@ func TestJournalWithGoroutines(t *testing.T) {
 func goldenJournal(t testing.TB) (state format.JournalState, files [2][]byte) {
 	hard := partitions.HardState{Term: 0x2122232425262728, Vote: 0x3132333435363738, Commit: 0x4142434445464748}
 	path := t.TempDir()
-	w, err := createJournal(disk{}, path, 0x0102030405060708, minJournalBytes/2)
+	w, err := createJournal(fsys.Disk{}, path, 0x0102030405060708, minJournalBytes/2)
 	must(t, err)
 	defer w.close()
 	record := format.JournalRecord{Replica: 7, Sequence: 8, HardState: hard, Last: 9, Segment: 2, At: 0x1234}

@@ -6,6 +6,7 @@ import (
 	"slices"
 
 	"troupe/wal/internal/format"
+	"troupe/wal/internal/fsys"
 )
 
 // unnamedJournal returns the state of journal files that the identity file does not name, if some
@@ -14,7 +15,7 @@ import (
 // A crash while the journal is created or removed leaves such files with obsolete records only.
 // They are needed if an operator has restored the identity file from a backup after a crash.
 func unnamedJournal(data string) (format.JournalState, error) {
-	if !hasAnyFile(data, format.JournalNames[:]...) {
+	if !fsys.HasAnyFile(data, format.JournalNames[:]...) {
 		return format.JournalState{}, nil
 	}
 	files, err := readJournalFiles(data)
@@ -31,7 +32,7 @@ func unnamedJournal(data string) (format.JournalState, error) {
 		return format.JournalState{}, nil
 	}
 	replicas := filepath.Join(data, format.ReplicasName)
-	names, err := namesIn(replicas)
+	names, err := fsys.NamesIn(replicas)
 	if err != nil {
 		return format.JournalState{}, err
 	}

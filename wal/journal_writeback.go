@@ -68,7 +68,7 @@ func (w *writebackResult) close() error {
 
 // writeBack writes a queued range back. It locks the log only to poison it.
 func (l *Log) writeBack(r device.FileRange) error {
-	err := l.writebacks.run(func() error { return device.Unpaced.WriteBack(l.sys.writeBack, r) })
+	err := l.writebacks.run(func() error { return device.Unpaced.WriteBack(l.sys.WriteBack, r) })
 	if err == nil {
 		return nil
 	}

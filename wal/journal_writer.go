@@ -9,6 +9,7 @@ import (
 	"golang.org/x/sys/unix"
 
 	"troupe/wal/internal/format"
+	"troupe/wal/internal/fsys"
 )
 
 // A journal file is filled with zeros before groups are written there, so that their fdatasync has
@@ -36,7 +37,7 @@ func growAligned(b []byte, n int) []byte {
 
 // journalWriter writes groups to the two files of a journal. After an error it must not be used.
 type journalWriter struct {
-	sys       system
+	sys       fsys.System
 	direct    bool  // writes may bypass the page cache
 	fileBytes int64 // how much of its file the current generation may use
 	files     [2]*os.File
@@ -46,9 +47,9 @@ type journalWriter struct {
 }
 
 // createJournal durably creates the files of an empty journal at generation 1.
-func createJournal(sys system, data string, journal uint64, fileBytes int64) (*journalWriter, error) {
+func createJournal(sys fsys.System, data string, journal uint64, fileBytes int64) (*journalWriter, error) {
 	w := &journalWriter{sys: sys, fileBytes: fileBytes, next: format.GroupHeader{ID: journal, Generation: 1, Block: 1}}
-	w.direct = sys == (disk{})
+	w.direct = sys == (fsys.Disk{})
 	for i, name := range format.JournalNames {
 		b := growAligned(nil, 2*format.JournalBlock)[:2*format.JournalBlock]
 		format.GroupHeader{ID: journal, Number: uint32(i)}.Seal(b[:format.GroupHeaderBytes])
@@ -59,7 +60,7 @@ func createJournal(sys system, data string, journal uint64, fileBytes int64) (*j
 		}
 		w.files[i], w.sizes[i] = f, int64(len(b))
 	}
-	if err := sys.syncDirectory(data); err != nil {
+	if err := sys.SyncDirectory(data); err != nil {
 		w.close()
 		return nil, err
 	}
@@ -68,25 +69,25 @@ func createJournal(sys system, data string, journal uint64, fileBytes int64) (*j
 
 // createJournalFile bypasses the page cache if the file system allows it. That halves the CPU time
 // of a commit. The file is read only for a replay.
-func createJournalFile(sys system, path string, b []byte) (*os.File, error) {
+func createJournalFile(sys fsys.System, path string, b []byte) (*os.File, error) {
 	create := func(flags int) (*os.File, error) {
-		f, err := os.OpenFile(path, os.O_CREATE|os.O_TRUNC|os.O_WRONLY|flags, logMode)
+		f, err := os.OpenFile(path, os.O_CREATE|os.O_TRUNC|os.O_WRONLY|flags, fsys.LogMode)
 		if err != nil {
 			return nil, err
 		}
-		if err = keepOwner(path); err == nil {
-			err = sys.writeAt(f, b, 0)
+		if err = fsys.KeepOwner(path); err == nil {
+			err = sys.WriteAt(f, b, 0)
 		}
 		if err == nil {
-			err = sys.syncFile(f)
+			err = sys.SyncFile(f)
 		}
 		if err != nil {
 			return nil, errors.Join(err, f.Close())
 		}
 		return f, nil
 	}
-	if sys == (disk{}) {
-		if f, err := create(directIO); !errors.Is(err, unix.EINVAL) {
+	if sys == (fsys.Disk{}) {
+		if f, err := create(fsys.DirectIO); !errors.Is(err, unix.EINVAL) {
 			return f, err
 		}
 	}
@@ -119,10 +120,10 @@ func (w *journalWriter) write(g *journalGroup) error {
 	w.next.Seal(g.bytes)
 	padded := g.bytes[:end-at]
 	clear(padded[len(g.bytes):])
-	if err := w.sys.writeAt(w.files[file], padded, at); err != nil {
+	if err := w.sys.WriteAt(w.files[file], padded, at); err != nil {
 		return err
 	}
-	if err := w.sys.syncBytes(w.files[file]); err != nil {
+	if err := w.sys.SyncBytes(w.files[file]); err != nil {
 		return err
 	}
 	w.next.Block, w.next.Number = uint32(end/format.JournalBlock), w.next.Number+1
@@ -145,18 +146,18 @@ func (w *journalWriter) grow(file uint64, minSize int64) error {
 	}
 	target := min(minSize+min(max(size, minJournalGrowth), maxJournalGrowth), w.fileBytes)
 	if w.direct && size < target {
-		if err := w.sys.truncate(w.files[file], target); err != nil {
+		if err := w.sys.Truncate(w.files[file], target); err != nil {
 			return err
 		}
 	}
 	for size < target {
 		n := min(target-size, maxJournalGrowth)
-		if err := w.sys.writeAt(w.files[file], aligned(zeroBytes[:])[:n], size); err != nil {
+		if err := w.sys.WriteAt(w.files[file], aligned(zeroBytes[:])[:n], size); err != nil {
 			return err
 		}
 		size += n
 	}
-	if err := w.sys.syncBytes(w.files[file]); err != nil {
+	if err := w.sys.SyncBytes(w.files[file]); err != nil {
 		return err
 	}
 	w.sizes[file] = size

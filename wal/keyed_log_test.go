@@ -20,6 +20,7 @@ import (
 	"troupe/partitions/compaction"
 	"troupe/partitions/id"
 	"troupe/partitions/queues"
+	"troupe/wal/internal/fsys"
 )
 
 // keyedRecord is a record of a keyedLog. An empty Value is a tombstone.
@@ -279,7 +280,7 @@ func (k *keyedLog) strays() []string {
 		delete(files, s.Name())
 	}
 	return slices.DeleteFunc(slices.Sorted(maps.Keys(files)), func(name string) bool {
-		return !strings.HasPrefix(name, compaction.SegmentPrefix) && !strings.HasSuffix(name, newSuffix)
+		return !strings.HasPrefix(name, compaction.SegmentPrefix) && !strings.HasSuffix(name, fsys.NewSuffix)
 	})
 }
 

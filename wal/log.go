@@ -16,11 +16,13 @@ import (
 	"troupe/partitions/id"
 	"troupe/wal/internal/device"
 	"troupe/wal/internal/format"
+	"troupe/wal/internal/fsys"
+	"troupe/wal/internal/hardstate"
 )
 
 // Log is one replica's log in a directory of its own. It implements partitions.Log.
 type Log struct {
-	sys          system
+	sys          fsys.System
 	directory    string
 	owner        id.Replica
 	segmentBytes int
@@ -41,8 +43,8 @@ type Log struct {
 
 	// The writer's fields. tail and slots are nil in a damaged log, which is read-only. tail is
 	// also nil while the log rests.
-	tail        tail
-	slots       *slots
+	tail        fsys.Tail
+	slots       *hardstate.File
 	checkpoints *checkpoints
 	// checkpointed is the index of the last checkpoint that was loaded or passed to SaveCheckpoint.
 	checkpointed id.Index
@@ -82,7 +84,7 @@ type Log struct {
 	begin    id.Index  // the expected first entry; equals segments[0].first unless there is a hole
 	commit   id.Index  // highest index known committed
 	// deferred is nil unless the log is open for appending. It changes only with writing held, too.
-	deferred *deferredFrames
+	deferred *fsys.Deferred
 	// requiredEnd is the compacted end that the base checkpoint relies on.
 	requiredEnd id.Offset
 	// staleTotals is set if segment.batchBytesBefore must be computed again, because the queue entries
@@ -219,15 +221,15 @@ func (l *Log) writable() error {
 // poisoned records a failure after which nothing above the durable index can be trusted, and
 // returns it with context.
 func (l *Log) poisoned(what string, err error) error {
-	l.checkpoints.spare.note(err)
+	l.checkpoints.spare.Note(err)
 	l.poison = err
 	l.isPoisoned.Store(true)
-	return fmt.Errorf("%s failed for replica %d in %s: %w", what, l.owner, l.directory, markDiskFull(err))
+	return fmt.Errorf("%s failed for replica %d in %s: %w", what, l.owner, l.directory, fsys.MarkDiskFull(err))
 }
 
 // encode adds the frame of an entry to b.
 func (l *Log) encode(b *tidwall.Batch, e *partitions.Entry) place {
-	frame := format.AppendFrame(nextEntryBuffer(b, format.FrameOverhead+len(e.Payload)), l.owner, *e, l.durable)
+	frame := format.AppendFrame(fsys.NextEntryBuffer(b, format.FrameOverhead+len(e.Payload)), l.owner, *e, l.durable)
 	b.Write(uint64(e.Index), frame)
 	p := place{index: e.Index, term: e.Term, size: format.EntryBytes(len(frame)), queue: e.Type == partitions.EntryQueue}
 	p.span, p.batch = format.SpanOf(e)
@@ -301,7 +303,7 @@ func (l *Log) Sync() error {
 
 // voteChanged reports whether the term or the vote differs from the newest fsynced slot.
 func (l *Log) voteChanged() bool {
-	kept := l.slots.synced.HardState
+	kept := l.slots.Synced().HardState
 	return kept.Term != l.state.Term || kept.Vote != l.state.Vote
 }
 
@@ -323,12 +325,12 @@ func (l *Log) sync() error {
 	var err error
 	switch {
 	case l.voteChanged():
-		err = l.slots.writeSynced(s)
-	case !format.SameState(l.slots.latest, s):
+		err = l.slots.WriteSynced(s)
+	case !format.SameState(l.slots.Latest(), s):
 		rests := l.resting()
-		err = l.slots.writeScratch(s)
+		err = l.slots.WriteScratch(s)
 		if rests { // a write that may be lost does not justify keeping the file open
-			err = errors.Join(err, l.slots.close())
+			err = errors.Join(err, l.slots.Close())
 		}
 	}
 	if err != nil {
@@ -368,11 +370,11 @@ func (l *Log) syncSegments() error {
 				format.SegmentName(s.first), info.Size(), s.size)
 		}
 		for i := len(l.segments) - 1; i >= 0 && l.segments[i].first > l.durable; i-- {
-			if err := keepOwner(l.path(l.segments[i])); err != nil { // tidwall created it
+			if err := fsys.KeepOwner(l.path(l.segments[i])); err != nil { // tidwall created it
 				return err
 			}
 		}
-		if err := l.sys.syncDirectory(l.directory); err != nil {
+		if err := l.sys.SyncDirectory(l.directory); err != nil {
 			return err
 		}
 		l.needsDirSync = false
@@ -412,7 +414,7 @@ func (l *Log) SaveCheckpoint(c *partitions.Checkpoint) error {
 // the rename the log is unchanged, so a full disk costs only that file. A later failure poisons the
 // log.
 func (l *Log) replaceFailed(what string, err error) error {
-	if errors.Is(err, errNotReplaced) {
+	if errors.Is(err, fsys.ErrNotReplaced) {
 		return fmt.Errorf("%s failed for replica %d in %s: %w", what, l.owner, l.directory, err)
 	}
 	return l.poisoned(what, err)
@@ -439,8 +441,8 @@ func (l *Log) Close() error {
 	var err error
 	if l.writable() == nil {
 		err = l.sync()
-		if s := l.slot(); err == nil && !format.SameState(l.slots.synced, s) {
-			if err = l.slots.writeSynced(s); err != nil {
+		if s := l.slot(); err == nil && !format.SameState(l.slots.Synced(), s) {
+			if err = l.slots.WriteSynced(s); err != nil {
 				err = l.poisoned("close", err)
 			}
 		}
@@ -469,7 +471,7 @@ func (l *Log) closeFiles() (err error) {
 	l.fileLock.Unlock()
 	l.compacted.close()
 	l.dropDeferred() // if there are any, leaveJournal has them replayed
-	if failed := l.writebacks.close(); failed != nil && (l.poison == nil || isDiskFullWrite(l.poison)) {
+	if failed := l.writebacks.close(); failed != nil && (l.poison == nil || fsys.IsDiskFullWrite(l.poison)) {
 		err = l.poisoned("writeback", failed)
 	}
 	if l.tail != nil {
@@ -479,7 +481,7 @@ func (l *Log) closeFiles() (err error) {
 		}
 	}
 	if l.slots != nil {
-		err = errors.Join(err, l.slots.close())
+		err = errors.Join(err, l.slots.Close())
 	}
 	l.awake.leave(l)
 	l.leaveJournal()

@@ -10,6 +10,7 @@ import (
 	"os"
 	"path/filepath"
 	"slices"
+	"sync"
 	"testing"
 
 	"github.com/google/go-cmp/cmp"
@@ -17,6 +18,7 @@ import (
 	"troupe/partitions"
 	"troupe/partitions/batch"
 	"troupe/partitions/id"
+	"troupe/wal/internal/fsys"
 )
 
 const (
@@ -42,7 +44,7 @@ func newBench(t testing.TB, options Options) *bench {
 	b := &bench{t: t, path: filepath.Join(fastDirectory(t), "data"), options: options}
 	b.start()
 	must(t, b.directory.Create(testPartition, testReplica, newInitial(), partitions.HardState{Term: 1, Commit: 1}))
-	t.Cleanup(func() { unlock(b.directory.lock) })
+	t.Cleanup(func() { fsys.Unlock(b.directory.lock) })
 	return b
 }
 
@@ -77,7 +79,7 @@ func (b *bench) start() {
 }
 
 // kill simulates kill -9: it releases the lock without closing the logs.
-func (b *bench) kill() { unlock(b.directory.lock) }
+func (b *bench) kill() { fsys.Unlock(b.directory.lock) }
 
 func (b *bench) restart() {
 	b.t.Helper()
@@ -379,4 +381,35 @@ func TestBeginAtIndex(t *testing.T) {
 		t.Fatalf("batches (-want +got):\n%s", diff)
 	}
 	must(t, log.Close())
+}
+
+// Logs that are written concurrently are intact after a restart, however their files were made
+// durable.
+func TestManyLogsSyncTogether(t *testing.T) {
+	b := newBench(t, Options{SyncAllFrom: 4})
+	const logs, commits = 40, 10
+	var group sync.WaitGroup
+	for r := id.Replica(1000); r < 1000+logs; r++ {
+		group.Go(func() {
+			p := id.Partition{Topic: id.TopicID(r)}
+			must(t, b.directory.Create(p, r, new(initialCheckpoint()), partitions.HardState{Term: 1, Commit: 1}))
+			l, err := b.directory.Open(p, r)
+			must(t, err)
+			s := newStory()
+			for range commits {
+				s.commit(t, l.(*Log), s.batch(100))
+			}
+		})
+	}
+	group.Wait()
+	b.kill()
+	b.start()
+	for r := id.Replica(1000); r < 1000+logs; r++ {
+		l, err := b.directory.Open(id.Partition{Topic: id.TopicID(r)}, r)
+		must(t, err)
+		if found := l.Recovered(); found.Damage != nil || found.Last != bornAt+commits {
+			t.Errorf("replica %d ends at %d, damage %v", r, found.Last, found.Damage)
+		}
+		must(t, l.Close())
+	}
 }

@@ -5,6 +5,8 @@ import (
 	"os"
 	"path/filepath"
 	"strings"
+
+	"troupe/wal/internal/fsys"
 )
 
 // Marker names a file in the data directory that records a decision about the whole directory, as
@@ -41,7 +43,7 @@ func (d *Directory) SetMarker(m Marker, text string) error {
 	if err := d.checkPath(); err != nil {
 		return err
 	}
-	return replaceUsingSpare(d.options.system, filepath.Join(d.path, string(m)), []byte(text+"\n"))
+	return fsys.ReplaceUsingSpare(d.options.system, filepath.Join(d.path, string(m)), []byte(text+"\n"))
 }
 
 // ClearMarker durably removes a marker, if it is set.
@@ -52,5 +54,5 @@ func (d *Directory) ClearMarker(m Marker) error {
 	case err != nil:
 		return err
 	}
-	return d.options.system.syncDirectory(d.path)
+	return d.options.system.SyncDirectory(d.path)
 }

@@ -11,6 +11,7 @@ import (
 	"troupe/partitions"
 	"troupe/partitions/id"
 	"troupe/wal/internal/format"
+	"troupe/wal/internal/fsys"
 )
 
 // ErrNoData means that a path is neither a data directory nor a replica's directory.
@@ -34,7 +35,7 @@ type Offline struct {
 
 	lock     *os.File // nil if a read-only directory has no lock file
 	readOnly bool
-	sys      system
+	sys      fsys.System
 	// journal is nil if there is none, or once it was replayed into all logs.
 	journal *format.JournalContents
 	// unreplayed is nil until the journal was replayed, and then has the logs for which that failed.
@@ -71,12 +72,12 @@ func openOffline(path, holder string, readOnly bool) (*Offline, error) {
 	if _, err := os.Stat(path); err != nil {
 		return nil, err
 	}
-	o := &Offline{sys: disk{}, readOnly: readOnly}
-	alone := !hasAnyFile(path, format.IdentityName, format.RegisterName, format.ReplicasName)
+	o := &Offline{sys: fsys.Disk{}, readOnly: readOnly}
+	alone := !fsys.HasAnyFile(path, format.IdentityName, format.RegisterName, format.ReplicasName)
 	data := path
 	if alone {
 		data = filepath.Dir(filepath.Dir(path))
-		if !hasAnyFile(path, format.HardStateName) && len(segmentsIn(path)) == 0 {
+		if !fsys.HasAnyFile(path, format.HardStateName) && len(fsys.SegmentsIn(path)) == 0 {
 			return nil, fmt.Errorf("%s: %w: expected a data directory (with the files %s and %s) or a replica "+
 				"directory (with the file %s)",
 				path, ErrNoData, format.IdentityName, format.RegisterName, format.HardStateName)
@@ -84,7 +85,7 @@ func openOffline(path, holder string, readOnly bool) (*Offline, error) {
 	}
 	// No broker uses the files in aside/, and neither the register nor the journal describes them.
 	aside := readOnly && filepath.Base(filepath.Dir(path)) == format.AsideName
-	if hasAnyFile(data, format.IdentityName, format.RegisterName) && !aside || !alone {
+	if fsys.HasAnyFile(data, format.IdentityName, format.RegisterName) && !aside || !alone {
 		if err := o.claim(data, holder); err != nil {
 			return nil, err
 		}
@@ -102,45 +103,14 @@ func openOffline(path, holder string, readOnly bool) (*Offline, error) {
 	return o, nil
 }
 
-// hasAnyFile reports whether directory contains any of the named files.
-func hasAnyFile(directory string, names ...string) bool {
-	return slices.ContainsFunc(names, func(name string) bool {
-		_, err := os.Stat(filepath.Join(directory, name))
-		return err == nil
-	})
-}
-
-func segmentsIn(directory string) []id.Index {
-	names, err := namesIn(directory)
-	if err != nil {
-		return nil
-	}
-	return format.SegmentNames(names)
-}
-
-// namesIn lists a directory, omitting unfinished files.
-func namesIn(directory string) ([]string, error) {
-	entries, err := os.ReadDir(directory)
-	if err != nil {
-		return nil, err
-	}
-	var names []string
-	for _, e := range entries {
-		if filepath.Ext(e.Name()) != newSuffix {
-			names = append(names, e.Name())
-		}
-	}
-	return names, nil
-}
-
 // claim locks a data directory and reads its identity and register.
 func (o *Offline) claim(data, holder string) error {
-	take := func() (*os.File, string, error) { return takeLock(data, holder) }
+	take := func() (*os.File, string, error) { return fsys.TakeLock(data, holder) }
 	if o.readOnly {
-		take = func() (*os.File, string, error) { return takeSharedLock(data) }
+		take = func() (*os.File, string, error) { return fsys.TakeSharedLock(data) }
 	}
 	lock, held, err := take()
-	if errors.Is(err, ErrLocked) {
+	if errors.Is(err, fsys.ErrLocked) {
 		return fmt.Errorf("%s: %w%s; stop that process first: logs can only be inspected or repaired offline",
 			data, err, held)
 	}
@@ -173,7 +143,7 @@ func (o *Offline) registered(r id.Replica) (last format.Registration, ok bool) {
 
 // list finds all replicas: the registered ones, and directories that are not in the register.
 func (o *Offline) list() error {
-	names, err := namesIn(filepath.Join(o.Data, format.ReplicasName))
+	names, err := fsys.NamesIn(filepath.Join(o.Data, format.ReplicasName))
 	if err != nil && !errors.Is(err, os.ErrNotExist) {
 		return err
 	}
@@ -239,7 +209,7 @@ func (o *Offline) Close() error {
 	if o.lock == nil {
 		return nil
 	}
-	return unlock(o.lock)
+	return fsys.Unlock(o.lock)
 }
 
 // Problem returns the error in the identity or the register that keeps a broker from starting, or

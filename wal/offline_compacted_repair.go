@@ -11,6 +11,7 @@ import (
 	"troupe/partitions/compaction"
 	"troupe/partitions/id"
 	"troupe/wal/internal/format"
+	"troupe/wal/internal/fsys"
 )
 
 // CompactedLoss is what a repair does with the compacted segments of a replica.
@@ -203,7 +204,7 @@ func (b *rebuilder) compacted(i *Inspection, l *CompactedLoss) error {
 			m.Segments = append(m.Segments, segment)
 		}
 	}
-	return writeNewFile(b.sys, filepath.Join(b.to, format.ManifestName), m.AppendTo(nil))
+	return fsys.WriteNewFile(b.sys, filepath.Join(b.to, format.ManifestName), m.AppendTo(nil))
 }
 
 // rewriteCompacted copies the intact batches of a segment that lie within a manifest's offsets. The

@@ -3,6 +3,7 @@ package wal
 import (
 	"troupe/partitions/id"
 	"troupe/wal/internal/format"
+	"troupe/wal/internal/fsys"
 )
 
 // Position is a byte range in a segment.
@@ -37,7 +38,7 @@ func frames(s Stored, from id.Index, visit func(Stretch) (more bool, err error))
 }
 
 func (v journalOverlay) frames(s Stored, from id.Index, visit func(Stretch) (more bool, err error)) error {
-	firsts := segmentsIn(s.Path)
+	firsts := fsys.SegmentsIn(s.Path)
 	for n, first := range firsts {
 		if n+1 < len(firsts) && firsts[n+1] <= from {
 			continue

@@ -14,6 +14,7 @@ import (
 	"troupe/partitions/queues"
 	"troupe/partitions/tier"
 	"troupe/wal/internal/format"
+	"troupe/wal/internal/fsys"
 )
 
 // Health classifies the condition of a log. Higher values are worse.
@@ -139,14 +140,14 @@ func (o *Offline) Inspect(s Stored) (*Inspection, error) {
 	i := &Inspection{Stored: s, next: map[id.Index]id.Offset{}}
 	if s.Missing {
 		f := Finding{Health: HealthAmnesia, Text: "the replica is registered, but its directory is missing"}
-		i.Finishable = hasAnyFile(s.Path+repairedSuffix, format.HardStateName)
+		i.Finishable = fsys.HasAnyFile(s.Path+repairedSuffix, format.HardStateName)
 		if i.Finishable {
 			f.Text = "a repair was interrupted before its last step; run the repair again"
 		}
 		i.addFinding(f)
 		return i, nil
 	}
-	names, err := namesIn(s.Path)
+	names, err := fsys.NamesIn(s.Path)
 	if err != nil {
 		return nil, err
 	}
@@ -187,7 +188,7 @@ func (o *Offline) Inspect(s Stored) (*Inspection, error) {
 func (i *Inspection) inspectEmpty(names []string) error {
 	firsts := format.SegmentNames(names)
 	if len(firsts) == 1 && firsts[0] == 1 && len(i.Checkpoints) == 0 {
-		s, err := readSegment(i.Stored.Path, 1)
+		s, err := fsys.ReadSegment(i.Stored.Path, 1)
 		if err != nil || len(s.Bytes) == 0 {
 			i.First, i.Segments = 1, 1
 			return err
@@ -202,7 +203,7 @@ func (i *Inspection) inspectEmpty(names []string) error {
 // inspectInstalling inspects a log that a snapshot was replacing. Only the snapshot matters.
 func (i *Inspection) inspectInstalling() {
 	name := format.SnapshotName(i.slot.Durable)
-	if hasAnyFile(i.Stored.Path, format.BaseName(i.slot.Durable)) {
+	if fsys.HasAnyFile(i.Stored.Path, format.BaseName(i.slot.Durable)) {
 		name = format.BaseName(i.slot.Durable)
 	}
 	b, err := os.ReadFile(filepath.Join(i.Stored.Path, name))

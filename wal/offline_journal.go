@@ -10,6 +10,7 @@ import (
 	"troupe/partitions"
 	"troupe/partitions/id"
 	"troupe/wal/internal/format"
+	"troupe/wal/internal/fsys"
 )
 
 // After a crash, acknowledged writes may be only in the commit journal. The offline tools show each
@@ -45,7 +46,7 @@ func (o *Offline) removeObsoleteJournal() error {
 	if err := removeJournalFiles(o.sys, o.Data); err != nil {
 		return err
 	}
-	return disk{}.syncDirectory(o.Data)
+	return fsys.Disk{}.SyncDirectory(o.Data)
 }
 
 // journalOverlay is what a replay would do to one log. The zero value does nothing.
@@ -85,7 +86,7 @@ func (o *Offline) overlay(s Stored) (journalOverlay, error) {
 
 // readSegment reads a segment as a replay would leave it.
 func (v journalOverlay) readSegment(directory string, first id.Index) (format.SegmentBytes, error) {
-	s, err := readSegment(directory, first)
+	s, err := fsys.ReadSegment(directory, first)
 	if err != nil {
 		return s, err
 	}
@@ -130,7 +131,7 @@ func (o *Offline) replayFor(s Stored) (replayed bool, err error) {
 	replayed = o.unreplayed == nil
 	if replayed {
 		if o.unreplayed, err = o.replayJournal(); err != nil {
-			return false, fmt.Errorf("cannot replay the commit journal of %s: %w", o.Data, markDiskFull(err))
+			return false, fmt.Errorf("cannot replay the commit journal of %s: %w", o.Data, fsys.MarkDiskFull(err))
 		}
 		if len(o.unreplayed) == 0 {
 			o.journal = nil
@@ -145,14 +146,14 @@ func (o *Offline) replayFor(s Stored) (replayed bool, err error) {
 // replayJournal does what a broker does when it starts. It returns the replicas that it failed for.
 func (o *Offline) replayJournal() (failed []*redo, err error) {
 	v := &journalRecovery{sys: o.sys, data: o.Data, state: o.Identity.Journal, directories: map[id.Replica]string{}}
-	reserve := &spare{path: filepath.Join(o.Data, spareName)}
+	reserve := fsys.NewSpare(o.Data)
 	v.measure = func() (partitions.Space, error) {
-		return reserve.spaceForReplay(func() (partitions.Space, error) { return measureDisk(o.Data) })
+		return reserve.SpaceForReplay(func() (partitions.Space, error) { return fsys.MeasureDisk(o.Data) })
 	}
 	v.clear = func() error {
 		next := o.Identity
 		next.Journal = format.JournalState{}
-		if err := replaceFile(o.sys, filepath.Join(o.Data, format.IdentityName), next.AppendTo(nil)); err != nil {
+		if err := fsys.ReplaceFile(o.sys, filepath.Join(o.Data, format.IdentityName), next.AppendTo(nil)); err != nil {
 			return err
 		}
 		o.Identity = next

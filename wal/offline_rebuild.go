@@ -9,6 +9,7 @@ import (
 	"troupe/partitions"
 	"troupe/partitions/id"
 	"troupe/wal/internal/format"
+	"troupe/wal/internal/fsys"
 )
 
 // rebuilder writes a log into a new directory: the valid entries of an old log, with gaps in place
@@ -16,7 +17,7 @@ import (
 //
 // Invariant: every entry before next is in a finished segment or in bytes.
 type rebuilder struct {
-	sys      system
+	sys      fsys.System
 	from, to string
 	owner    id.Replica
 	holes    []Hole // not written yet
@@ -68,15 +69,15 @@ func (b *rebuilder) build(i *Inspection, l *Loss) error {
 	}
 	sequence := max(i.slot.Sequence, i.overlay.sequence) + 1 // no record of the journal applies to the new log
 	slot := format.Slot{Sequence: sequence, Replica: b.owner, HardState: l.state, Durable: l.state.Commit}
-	if err := writeNewFile(b.sys, filepath.Join(b.to, format.HardStateName), format.NewSlots(slot)); err != nil {
+	if err := fsys.WriteNewFile(b.sys, filepath.Join(b.to, format.HardStateName), format.NewSlots(slot)); err != nil {
 		return err
 	}
-	return errors.Join(b.sys.syncDirectory(b.to), b.sys.syncDirectory(filepath.Dir(b.to)))
+	return errors.Join(b.sys.SyncDirectory(b.to), b.sys.SyncDirectory(filepath.Dir(b.to)))
 }
 
 // linkAborted keeps the files of aborted ranges. They also cover markers that are now lost.
 func (b *rebuilder) linkAborted() error {
-	names, err := namesIn(b.from)
+	names, err := fsys.NamesIn(b.from)
 	if err != nil {
 		return err
 	}
@@ -98,7 +99,7 @@ func (b *rebuilder) link(name string) error {
 	if err != nil {
 		return err
 	}
-	return writeNewFile(b.sys, filepath.Join(b.to, name), content)
+	return fsys.WriteNewFile(b.sys, filepath.Join(b.to, name), content)
 }
 
 // fill writes the gaps that precede entry before.
@@ -144,7 +145,7 @@ func (b *rebuilder) put(e partitions.Entry, bytes []byte) error {
 // segment carries over the valid entries of an old segment, up to entry last. It links an intact
 // file, and copies the entries of any other.
 func (b *rebuilder) segment(p segmentFile, last id.Index) error {
-	s, err := readSegment(b.from, p.first)
+	s, err := fsys.ReadSegment(b.from, p.first)
 	if err != nil {
 		return err
 	}
@@ -195,7 +196,7 @@ func (b *rebuilder) finish() error {
 	if b.first == 0 {
 		return nil
 	}
-	err := writeNewFile(b.sys, filepath.Join(b.to, format.SegmentName(b.first)), b.bytes)
+	err := fsys.WriteNewFile(b.sys, filepath.Join(b.to, format.SegmentName(b.first)), b.bytes)
 	b.first, b.bytes = 0, nil
 	return err
 }

@@ -10,6 +10,7 @@ import (
 	"troupe/partitions"
 	"troupe/partitions/id"
 	"troupe/wal/internal/format"
+	"troupe/wal/internal/fsys"
 )
 
 // A repair never modifies a damaged directory. It builds the repaired log beside it, makes that
@@ -119,7 +120,7 @@ func (o *Offline) keep(s Stored, names []string) (string, error) {
 	if err != nil {
 		return "", err
 	}
-	if err := makeDirectory(aside); err != nil {
+	if err := fsys.MakeDirectory(aside); err != nil {
 		return "", err
 	}
 	for _, name := range names {
@@ -127,36 +128,16 @@ func (o *Offline) keep(s Stored, names []string) (string, error) {
 		if err != nil {
 			return "", err
 		}
-		if err := writeNewFile(o.sys, filepath.Join(aside, name), b); err != nil {
-			return "", markDiskFull(err)
+		if err := fsys.WriteNewFile(o.sys, filepath.Join(aside, name), b); err != nil {
+			return "", fsys.MarkDiskFull(err)
 		}
 	}
-	return aside, errors.Join(o.sys.syncDirectory(aside), o.sys.syncDirectory(filepath.Dir(aside)))
+	return aside, errors.Join(o.sys.SyncDirectory(aside), o.sys.SyncDirectory(filepath.Dir(aside)))
 }
 
 // aside returns an unused path for keeping a replica's old files.
 func (o *Offline) aside(s Stored) (string, error) {
-	return asidePath(o.sys, o.Data, filepath.Base(s.Path))
-}
-
-// asidePath returns an unused path for name in a data directory's aside/, which it creates if
-// necessary.
-func asidePath(sys system, data, name string) (string, error) {
-	directory := filepath.Join(data, format.AsideName)
-	if err := makeDirectory(directory); err != nil {
-		return "", err
-	}
-	if err := sys.syncDirectory(data); err != nil {
-		return "", err
-	}
-	for n := 1; ; n++ {
-		path := filepath.Join(directory, fmt.Sprintf("%s-%d", name, n))
-		if _, err := os.Lstat(path); errors.Is(err, os.ErrNotExist) {
-			return path, nil
-		} else if err != nil {
-			return "", err
-		}
-	}
+	return fsys.AsidePath(o.sys, o.Data, filepath.Base(s.Path))
 }
 
 // salvage rebuilds the log with gaps in place of its holes, and swaps the directories.
@@ -165,12 +146,12 @@ func (o *Offline) salvage(i *Inspection, l *Loss) (*Repaired, error) {
 	if err := os.RemoveAll(tmp); err != nil {
 		return nil, err
 	}
-	if err := makeDirectory(tmp); err != nil {
+	if err := fsys.MakeDirectory(tmp); err != nil {
 		return nil, err
 	}
 	b := &rebuilder{sys: o.sys, from: i.Stored.Path, to: tmp, owner: i.Stored.Replica, next: l.first, holes: l.Holes}
 	if err := b.build(i, l); err != nil {
-		return nil, fmt.Errorf("cannot repair %s: %w; the original files are unchanged", i.Stored, markDiskFull(err))
+		return nil, fmt.Errorf("cannot repair %s: %w; the original files are unchanged", i.Stored, fsys.MarkDiskFull(err))
 	}
 	found, err := o.reopen(tmp, i.Stored.Replica)
 	if err == nil && found.Damage != nil {
@@ -188,7 +169,7 @@ func (o *Offline) salvage(i *Inspection, l *Loss) (*Repaired, error) {
 	if err := os.Rename(i.Stored.Path, done.Aside); err != nil {
 		return nil, err
 	}
-	if err := o.sys.syncDirectory(filepath.Dir(done.Aside)); err != nil {
+	if err := o.sys.SyncDirectory(filepath.Dir(done.Aside)); err != nil {
 		return nil, err
 	}
 	return done, o.rename(i.Stored)
@@ -199,5 +180,5 @@ func (o *Offline) rename(s Stored) error {
 	if err := os.Rename(s.Path+repairedSuffix, s.Path); err != nil {
 		return err
 	}
-	return o.sys.syncDirectory(filepath.Dir(s.Path))
+	return o.sys.SyncDirectory(filepath.Dir(s.Path))
 }

@@ -16,6 +16,7 @@ import (
 	"troupe/partitions/id"
 	"troupe/simulation/testenv"
 	"troupe/wal/internal/format"
+	"troupe/wal/internal/fsys"
 )
 
 // scene is the files of a closed log of many segments. Tests damage, inspect and repair it.
@@ -458,7 +459,7 @@ func TestOfflineIsRefusedWhileABrokerRuns(t *testing.T) {
 	s.start()
 	for _, path := range []string{s.path, s.replicaPath()} {
 		_, err := OpenOffline(path, "a test")
-		wantErr(t, err, ErrLocked)
+		wantErr(t, err, fsys.ErrLocked)
 	}
 	s.kill()
 	_, err := OpenOffline(t.TempDir(), "a test")

@@ -9,6 +9,7 @@ import (
 	"troupe/partitions"
 	"troupe/partitions/id"
 	"troupe/wal/internal/format"
+	"troupe/wal/internal/fsys"
 )
 
 // correctCheckpoints rewrites the checkpoints that follow a gap in the rebuilt log, so that they abort
@@ -55,5 +56,5 @@ func (b *rebuilder) overwrite(name string, content []byte) error {
 	if err := os.Remove(path); err != nil && !errors.Is(err, os.ErrNotExist) {
 		return err
 	}
-	return writeNewFile(b.sys, path, content)
+	return fsys.WriteNewFile(b.sys, path, content)
 }

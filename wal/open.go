@@ -12,6 +12,8 @@ import (
 	"troupe/partitions/id"
 	"troupe/wal/internal/device"
 	"troupe/wal/internal/format"
+	"troupe/wal/internal/fsys"
+	"troupe/wal/internal/hardstate"
 )
 
 // opening is the state of opening a replica's log, which takes these steps:
@@ -23,11 +25,11 @@ import (
 //  5. Otherwise truncate the torn write and make the accepted entries durable. The log rests until
 //     the first write opens its files.
 type opening struct {
-	sys          system
+	sys          fsys.System
 	directory    string
 	owner        id.Replica
 	segmentBytes int
-	spare        *spare // nil: none
+	spare        *fsys.Spare // nil: none
 	awake        *awakeLogs
 	level        *featureLevel
 	indexCache   *indexCache
@@ -77,7 +79,7 @@ type failure struct {
 // opened, or to partitions.ErrNewer. Other errors are the operating system's.
 func (o *opening) open() (*Log, error) {
 	var err error
-	if o.names, err = removeUnfinished(o.directory); err != nil {
+	if o.names, err = fsys.RemoveUnfinished(o.directory); err != nil {
 		return nil, err
 	}
 	damage, err := o.readState()
@@ -129,9 +131,9 @@ func worst(found ...*partitions.Damage) (w *partitions.Damage) {
 // opened read-only.
 func (o *opening) readState() (*partitions.Damage, error) {
 	var damage *partitions.Damage
-	buffer := slotsBuffers.Get().(*slotsBuffer)
-	defer slotsBuffers.Put(buffer)
-	b, err := buffer.read(o.directory)
+	buffer := hardstate.Buffers.Get().(*hardstate.Buffer)
+	defer hardstate.Buffers.Put(buffer)
+	b, err := buffer.Read(o.directory)
 	if err != nil && !errors.Is(err, os.ErrNotExist) {
 		return nil, err
 	}
@@ -208,7 +210,7 @@ func (o *opening) survey() error {
 	}
 	for o.lo = len(o.firsts); ; {
 		o.lo--
-		s, err := readSegment(o.directory, o.firsts[o.lo])
+		s, err := fsys.ReadSegment(o.directory, o.firsts[o.lo])
 		if err != nil {
 			return err
 		}
@@ -267,7 +269,7 @@ func (o *opening) headless() (*partitions.Damage, error) {
 		return nil, nil
 	}
 	for _, segment := range o.firsts {
-		s, err := readSegment(o.directory, segment)
+		s, err := fsys.ReadSegment(o.directory, segment)
 		if err != nil {
 			return nil, err
 		}
@@ -360,11 +362,11 @@ func (o *opening) writable() (*Log, error) {
 		// The log looks clean, but a process may have renamed a file and been killed before it
 		// fsynced the directory. A power loss would then undo the rename, and lose everything
 		// written to the file since.
-		err = o.sys.syncDirectory(o.directory)
+		err = o.sys.SyncDirectory(o.directory)
 	}
 	if err != nil {
-		if o.spare.note(err) {
-			o.spare.makeRoom(rewriteBytes, spareBytes) // for the next attempt
+		if o.spare.Note(err) {
+			o.spare.MakeRoom(fsys.RewriteBytes, fsys.SpareBytes) // for the next attempt
 		}
 		return nil, fmt.Errorf("cannot repair %s: %w", o.directory, err)
 	}
@@ -384,7 +386,7 @@ func (o *opening) writable() (*Log, error) {
 	if err := o.indexSurveyed(l); err != nil {
 		return nil, err
 	}
-	l.slots = slotsOf(o.sys, o.directory, o.slot, max(o.durablePlace, 0))
+	l.slots = hardstate.Of(o.sys, o.directory, o.slot, max(o.durablePlace, 0))
 	return l, nil
 }
 
@@ -404,7 +406,7 @@ func (o *opening) finishDrop() error {
 // step, the directory opens to the same log.
 func (o *opening) repairTail() error {
 	v := o.verdict
-	if err := removeSegments(o.sys, o.directory, o.firsts[o.lo+v.Segment+1:]); err != nil {
+	if err := fsys.RemoveSegments(o.sys, o.directory, o.firsts[o.lo+v.Segment+1:]); err != nil {
 		return err
 	}
 	end := o.segments[v.Segment]
@@ -412,11 +414,11 @@ func (o *opening) repairTail() error {
 	if o.failure.poisoned {
 		// The old file may have pages that are marked clean but are not on disk. A new file has
 		// none.
-		if err := replaceFile(o.sys, path, end.Bytes[:v.At]); err != nil {
+		if err := fsys.ReplaceFile(o.sys, path, end.Bytes[:v.At]); err != nil {
 			return err
 		}
 	} else if v.At < len(end.Bytes) {
-		if err := truncateFile(o.sys, path, int64(v.At)); err != nil {
+		if err := fsys.TruncateFile(o.sys, path, int64(v.At)); err != nil {
 			return err
 		}
 	}
@@ -433,7 +435,7 @@ func (o *opening) repairTail() error {
 // unless the log was poisoned.
 func (o *opening) renewSlots(next format.Slot) error {
 	next.Sequence = o.slot.Sequence + 1
-	err := createSlots(o.sys, o.directory, next)
+	err := hardstate.Create(o.sys, o.directory, next)
 	if err == nil || o.failure.poisoned || !errors.Is(err, partitions.ErrDiskFull) {
 		o.slot, o.durablePlace = next, 0
 		return err
@@ -446,21 +448,16 @@ func (o *opening) renewSlots(next format.Slot) error {
 // process. So it is first made durable in the scratch slot. After that, it is safe to tear the
 // write to another slot, and then the next write to the scratch slot.
 func (o *opening) rewriteSlots(next format.Slot) error {
-	buffer := slotsBuffers.Get().(*slotsBuffer)
-	defer slotsBuffers.Put(buffer)
-	b, err := buffer.read(o.directory)
+	buffer := hardstate.Buffers.Get().(*hardstate.Buffer)
+	defer hardstate.Buffers.Put(buffer)
+	b, err := buffer.Read(o.directory)
 	if err != nil {
 		return err
 	}
-	f := slotsOf(o.sys, o.directory, o.slot, format.NewestPlace(b))
-	if err = f.writeScratch(o.slot); err == nil {
-		err = f.sys.syncBytes(f.file)
-	}
-	if err == nil {
-		err = f.writeSynced(next)
-	}
-	o.slot, o.durablePlace = f.latest, f.place
-	return errors.Join(err, f.close(), o.sys.syncDirectory(o.directory))
+	f := hardstate.Of(o.sys, o.directory, o.slot, format.NewestPlace(b))
+	o.durablePlace, err = f.Rewrite(next)
+	o.slot = f.Latest()
+	return errors.Join(err, f.Close(), o.sys.SyncDirectory(o.directory))
 }
 
 // rewrite makes the entries above the durable index durable, by writing the same bytes again and
@@ -479,7 +476,7 @@ func (o *opening) rewrite() error {
 		if err != nil {
 			continue // the segment ends at or below the durable index
 		}
-		if err := rewriteFile(o.sys, filepath.Join(o.directory, format.SegmentName(s.First)), s.Bytes, len(from)); err != nil {
+		if err := fsys.RewriteFile(o.sys, filepath.Join(o.directory, format.SegmentName(s.First)), s.Bytes, len(from)); err != nil {
 			return err
 		}
 	}

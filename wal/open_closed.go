@@ -8,6 +8,7 @@ import (
 
 	"troupe/partitions"
 	"troupe/wal/internal/format"
+	"troupe/wal/internal/fsys"
 )
 
 // A start must not take longer because a log is long. So a log with a usable terms file is opened
@@ -15,9 +16,6 @@ import (
 // directory, their sizes from the index file, and their terms from the terms file. A missing one
 // shows as a difference between the names and the index. Other damage is left to reads and the
 // scrub, and is a hole: those entries are committed and have known terms.
-
-// checkedFiles is the number of files of one kind, the newest, whose inodes a start reads.
-const checkedFiles = 8
 
 // derivedFiles is what the terms file and the index file of a log say.
 type derivedFiles struct {
@@ -63,7 +61,7 @@ func (o *opening) settledBefore(i int) bool {
 func (o *opening) checkClosed(terms termStarts) (*partitions.Damage, error) {
 	for i, first := range o.firsts[:o.lo] {
 		r, recorded := o.derived.latest[i], o.recorded(i, terms)
-		if recorded && o.quick() && i < len(o.firsts)-checkedFiles {
+		if recorded && o.quick() && i < len(o.firsts)-fsys.CheckedFiles {
 			o.sizes = append(o.sizes, int64(r.size))
 			continue
 		}
@@ -89,7 +87,7 @@ func (o *opening) checkClosed(terms termStarts) (*partitions.Damage, error) {
 
 // verifyClosed reads a segment that differs from its record, because the record may be outdated.
 func (o *opening) verifyClosed(i int) (*partitions.Damage, error) {
-	s, err := readSegment(o.directory, o.firsts[i])
+	s, err := fsys.ReadSegment(o.directory, o.firsts[i])
 	if err != nil {
 		return nil, err
 	}

@@ -9,6 +9,7 @@ import (
 	"troupe/partitions"
 	"troupe/partitions/id"
 	"troupe/wal/internal/format"
+	"troupe/wal/internal/fsys"
 )
 
 // newElectedLog creates a log of 30 segments, with an election in most, and a checkpoint at its end.
@@ -43,7 +44,7 @@ func TestStartTouchesNoSettledSegment(t *testing.T) {
 			for i, s := range settled {
 				path := k.log.path(s)
 				zeroFile(t, path)
-				if i < len(settled)-checkedFiles { // even a stat fails
+				if i < len(settled)-fsys.CheckedFiles { // even a stat fails
 					must(t, os.Remove(path))
 					must(t, os.Symlink("nowhere", path))
 				}

@@ -14,6 +14,7 @@ import (
 	"troupe/partitions"
 	"troupe/partitions/id"
 	"troupe/wal/internal/format"
+	"troupe/wal/internal/fsys"
 )
 
 // TestMisnamedSegment: a segment that has the name of another segment of its log does not verify.
@@ -113,10 +114,10 @@ func TestTermOfTheLog(t *testing.T) {
 func TestUnfinishedFiles(t *testing.T) {
 	w := newCrashedLog(t)
 	for _, name := range []string{format.CheckpointName(9), format.HardStateName, crashedSegment} {
-		l, err := w.with(map[string][]byte{name + newSuffix: []byte("half")})
+		l, err := w.with(map[string][]byte{name + fsys.NewSuffix: []byte("half")})
 		w.torn(l, err, wreckLast, 0)
-		if _, err := os.Stat(filepath.Join(w.replicaPath(), name+newSuffix)); !errors.Is(err, os.ErrNotExist) {
-			t.Fatalf("%s is still there: %v", name+newSuffix, err)
+		if _, err := os.Stat(filepath.Join(w.replicaPath(), name+fsys.NewSuffix)); !errors.Is(err, os.ErrNotExist) {
+			t.Fatalf("%s is still there: %v", name+fsys.NewSuffix, err)
 		}
 	}
 }

@@ -5,6 +5,7 @@ import (
 	"io/fs"
 	"os"
 	"path/filepath"
+	"syscall"
 	"testing"
 
 	"github.com/google/go-cmp/cmp"
@@ -37,8 +38,8 @@ func checkOwner(t *testing.T, b *bench) {
 		if err != nil {
 			return err
 		}
-		if uid, gid := ownerOf(info); uid != testUser || gid != testGroup {
-			t.Errorf("%s belongs to user %d and group %d", name, uid, gid)
+		if s := info.Sys().(*syscall.Stat_t); s.Uid != testUser || s.Gid != testGroup {
+			t.Errorf("%s belongs to user %d and group %d", name, s.Uid, s.Gid)
 		}
 		return nil
 	}))

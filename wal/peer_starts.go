@@ -12,6 +12,7 @@ import (
 	"troupe/partitions"
 	"troupe/partitions/id"
 	"troupe/wal/internal/format"
+	"troupe/wal/internal/fsys"
 )
 
 // The file "lives" in a data directory records the last seen start of every other broker. A broker
@@ -117,7 +118,7 @@ func (d *Directory) Meet(l PeerStart) error {
 		return nil
 	}
 	d.peerStarts[l.Node] = l
-	return replaceUsingSpare(d.options.system, filepath.Join(d.path, peerStartsName), AppendPeerStarts(nil, d.sortedPeerStarts()))
+	return fsys.ReplaceUsingSpare(d.options.system, filepath.Join(d.path, peerStartsName), AppendPeerStarts(nil, d.sortedPeerStarts()))
 }
 
 func (d *Directory) sortedPeerStarts() []PeerStart {

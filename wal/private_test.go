@@ -9,6 +9,7 @@ import (
 	"troupe/partitions"
 	"troupe/partitions/id"
 	"troupe/wal/internal/format"
+	"troupe/wal/internal/fsys"
 )
 
 // The catalog's log holds credentials, so only the owner can read its files, including those that
@@ -33,17 +34,17 @@ func TestCatalogIsPrivate(t *testing.T) {
 			}
 		}
 	}
-	modes(path, privateMode)
+	modes(path, 0o600)
 	entries, err := os.ReadDir(path)
 	must(t, err)
 	for _, e := range entries {
-		must(t, os.Chmod(filepath.Join(path, e.Name()), logMode))
+		must(t, os.Chmod(filepath.Join(path, e.Name()), fsys.LogMode))
 	}
 	l, err := b.directory.Open(catalog, replica)
 	must(t, err)
-	modes(path, privateMode)
+	modes(path, 0o600)
 	must(t, l.SaveCheckpoint(new(initialCheckpoint())))
-	modes(path, privateMode)
+	modes(path, 0o600)
 	must(t, l.Close())
-	modes(b.replicaPath(), logMode)
+	modes(b.replicaPath(), fsys.LogMode)
 }

@@ -8,6 +8,7 @@ import (
 
 	"troupe/partitions"
 	"troupe/partitions/id"
+	"troupe/wal/internal/fsys"
 )
 
 // A replica whose files verify, but that a leader has shown to be wrong, has one of these files in its
@@ -23,7 +24,7 @@ func (d *Directory) SaveQuarantine(p id.Partition, r id.Replica, q partitions.St
 	if q.Diverged {
 		name = divergedName
 	}
-	return replaceFile(d.options.system, filepath.Join(d.replica(p, r), name), []byte(q.Reason+"\n"))
+	return fsys.ReplaceFile(d.options.system, filepath.Join(d.replica(p, r), name), []byte(q.Reason+"\n"))
 }
 
 // LoadQuarantine returns what SaveQuarantine has recorded, or the zero value.
@@ -55,7 +56,7 @@ func (d *Directory) Diverged() (paths []string, err error) {
 	defer d.background.end()
 	all, err := d.holders(divergedInfix)
 	for _, l := range all {
-		if hasAnyFile(filepath.Split(l.Path)) {
+		if fsys.HasAnyFile(filepath.Split(l.Path)) {
 			paths = append(paths, l.Path)
 		}
 	}

@@ -6,6 +6,7 @@ import (
 
 	"troupe/partitions"
 	"troupe/wal/internal/format"
+	"troupe/wal/internal/fsys"
 )
 
 func TestQuarantineOutlastsACrash(t *testing.T) {
@@ -39,7 +40,7 @@ func TestKeepDivergedInterrupted(t *testing.T) {
 		must(t, err)
 		abandoned, _ := b.directory.Abandoned()
 		paths, err := b.directory.Diverged()
-		if err != nil || len(abandoned) > 0 || len(paths) != 1 || !hasAnyFile(paths[0], format.HardStateName) {
+		if err != nil || len(abandoned) > 0 || len(paths) != 1 || !fsys.HasAnyFile(paths[0], format.HardStateName) {
 			t.Fatalf("failed at step %d: diverged %q, abandoned %v, %v", failAt, paths, abandoned, err)
 		}
 		must(t, os.RemoveAll(paths[0]))

@@ -8,11 +8,12 @@ import (
 
 	"troupe/partitions/id"
 	"troupe/wal/internal/format"
+	"troupe/wal/internal/fsys"
 )
 
 // register is an open register.
 type register struct {
-	sys  system
+	sys  fsys.System
 	path string
 	ids  map[id.Replica]format.Registration // the durable records; guarded by Directory.mu
 	// floor is the id below which those that are not in ids count as removed; guarded by Directory.mu.
@@ -33,7 +34,7 @@ type register struct {
 
 // openRegister reads a data directory's register and rewrites it, which drops a torn record and
 // makes all others certainly durable. A damaged register is left unchanged, and accepts no records.
-func openRegister(sys system, directory string) (*register, error) {
+func openRegister(sys fsys.System, directory string) (*register, error) {
 	path := filepath.Join(directory, format.RegisterName)
 	b, err := os.ReadFile(path)
 	if err != nil {
@@ -53,7 +54,7 @@ func openRegister(sys system, directory string) (*register, error) {
 	}
 	r.floor, r.contents = floor, format.AppendFloor(r.contents, floor)
 	if r.failure == nil {
-		if err := replaceUsingSpare(sys, path, r.contents); err != nil {
+		if err := fsys.ReplaceUsingSpare(sys, path, r.contents); err != nil {
 			return nil, fmt.Errorf("%s: %w", path, err)
 		}
 	}
@@ -122,11 +123,11 @@ func (r *register) write(records []format.Registration) error {
 	}
 	if len(records) < manyRecords {
 		for at := len(r.contents); at < len(contents); at += format.RecordBytes {
-			write := func() error { return r.sys.writeAt(r.file, contents[at:at+format.RecordBytes], int64(at)) }
-			if err := spareOf(r.sys).retry(format.RecordBytes, write); err != nil {
+			write := func() error { return r.sys.WriteAt(r.file, contents[at:at+format.RecordBytes], int64(at)) }
+			if err := fsys.SpareOf(r.sys).Retry(format.RecordBytes, write); err != nil {
 				return err
 			}
-			if err := r.sys.syncFile(r.file); err != nil {
+			if err := r.sys.SyncFile(r.file); err != nil {
 				return err
 			}
 		}
@@ -138,7 +139,7 @@ func (r *register) write(records []format.Registration) error {
 
 // replace replaces the whole file.
 func (r *register) replace(contents []byte) error {
-	if err := replaceUsingSpare(r.sys, r.path, contents); err != nil {
+	if err := fsys.ReplaceUsingSpare(r.sys, r.path, contents); err != nil {
 		return err
 	}
 	file, err := os.OpenFile(r.path, os.O_WRONLY, 0)

@@ -10,6 +10,7 @@ import (
 	"troupe/partitions"
 	"troupe/partitions/id"
 	"troupe/wal/internal/format"
+	"troupe/wal/internal/fsys"
 )
 
 // minRemovedToCompact is the number of removed replicas below which the register is not compacted.
@@ -33,7 +34,7 @@ func (d *Directory) CompactRegister(below id.Replica) error {
 	if len(obsolete) == 0 {
 		return nil
 	}
-	if err := d.options.system.syncDirectory(d.replicas()); err != nil {
+	if err := d.options.system.SyncDirectory(d.replicas()); err != nil {
 		return err
 	}
 	floor, err := d.register.compact(obsolete)
@@ -82,7 +83,7 @@ func (r *register) compact(obsolete map[id.Replica]id.Partition) (id.Replica, er
 		}
 	}
 	err = r.replace(format.AppendFloor(contents, floor))
-	if err != nil && !errors.Is(err, errNotReplaced) { // a full disk must not prevent further removals
+	if err != nil && !errors.Is(err, fsys.ErrNotReplaced) { // a full disk must not prevent further removals
 		r.mu.Lock()
 		defer r.mu.Unlock()
 		err = r.poison(err)

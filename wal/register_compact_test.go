@@ -9,6 +9,7 @@ import (
 	"troupe/partitions"
 	"troupe/partitions/id"
 	"troupe/wal/internal/format"
+	"troupe/wal/internal/fsys"
 )
 
 // The replicas from firstRemoved up to endRemoved are created and removed.
@@ -75,11 +76,11 @@ func TestRegisterIsNotCompactedBelowItsLevel(t *testing.T) {
 
 func TestCompactedRegisterKeepsUnfinishedRemovals(t *testing.T) {
 	b := withRemovedReplicas(t, Options{})
-	must(t, makeDirectory(b.directory.replica(testPartition, firstRemoved)))
+	must(t, fsys.MakeDirectory(b.directory.replica(testPartition, firstRemoved)))
 	must(t, b.directory.CompactRegister(endRemoved))
 	b.kill()
 	b.start()
-	if hasAnyFile(b.directory.replicas(), format.ReplicaName(testPartition, firstRemoved)) {
+	if fsys.HasAnyFile(b.directory.replicas(), format.ReplicaName(testPartition, firstRemoved)) {
 		t.Error("the removed replica's directory is left")
 	}
 }
@@ -93,7 +94,7 @@ func TestRegisterCompactionInterrupted(t *testing.T) {
 			err := b.directory.CompactRegister(endRemoved)
 			done, sys.failAt = err == nil, 0
 			created := createEmpty(b, endRemoved) == nil
-			if !created && errors.Is(err, errNotReplaced) {
+			if !created && errors.Is(err, fsys.ErrNotReplaced) {
 				t.Errorf("step %d: the register is unchanged, but accepts no records", failAt)
 			}
 			b.kill()

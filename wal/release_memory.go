@@ -4,6 +4,7 @@ import (
 	"fmt"
 
 	"troupe/partitions/id"
+	"troupe/wal/internal/fsys"
 )
 
 // restBytes is the size from which a resting log begins a new segment: tidwall reads the whole last one whenever
@@ -33,7 +34,7 @@ func (l *Log) prepareStart() error {
 	if last.size <= restBytes || !l.level.reached(SteadyStateLevel) {
 		return nil
 	}
-	if spare := l.checkpoints.spare; spare != nil && spare.scarce.Load() {
+	if l.checkpoints.spare.IsScarce() {
 		return nil // the next election's entry may still fit into the segment's last block
 	}
 	if l.tail == nil {
@@ -54,7 +55,7 @@ func (l *Log) rest() error {
 	}
 	defer l.awake.leave(l)
 	defer l.index.flush()
-	if err := l.slots.close(); err != nil {
+	if err := l.slots.Close(); err != nil {
 		return l.poisoned("idle close", err)
 	}
 	if l.tail == nil {
@@ -74,14 +75,14 @@ func (l *Log) rest() error {
 // beginEmptySegment starts a new last segment in a log that rests.
 func (l *Log) beginEmptySegment() error {
 	next := &segment{first: l.last + 1, index: &sparse{}}
-	err := beginSegment(l.path(next))
-	if isDiskFullWrite(err) {
+	err := fsys.BeginSegment(l.path(next))
+	if fsys.IsDiskFullWrite(err) {
 		return nil // on a full disk, keep the current segment
 	}
 	if err != nil {
 		return l.poisoned("idle close", err)
 	}
-	if err := l.sys.syncDirectory(l.directory); err != nil {
+	if err := l.sys.SyncDirectory(l.directory); err != nil {
 		return l.poisoned("idle close", err)
 	}
 	l.mu.Lock()
@@ -91,14 +92,14 @@ func (l *Log) beginEmptySegment() error {
 }
 
 // resting reports whether the log has no open file.
-func (l *Log) resting() bool { return l.tail == nil && l.slots.file == nil }
+func (l *Log) resting() bool { return l.tail == nil && !l.slots.IsOpen() }
 
 // wake opens the log for appending, unless it is already open.
 func (l *Log) wake() error {
 	if l.tail != nil {
 		return nil
 	}
-	if err := l.openTail(); err != nil {
+	if err := l.OpenTail(); err != nil {
 		return fmt.Errorf("open for appending: %w", err)
 	}
 	return nil
@@ -108,14 +109,14 @@ func (l *Log) wake() error {
 // After a start, the listing would read every inode from the device.
 const maxListedSegments = 16
 
-// openTail opens the log for appending.
-func (l *Log) openTail() error {
-	l.checkpoints.spare.extend(l.path(l.segments[len(l.segments)-1]), l.segmentBytes)
+// OpenTail opens the log for appending.
+func (l *Log) OpenTail() error {
+	l.checkpoints.spare.Extend(l.path(l.segments[len(l.segments)-1]), l.segmentBytes)
 	var last id.Index
 	if len(l.segments) > maxListedSegments {
 		last = l.segments[len(l.segments)-1].first
 	}
-	t, err := l.sys.openTail(l.directory, l.segmentBytes, last)
+	t, err := l.sys.OpenTail(l.directory, l.segmentBytes, last)
 	if err != nil {
 		return err
 	}

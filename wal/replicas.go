@@ -9,6 +9,8 @@ import (
 	"troupe/partitions"
 	"troupe/partitions/id"
 	"troupe/wal/internal/format"
+	"troupe/wal/internal/fsys"
+	"troupe/wal/internal/hardstate"
 )
 
 // Create durably creates a replica's log, with an initial checkpoint, the hard state and an empty
@@ -69,15 +71,15 @@ func (d *Directory) prepare(path string, r id.Replica, initial *partitions.Check
 // build writes a replica's directory under a temporary name, which it keeps until it is complete
 // and durable.
 func (d *Directory) build(n *newReplica, r id.Replica, initial *partitions.Checkpoint, state partitions.HardState) error {
-	tmp := n.path + newSuffix
+	tmp := n.path + fsys.NewSuffix
 	if err := os.RemoveAll(tmp); err != nil {
 		return err
 	}
-	if err := makeDirectory(tmp); err != nil {
+	if err := fsys.MakeDirectory(tmp); err != nil {
 		return err
 	}
 	begin := func(name string, b []byte) error {
-		f, err := beginFile(d.options.system, filepath.Join(tmp, name), b)
+		f, err := fsys.BeginFile(d.options.system, filepath.Join(tmp, name), b)
 		if err == nil {
 			n.files = append(n.files, f)
 		}
@@ -90,12 +92,12 @@ func (d *Directory) build(n *newReplica, r id.Replica, initial *partitions.Check
 			return err
 		}
 	}
-	buffer := slotsBuffers.Get().(*slotsBuffer)
-	defer slotsBuffers.Put(buffer)
+	buffer := hardstate.Buffers.Get().(*hardstate.Buffer)
+	defer hardstate.Buffers.Put(buffer)
 	if err := begin(format.HardStateName, format.FillSlots(buffer[:], slot)); err != nil {
 		return err
 	}
-	return beginSegment(filepath.Join(tmp, format.SegmentName(slot.Durable+1)))
+	return fsys.BeginSegment(filepath.Join(tmp, format.SegmentName(slot.Durable+1)))
 }
 
 // checkRegistration returns an error if the replica was removed or belongs to another partition.
@@ -119,7 +121,7 @@ func (d *Directory) Open(p id.Partition, r id.Replica) (partitions.Log, error) {
 		return nil, err
 	}
 	if p.Topic == format.CatalogTopic {
-		restrict(o.directory)
+		fsys.Restrict(o.directory)
 		o.journal = nil // the catalog must outlive the loss of the journal
 	}
 	var l *Log
@@ -156,7 +158,7 @@ func (d *Directory) beginOpen(p id.Partition, r id.Replica) (*opening, error) {
 		return nil, err
 	}
 	o := &opening{
-		sys: d.options.system, directory: d.replica(p, r), owner: r, segmentBytes: d.segmentBytes(r), spare: &d.spare, awake: d.awake,
+		sys: d.options.system, directory: d.replica(p, r), owner: r, segmentBytes: d.segmentBytes(r), spare: d.spare, awake: d.awake,
 		level: &d.level, indexCache: &d.indexCache, journal: d.journal, pacer: d.pacer,
 	}
 	o.failure, o.hasFailure = d.failures[r]
@@ -191,7 +193,7 @@ func (d *Directory) release(r id.Replica, poison error, durable id.Index) {
 	defer d.mu.Unlock()
 	delete(d.open, r)
 	if poison != nil {
-		d.failures[r] = failure{poisoned: !isDiskFullWrite(poison), durable: durable}
+		d.failures[r] = failure{poisoned: !fsys.IsDiskFullWrite(poison), durable: durable}
 	}
 }
 

@@ -7,6 +7,7 @@ import (
 	"path/filepath"
 
 	"troupe/wal/internal/format"
+	"troupe/wal/internal/fsys"
 )
 
 // A running broker reserves incarnation numbers as its logs grow, and announces the highest one to
@@ -25,7 +26,7 @@ var errMoved = errors.New("wal: the data directory was moved, deleted or unmount
 func Initialized(path string) (bool, error) {
 	_, err := os.Stat(filepath.Join(path, format.IdentityName))
 	if errors.Is(err, os.ErrNotExist) {
-		return hasAnyFile(path, format.RegisterName) && holdsReplicas(path), nil // OpenDirectory reports the damage
+		return fsys.HasAnyFile(path, format.RegisterName) && holdsReplicas(path), nil // OpenDirectory reports the damage
 	}
 	return err == nil, err
 }
@@ -51,7 +52,7 @@ func (d *Directory) Reserve(n uint64) (uint64, error) {
 // storeIdentity writes the identity file without lowering its incarnation. The caller holds storedMu.
 func (d *Directory) storeIdentity(i format.Identity) error {
 	i.Incarnation = max(i.Incarnation, d.stored.Incarnation)
-	if err := replaceUsingSpare(d.options.system, filepath.Join(d.path, format.IdentityName), i.AppendTo(nil)); err != nil {
+	if err := fsys.ReplaceUsingSpare(d.options.system, filepath.Join(d.path, format.IdentityName), i.AppendTo(nil)); err != nil {
 		return fmt.Errorf("%s: %w", format.IdentityName, err)
 	}
 	d.stored = i
@@ -76,7 +77,7 @@ func (d *Directory) SetReservations(all []PeerStart) error {
 	if err := d.checkPath(); err != nil {
 		return err
 	}
-	return replaceUsingSpare(d.options.system, filepath.Join(d.path, reservationsName), AppendPeerStarts(nil, all))
+	return fsys.ReplaceUsingSpare(d.options.system, filepath.Join(d.path, reservationsName), AppendPeerStarts(nil, all))
 }
 
 // checkPath keeps background writes out of a bare mount point, or of a directory that was put in

@@ -10,6 +10,7 @@ import (
 	"troupe/partitions"
 	"troupe/partitions/id"
 	"troupe/wal/internal/format"
+	"troupe/wal/internal/fsys"
 )
 
 // Salvage opens a replica's log as the source of a recovery, and verifies all of it. For a damaged
@@ -45,7 +46,7 @@ func (d *Directory) salvage(p id.Partition, r id.Replica, keep func(string)) (pa
 	}
 	// The original stays open, which keeps others from building a copy in the same place. The next
 	// start removes a copy that a crash leaves behind.
-	path := i.Stored.Path + ".salvaged" + newSuffix
+	path := i.Stored.Path + ".salvaged" + fsys.NewSuffix
 	release := func() {
 		_ = os.RemoveAll(path)
 		_ = original.Close() // nothing was written to it
@@ -53,7 +54,7 @@ func (d *Directory) salvage(p id.Partition, r id.Replica, keep func(string)) (pa
 	log, loss, err := d.openRepairedCopy(i, path)
 	if err != nil {
 		release()
-		return nil, nil, markDiskFull(err)
+		return nil, nil, fsys.MarkDiskFull(err)
 	}
 	log.onRelease = func(error, id.Index) { release() }
 	var holes []partitions.Hole
@@ -75,7 +76,7 @@ func (d *Directory) openRepairedCopy(i *Inspection, path string) (*Log, *Loss, e
 		return nil, nil, err
 	}
 	loss.dropUnknownEnd(i)
-	if err := errors.Join(os.RemoveAll(path), makeDirectory(path)); err != nil {
+	if err := errors.Join(os.RemoveAll(path), fsys.MakeDirectory(path)); err != nil {
 		return nil, nil, err
 	}
 	sys, owner := d.options.system, i.Stored.Replica
@@ -114,15 +115,15 @@ func (l *Loss) dropUnknownEnd(i *Inspection) {
 // recovery must not fail because the file system has no links.
 func (d *Directory) linkAside(directory string) {
 	aside := d.recoveredPath(directory)
-	names, err := namesIn(directory)
-	if errors.Join(err, makeDirectory(filepath.Dir(aside)), makeDirectory(aside)) != nil {
+	names, err := fsys.NamesIn(directory)
+	if errors.Join(err, fsys.MakeDirectory(filepath.Dir(aside)), fsys.MakeDirectory(aside)) != nil {
 		return
 	}
 	for _, name := range names {
 		_ = os.Link(filepath.Join(directory, name), filepath.Join(aside, name)) // an earlier attempt may have
 	}
 	for _, path := range []string{aside, filepath.Dir(aside), d.path} {
-		_ = d.options.system.syncDirectory(path)
+		_ = d.options.system.SyncDirectory(path)
 	}
 }
 
@@ -136,7 +137,7 @@ func (d *Directory) KeepAside(p id.Partition, r id.Replica) (string, error) {
 	directory := d.replica(p, r)
 	d.linkAside(directory)
 	aside := d.recoveredPath(directory)
-	names, err := namesIn(directory)
+	names, err := fsys.NamesIn(directory)
 	if err != nil {
 		return "", err
 	}
@@ -145,7 +146,7 @@ func (d *Directory) KeepAside(p id.Partition, r id.Replica) (string, error) {
 			return "", err
 		}
 	}
-	return aside, d.options.system.syncDirectory(aside)
+	return aside, d.options.system.SyncDirectory(aside)
 }
 
 func copyUnlessLinked(from, to string) error {

@@ -12,6 +12,7 @@ import (
 	"troupe/partitions"
 	"troupe/partitions/id"
 	"troupe/wal/internal/format"
+	"troupe/wal/internal/fsys"
 )
 
 // salvaged is the log of an heir that has inherited from a damaged one.
@@ -63,7 +64,7 @@ func (k *transactionLog) salvage(changes map[string][]byte, folded bool) (s salv
 	}
 	must(t, to.Close())
 	s = salvaged{files: map[string][]byte{}, base: base, lost: lost}
-	names, err := namesIn(heir.replicaPath())
+	names, err := fsys.NamesIn(heir.replicaPath())
 	must(t, err)
 	for _, name := range names {
 		s.files[name], err = os.ReadFile(filepath.Join(heir.replicaPath(), name))
@@ -91,7 +92,7 @@ func TestSalvageAfterJournalLossKeepsAllRecords(t *testing.T) {
 	end := k.replica.Bounds().HighWatermark
 	s := k.salvage(map[string][]byte{format.JournalLostName: {}}, false)
 	want := []partitions.Span{{First: end, Next: end + partitions.InheritedOffsets}}
-	if !slices.Equal(s.gaps, want) || hasAnyFile(k.path, format.AsideName) {
+	if !slices.Equal(s.gaps, want) || fsys.HasAnyFile(k.path, format.AsideName) {
 		t.Fatalf("gaps %v, want %v and nothing kept aside", s.gaps, want)
 	}
 	k.restart(s.files)

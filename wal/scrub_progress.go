@@ -10,6 +10,7 @@ import (
 	"troupe/partitions"
 	"troupe/partitions/id"
 	"troupe/wal/internal/format"
+	"troupe/wal/internal/fsys"
 )
 
 // The file "scrub" holds a partitions.ScrubProgress, from feature level 21 on. Little endian:
@@ -99,12 +100,12 @@ func (d *Directory) SaveScrubProgress(p partitions.ScrubProgress) error {
 		return err
 	}
 	path := filepath.Join(d.path, scrubProgressName)
-	f, err := os.OpenFile(path, os.O_CREATE|os.O_WRONLY, modeIn(d.path))
+	f, err := os.OpenFile(path, os.O_CREATE|os.O_WRONLY, fsys.ModeIn(d.path))
 	if err != nil {
 		return err
 	}
-	if err = keepOwner(path); err == nil {
-		err = d.options.system.writeAt(f, encodeScrubProgress(p), 0)
+	if err = fsys.KeepOwner(path); err == nil {
+		err = d.options.system.WriteAt(f, encodeScrubProgress(p), 0)
 	}
 	return errors.Join(err, f.Close())
 }

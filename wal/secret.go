@@ -4,6 +4,8 @@ import (
 	"errors"
 	"os"
 	"path/filepath"
+
+	"troupe/wal/internal/fsys"
 )
 
 // The secret file is readable only by its owner.
@@ -26,13 +28,13 @@ func (d *Directory) Secret(generate func() (string, error)) ([]byte, error) {
 	if err != nil {
 		return nil, err
 	}
-	// Set the mode before the file has any content. replaceFile preserves it.
-	f, err := os.OpenFile(path+newSuffix, os.O_CREATE|os.O_WRONLY, secretMode)
+	// Set the mode before the file has any content. ReplaceFile preserves it.
+	f, err := os.OpenFile(path+fsys.NewSuffix, os.O_CREATE|os.O_WRONLY, secretMode)
 	if err != nil {
-		return nil, markDiskFull(err)
+		return nil, fsys.MarkDiskFull(err)
 	}
 	if err := errors.Join(f.Chmod(secretMode), f.Close()); err != nil {
 		return nil, err
 	}
-	return []byte(text + "\n"), replaceFile(d.options.system, path, []byte(text+"\n"))
+	return []byte(text + "\n"), fsys.ReplaceFile(d.options.system, path, []byte(text+"\n"))
 }

@@ -5,6 +5,8 @@ import (
 	"os"
 	"path/filepath"
 	"testing"
+
+	"troupe/wal/internal/fsys"
 )
 
 // The secret is generated once, survives restarts, and is readable only by the broker's user. A
@@ -12,7 +14,7 @@ import (
 func TestDirectoryKeepsASecret(t *testing.T) {
 	b := newBench(t, Options{})
 	path := filepath.Join(b.path, secretName)
-	must(t, os.WriteFile(path+newSuffix, []byte("half a secr"), 0o644))
+	must(t, os.WriteFile(path+fsys.NewSuffix, []byte("half a secr"), 0o644))
 	b.restart()
 	none := errors.New("no randomness")
 	_, err := b.directory.Secret(func() (string, error) { return "", none })

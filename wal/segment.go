@@ -60,12 +60,6 @@ func (s *segment) queueBytes() int64 {
 	return 0
 }
 
-// readSegment reads a whole segment file.
-func readSegment(directory string, first id.Index) (format.SegmentBytes, error) {
-	b, err := os.ReadFile(filepath.Join(directory, format.SegmentName(first)))
-	return format.SegmentBytes{First: first, Bytes: b}, err
-}
-
 // readStart reads up to n bytes from the start of a segment file. It uses buffer if that is large enough.
 func readStart(p *device.Pacer, directory string, first id.Index, n int64, buffer []byte) ([]byte, error) {
 	f, err := os.Open(filepath.Join(directory, format.SegmentName(first)))

@@ -3,6 +3,7 @@ package wal
 import (
 	"troupe/partitions"
 	"troupe/partitions/id"
+	"troupe/wal/internal/fsys"
 )
 
 // Segments are deleted whole, so a record stays on disk as long as the newest one in its segment.
@@ -78,8 +79,8 @@ func (l *Log) rollEarly() error {
 			return err
 		}
 	}
-	err := beginSegment(l.path(&segment{first: l.last + 1}))
-	if isDiskFullWrite(err) {
+	err := fsys.BeginSegment(l.path(&segment{first: l.last + 1}))
+	if fsys.IsDiskFullWrite(err) {
 		return nil // on a full disk, keep the current segment
 	}
 	if err != nil {

@@ -6,6 +6,7 @@ import (
 
 	"troupe/partitions"
 	"troupe/partitions/id"
+	"troupe/wal/internal/fsys"
 )
 
 func TestSegmentMillisBoundsASegment(t *testing.T) {
@@ -36,7 +37,7 @@ func TestSegmentMillisBoundsASegment(t *testing.T) {
 	r.powerLoss().verify()
 
 	var got []id.Timestamp
-	for _, first := range segmentsIn(r.logs[1].directory) {
+	for _, first := range fsys.SegmentsIn(r.logs[1].directory) {
 		got = append(got, s.entries[first-bornAt-1].AppendTime)
 	}
 	if want := []id.Timestamp{1000, 1101, 1300, 1500, 1601, 900}; !slices.Equal(got, want) {

@@ -10,6 +10,7 @@ import (
 
 	"troupe/partitions"
 	"troupe/simulation/testenv"
+	"troupe/wal/internal/format"
 )
 
 // filledLog returns a log of several segments on a file system.
@@ -60,12 +61,12 @@ func TestDiskWithoutInodesIsFreed(t *testing.T) {
 	exhaust()
 	must(t, l.DropFront(s.baseAt(l.segments[12].first-1)))
 	wantSpace(t, b.directory, partitions.SpaceInodes, 10<<20, 40<<20)
-	if all, err := os.ReadDir(filepath.Join(b.path, spareInodesName)); len(all) != spareInodes {
+	if all, err := os.ReadDir(filepath.Join(b.path, "spare-inodes")); len(all) != 16 {
 		t.Errorf("%d spare inodes (%v)", len(all), err)
 	}
 	must(t, l.Close())
 
-	must(t, os.RemoveAll(filepath.Join(b.path, spareInodesName))) // as earlier releases leave it
+	must(t, os.RemoveAll(filepath.Join(b.path, "spare-inodes"))) // as earlier releases leave it
 	must(t, b.directory.Close())
 	exhaust()
 	b.start()
@@ -115,9 +116,10 @@ func TestDiskAtItsQuotaIsFreed(t *testing.T) {
 }
 
 func TestScarceInodesHaveAShareOfTheFreeSpace(t *testing.T) {
+	const inodeBytes = format.DefaultSegmentBytes * 7 / 8
 	for options, want := range map[string][2]int64{
 		"size=400m,nr_inodes=100":   {inodeBytes, inodeBytes},
-		"size=400m,nr_inodes=800":   {scarceInodeBytes, 1 << 20},
+		"size=400m,nr_inodes=800":   {256 << 10, 1 << 20},
 		"size=400m,nr_inodes=25600": {0, 0},
 	} {
 		b, l, _ := filledLog(t, smallDisk(t, options))

@@ -12,6 +12,7 @@ import (
 	"troupe/partitions"
 	"troupe/partitions/id"
 	"troupe/wal/internal/format"
+	"troupe/wal/internal/fsys"
 )
 
 // The summary of a closed segment says when its batches expire, and has the replica's state at its end.
@@ -132,7 +133,7 @@ func (s summaryStore) append(first id.Index, record []byte) {
 
 func (s summaryStore) write(record []byte) error {
 	if s.records == 0 {
-		f, err := beginFile(s.log.sys, s.path(s.current), record)
+		f, err := fsys.BeginFile(s.log.sys, s.path(s.current), record)
 		if err != nil {
 			return err
 		}
@@ -142,7 +143,7 @@ func (s summaryStore) write(record []byte) error {
 	if err != nil {
 		return err
 	}
-	return errors.Join(s.log.sys.writeAt(f, record, s.bytes), f.Close())
+	return errors.Join(s.log.sys.WriteAt(f, record, s.bytes), f.Close())
 }
 
 // Load implements partitions.SummaryStore. A segment gets its summary only when an entry follows it, so a
@@ -194,7 +195,7 @@ func (s summaryStore) sweep() {
 	s.mu.Lock()
 	defer s.mu.Unlock()
 	for len(s.indices) > 0 && (last == 0 || s.indices[0] < s.fileOf(first)) {
-		if err := s.log.sys.remove(s.path(s.indices[0])); err != nil && !errors.Is(err, os.ErrNotExist) {
+		if err := s.log.sys.Remove(s.path(s.indices[0])); err != nil && !errors.Is(err, os.ErrNotExist) {
 			return
 		}
 		s.indices = s.indices[1:]

@@ -9,6 +9,7 @@ import (
 	"troupe/partitions/id"
 	"troupe/wal/internal/device"
 	"troupe/wal/internal/format"
+	"troupe/wal/internal/fsys"
 )
 
 // termFinder finds the first index of each term in a log, by binary search over the segments. Terms
@@ -99,7 +100,7 @@ func (t *termFinder) first(i int) (start, error) {
 	if s, ok := t.firstEntry(i); ok {
 		return s, nil
 	}
-	s, err := readSegment(t.directory, t.firsts[i])
+	s, err := fsys.ReadSegment(t.directory, t.firsts[i])
 	if err != nil {
 		return start{}, err
 	}
@@ -134,7 +135,7 @@ func (t *termFinder) firstEntry(i int) (s start, ok bool) {
 
 // within adds the terms that begin in segment i, and the first term of the next segment.
 func (t *termFinder) within(i int, next start) error {
-	s, err := readSegment(t.directory, t.firsts[i])
+	s, err := fsys.ReadSegment(t.directory, t.firsts[i])
 	if err != nil {
 		return err
 	}

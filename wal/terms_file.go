@@ -11,6 +11,7 @@ import (
 	"troupe/partitions"
 	"troupe/partitions/id"
 	"troupe/wal/internal/format"
+	"troupe/wal/internal/fsys"
 )
 
 // The terms file lists the first entry of each term, from the start of a log up to a checkpoint, so
@@ -137,8 +138,8 @@ func (l *Log) storeTerms(checkpoint id.Index) {
 		return
 	}
 	path, b := filepath.Join(l.directory, termsName), terms.encode(l.owner)
-	if writeNewFile(l.sys, path+newSuffix, b) != nil || l.sys.rename(path+newSuffix, path) != nil {
-		_ = os.Remove(path + newSuffix) // what stays is removed by the next opening
+	if fsys.WriteNewFile(l.sys, path+fsys.NewSuffix, b) != nil || l.sys.Rename(path+fsys.NewSuffix, path) != nil {
+		_ = os.Remove(path + fsys.NewSuffix) // what stays is removed by the next opening
 		return
 	}
 	f.stored = terms.last()

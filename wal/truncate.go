@@ -6,6 +6,7 @@ import (
 	"troupe/partitions"
 	"troupe/partitions/id"
 	"troupe/wal/internal/format"
+	"troupe/wal/internal/fsys"
 )
 
 // cut removes the entries from index on, which a new leader is replacing. tidwall's truncation is
@@ -26,9 +27,9 @@ func (l *Log) cut(index id.Index) error {
 	}
 	if l.durable >= index {
 		l.durable = index - 1
-		s := l.slots.latest
+		s := l.slots.Latest()
 		s.Durable = l.durable
-		if err := l.slots.writeSynced(s); err != nil {
+		if err := l.slots.WriteSynced(s); err != nil {
 			return err
 		}
 	}
@@ -57,10 +58,10 @@ func (l *Log) cutFiles(index id.Index) error {
 		later = append(later, s.first)
 		l.journal.erase(s.generation.Load())
 	}
-	if err := removeSegments(l.sys, l.directory, later); err != nil {
+	if err := fsys.RemoveSegments(l.sys, l.directory, later); err != nil {
 		return err
 	}
-	s, err := readSegment(l.directory, l.segments[keep].first)
+	s, err := fsys.ReadSegment(l.directory, l.segments[keep].first)
 	if err != nil {
 		return err
 	}
@@ -68,7 +69,7 @@ func (l *Log) cutFiles(index id.Index) error {
 	if err != nil {
 		return err
 	}
-	if err := truncateFile(l.sys, l.path(l.segments[keep]), int64(len(s.Bytes))); err != nil {
+	if err := fsys.TruncateFile(l.sys, l.path(l.segments[keep]), int64(len(s.Bytes))); err != nil {
 		return err
 	}
 	x, err := scan(l.owner, s, index)

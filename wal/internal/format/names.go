@@ -16,6 +16,7 @@ const (
 	RegisterName = "register"
 	ReplicasName = "replicas"
 	AsideName    = "aside"
+	SpareName    = "spare"
 )
 
 // The names in a replica's directory. A prefix is followed by an index in 20 digits.

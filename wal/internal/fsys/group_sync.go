@@ -1,8 +1,11 @@
-package wal
+package fsys
 
 import (
+	"cmp"
 	"errors"
+	"fmt"
 	"os"
+	"path/filepath"
 	"slices"
 	"sync"
 
@@ -164,77 +167,104 @@ func (g *groupSync) syncAll() {
 	g.next()
 }
 
-// grouped is a system whose fsyncs go through a groupSync.
-type grouped struct {
-	system
+// Grouped is a system whose fsyncs go through a groupSync.
+type Grouped struct {
+	System
 	group *groupSync
-	spare *spare
+	spare *Spare
 }
 
-func (s *grouped) syncFile(f *os.File) error {
-	return s.group.sync(1, func() bool { return s.group.covers(f) }, func() error { return s.system.syncFile(f) })
+// SyncFile implements system.
+func (s *Grouped) SyncFile(f *os.File) error {
+	return s.group.sync(1, func() bool { return s.group.covers(f) }, func() error { return s.System.SyncFile(f) })
 }
 
-func (s *grouped) syncBytes(f *os.File) error {
-	return s.group.sync(1, func() bool { return s.group.covers(f) }, func() error { return s.system.syncBytes(f) })
+// SyncBytes implements system.
+func (s *Grouped) SyncBytes(f *os.File) error {
+	return s.group.sync(1, func() bool { return s.group.covers(f) }, func() error { return s.System.SyncBytes(f) })
 }
 
-func (s *grouped) syncDirectory(path string) error {
-	return s.group.sync(1, func() bool { return s.group.coversPath(path) }, func() error { return s.system.syncDirectory(path) })
+// SyncDirectory implements system.
+func (s *Grouped) SyncDirectory(path string) error {
+	return s.group.sync(1, func() bool { return s.CoversPath(path) }, func() error { return s.System.SyncDirectory(path) })
 }
 
-func (s *grouped) openTail(directory string, segmentBytes int, last id.Index) (tail, error) {
-	t, err := s.system.openTail(directory, segmentBytes, last)
+// OpenTail implements system.
+func (s *Grouped) OpenTail(directory string, segmentBytes int, last id.Index) (Tail, error) {
+	t, err := s.System.OpenTail(directory, segmentBytes, last)
 	if err != nil {
 		return nil, err
 	}
-	return &groupedTail{tail: t, group: s.group, covered: s.group.coversPath(directory)}, nil
+	return &GroupedTail{Tail: t, group: s.group, covered: s.CoversPath(directory)}, nil
 }
 
-// groupedTail is a tail whose fsyncs go through a groupSync. covered stays valid for later
+// GroupedTail is a tail whose fsyncs go through a groupSync. covered stays valid for later
 // segments, which are in the same directory and so on the same disk.
-type groupedTail struct {
-	tail
+type GroupedTail struct {
+	Tail
 	group   *groupSync
 	covered bool
 }
 
-func (t *groupedTail) Sync() error {
-	return t.group.sync(1, func() bool { return t.covered }, t.tail.Sync)
+// Sync implements tail.
+func (t *GroupedTail) Sync() error {
+	return t.group.sync(1, func() bool { return t.covered }, t.Tail.Sync)
 }
 
 // covers reports whether syncfs makes f durable. It does not if f is on another disk, reached
 // through a link.
 func (g *groupSync) covers(f *os.File) bool {
-	device, err := deviceOf(f)
+	device, err := DeviceOf(f)
 	return err == nil && device == g.device
 }
 
-func (g *groupSync) coversAll(files []*os.File) bool {
-	return !slices.ContainsFunc(files, func(f *os.File) bool { return !g.covers(f) })
+// CoversAll is covers for several files.
+func (s *Grouped) CoversAll(files []*os.File) bool {
+	return !slices.ContainsFunc(files, func(f *os.File) bool { return !s.group.covers(f) })
 }
 
-func (g *groupSync) coversPath(path string) bool {
-	var s unix.Stat_t
-	return unix.Stat(path, &s) == nil && uint64(s.Dev) == g.device
+// CoversPath reports whether syncfs makes the files at a path durable.
+func (s *Grouped) CoversPath(path string) bool {
+	var stat unix.Stat_t
+	return unix.Stat(path, &stat) == nil && uint64(stat.Dev) == s.group.device
 }
 
-// newGroup returns the groupSync of a data directory. lock is a file in it that stays open, because
+// GroupOptions are the fields of the same names in [troupe/wal.Options].
+type GroupOptions struct {
+	Syncs, SyncAllFrom int
+	NoSyncAll          bool
+}
+
+// NewGrouped returns the system of an open data directory. lock is a file in it that stays open, because
 // the kernel reports to a descriptor only the errors since it was opened.
-func newGroup(o *Options, lock *os.File) (*groupSync, error) {
-	g := &groupSync{maxSyncs: o.Syncs, syncAllFrom: o.SyncAllFrom}
-	if g.maxSyncs == 0 {
-		g.maxSyncs = defaultSyncs
-	}
-	if g.syncAllFrom == 0 && o.system == (disk{}) && trustsSyncfs(lock) {
+func NewGrouped(sys System, lock *os.File, spare *Spare, o GroupOptions) (*Grouped, error) {
+	g := &groupSync{maxSyncs: cmp.Or(o.Syncs, defaultSyncs), syncAllFrom: o.SyncAllFrom}
+	if g.syncAllFrom == 0 && sys == (Disk{}) && trustsSyncfs(lock) {
 		g.syncAllFrom = defaultSyncAllFrom
 	}
-	if g.syncAllFrom == 0 || o.NoSyncAll {
-		return g, nil
+	if o.NoSyncAll {
+		g.syncAllFrom = 0
 	}
-	sys := o.system
-	g.all = func() error { return sys.syncAll(lock) }
 	var err error
-	g.device, err = deviceOf(lock)
-	return g, err
+	if g.syncAllFrom != 0 {
+		g.all = func() error { return sys.SyncAll(lock) }
+		g.device, err = DeviceOf(lock)
+	}
+	return &Grouped{sys, g, spare}, err
+}
+
+// SyncAllFrom returns the number of files from which a syncfs is used, or 0 if it never is.
+func (s *Grouped) SyncAllFrom() int { return s.group.syncAllFrom }
+
+// SyncNew makes new files durable, along with their names in directory.
+func SyncNew(sys System, directory string, files []*os.File) error {
+	if s, ok := sys.(*Grouped); ok {
+		return s.group.sync(len(files)+1, func() bool { return s.CoversAll(files) }, func() error { return SyncNew(s.System, directory, files) })
+	}
+	for _, f := range files {
+		if err := sys.SyncFile(f); err != nil {
+			return fmt.Errorf("fsync of %s: %w", filepath.Base(f.Name()), err)
+		}
+	}
+	return sys.SyncDirectory(directory)
 }

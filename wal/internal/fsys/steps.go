@@ -1,4 +1,4 @@
-package wal
+package fsys
 
 import (
 	"os"
@@ -54,47 +54,49 @@ var stepNames = [...]string{"write", "sync", "sync directory", "sync all", "rena
 // String returns the kind's name.
 func (k StepKind) String() string { return stepNames[k] }
 
-// stepwise is the real system, with every operation passed through Steps.
 type stepwise struct{ steps Steps }
 
-func (s stepwise) writeAt(f *os.File, b []byte, at int64) error {
-	return s.steps.Do(Step{Kind: StepWrite, Path: f.Name(), Bytes: b, At: at}, func() error { return disk{}.writeAt(f, b, at) })
+// WithSteps returns the real system, with every operation passed through steps.
+func WithSteps(steps Steps) System { return stepwise{steps} }
+
+func (s stepwise) WriteAt(f *os.File, b []byte, at int64) error {
+	return s.steps.Do(Step{Kind: StepWrite, Path: f.Name(), Bytes: b, At: at}, func() error { return Disk{}.WriteAt(f, b, at) })
 }
 
-func (s stepwise) syncFile(f *os.File) error {
-	return s.steps.Do(Step{Kind: StepSync, Path: f.Name()}, func() error { return disk{}.syncFile(f) })
+func (s stepwise) SyncFile(f *os.File) error {
+	return s.steps.Do(Step{Kind: StepSync, Path: f.Name()}, func() error { return Disk{}.SyncFile(f) })
 }
 
-func (s stepwise) syncBytes(f *os.File) error { return s.syncFile(f) }
+func (s stepwise) SyncBytes(f *os.File) error { return s.SyncFile(f) }
 
-func (s stepwise) writeBack(f *os.File, at, _ int64) error {
+func (s stepwise) WriteBack(f *os.File, at, _ int64) error {
 	return s.steps.Do(Step{Kind: StepWriteback, Path: f.Name(), At: at}, func() error { return nil })
 }
 
-func (s stepwise) syncDirectory(path string) error {
-	return s.steps.Do(Step{Kind: StepSyncDirectory, Path: path}, func() error { return disk{}.syncDirectory(path) })
+func (s stepwise) SyncDirectory(path string) error {
+	return s.steps.Do(Step{Kind: StepSyncDirectory, Path: path}, func() error { return Disk{}.SyncDirectory(path) })
 }
 
-func (s stepwise) syncAll(f *os.File) error {
+func (s stepwise) SyncAll(f *os.File) error {
 	return s.steps.Do(Step{Kind: StepSyncAll, Path: filepath.Dir(f.Name())}, func() error { return nil })
 }
 
-func (s stepwise) rename(from, to string) error {
-	return s.steps.Do(Step{Kind: StepRename, Path: from}, func() error { return disk{}.rename(from, to) })
+func (s stepwise) Rename(from, to string) error {
+	return s.steps.Do(Step{Kind: StepRename, Path: from}, func() error { return Disk{}.Rename(from, to) })
 }
 
-func (s stepwise) remove(path string) error {
-	return s.steps.Do(Step{Kind: StepRemove, Path: path}, func() error { return disk{}.remove(path) })
+func (s stepwise) Remove(path string) error {
+	return s.steps.Do(Step{Kind: StepRemove, Path: path}, func() error { return Disk{}.Remove(path) })
 }
 
-func (s stepwise) truncate(f *os.File, size int64) error {
-	return s.steps.Do(Step{Kind: StepTruncate, Path: f.Name(), At: size}, func() error { return disk{}.truncate(f, size) })
+func (s stepwise) Truncate(f *os.File, size int64) error {
+	return s.steps.Do(Step{Kind: StepTruncate, Path: f.Name(), At: size}, func() error { return Disk{}.Truncate(f, size) })
 }
 
-func (s stepwise) openTail(directory string, segmentBytes int, last id.Index) (tail, error) {
-	var opened tail
+func (s stepwise) OpenTail(directory string, segmentBytes int, last id.Index) (Tail, error) {
+	var opened Tail
 	err := s.steps.Do(Step{Kind: StepOpenTail, Path: directory}, func() (err error) {
-		opened, err = disk{}.openTail(directory, segmentBytes, last)
+		opened, err = Disk{}.OpenTail(directory, segmentBytes, last)
 		return err
 	})
 	if err != nil {
@@ -104,19 +106,19 @@ func (s stepwise) openTail(directory string, segmentBytes int, last id.Index) (t
 }
 
 type stepwiseTail struct {
-	tail
+	Tail
 	directory string
 	steps     Steps
 }
 
 func (t *stepwiseTail) WriteBatch(b *tidwall.Batch) error {
-	return t.steps.Do(Step{Kind: StepAppend, Path: t.directory}, func() error { return t.tail.WriteBatch(b) })
+	return t.steps.Do(Step{Kind: StepAppend, Path: t.directory}, func() error { return t.Tail.WriteBatch(b) })
 }
 
 func (t *stepwiseTail) Sync() error {
-	return t.steps.Do(Step{Kind: StepSyncTail, Path: t.directory}, t.tail.Sync)
+	return t.steps.Do(Step{Kind: StepSyncTail, Path: t.directory}, t.Tail.Sync)
 }
 
 func (t *stepwiseTail) Close() error {
-	return t.steps.Do(Step{Kind: StepCloseTail, Path: t.directory}, t.tail.Close)
+	return t.steps.Do(Step{Kind: StepCloseTail, Path: t.directory}, t.Tail.Close)
 }

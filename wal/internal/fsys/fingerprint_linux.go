@@ -1,4 +1,4 @@
-package wal
+package fsys
 
 import (
 	"fmt"
@@ -8,9 +8,9 @@ import (
 
 const zfsSuperMagic = 0x2fc12fc1
 
-// inodeFingerprint returns a file's inode number and birth time, as far as its file system is known to
+// InodeFingerprint returns a file's inode number and birth time, as far as its file system is known to
 // keep them across mounts.
-func inodeFingerprint(path string) string {
+func InodeFingerprint(path string) string {
 	var fs unix.Statfs_t
 	var s unix.Statx_t
 	if unix.Statfs(path, &fs) != nil || unix.Statx(unix.AT_FDCWD, path, 0, unix.STATX_INO|unix.STATX_BTIME, &s) != nil {

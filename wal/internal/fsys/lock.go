@@ -1,4 +1,4 @@
-package wal
+package fsys
 
 import (
 	"errors"
@@ -11,10 +11,10 @@ import (
 	"troupe/wal/internal/format"
 )
 
-// lockDirectory takes an exclusive lock and writes holder into the lock file. The operating system
+// LockDirectory takes an exclusive lock and writes holder into the lock file. The operating system
 // releases the lock however the process ends.
-func lockDirectory(path, holder string) (*os.File, error) {
-	f, held, err := takeLock(path, holder)
+func LockDirectory(path, holder string) (*os.File, error) {
+	f, held, err := TakeLock(path, holder)
 	if errors.Is(err, ErrLocked) && held == heldByReader {
 		return nil, fmt.Errorf("%s: %w: a command is reading it%s; wait for that command to finish", path, err, held)
 	}
@@ -28,18 +28,18 @@ func lockDirectory(path, holder string) (*os.File, error) {
 // heldByReader describes the holder of a shared lock.
 const heldByReader = " (`troupe log verify` or `troupe log dump`)"
 
-// takeLock is lockDirectory without the advice in ErrLocked. held describes the current holder.
-func takeLock(path, holder string) (lock *os.File, held string, err error) {
+// TakeLock is LockDirectory without the advice in ErrLocked. held describes the current holder.
+func TakeLock(path, holder string) (lock *os.File, held string, err error) {
 	name := filepath.Join(path, format.LockName)
 	f, err := os.OpenFile(name, os.O_CREATE|os.O_RDWR, 0o640)
 	if err != nil {
 		return nil, "", err
 	}
-	if err := keepOwner(name); err != nil {
+	if err := KeepOwner(name); err != nil {
 		return nil, "", errors.Join(err, f.Close())
 	}
 	if err := unix.Flock(int(f.Fd()), unix.LOCK_EX|unix.LOCK_NB); err != nil {
-		defer unlock(f)
+		defer Unlock(f)
 		if errors.Is(err, unix.EWOULDBLOCK) {
 			if unix.Flock(int(f.Fd()), unix.LOCK_SH|unix.LOCK_NB) == nil { // readers leave no note
 				return nil, heldByReader, ErrLocked
@@ -55,9 +55,9 @@ func takeLock(path, holder string) (lock *os.File, held string, err error) {
 	return f, "", nil
 }
 
-// takeSharedLock excludes brokers and repairs without writing anything. It returns a nil lock if
+// TakeSharedLock excludes brokers and repairs without writing anything. It returns a nil lock if
 // there is no lock file: a process that had the directory open would have created one.
-func takeSharedLock(path string) (lock *os.File, held string, err error) {
+func TakeSharedLock(path string) (lock *os.File, held string, err error) {
 	f, err := os.Open(filepath.Join(path, format.LockName))
 	if errors.Is(err, os.ErrNotExist) {
 		return nil, "", nil
@@ -85,9 +85,12 @@ func heldBy(lock *os.File) string {
 	return fmt.Sprintf(" (%s)", note[:n])
 }
 
-// unlock releases a lock and closes its file. Closing alone is not enough: a child process that another
+// Unlock releases a lock and closes its file. Closing alone is not enough: a child process that another
 // goroutine is starting shares the lock until it executes its program.
-func unlock(lock *os.File) error {
+func Unlock(lock *os.File) error {
 	_ = unix.Flock(int(lock.Fd()), unix.LOCK_UN) // if this fails, closing still releases it soon
 	return lock.Close()
 }
+
+// ErrLocked: another process, or another part of this one, has the data directory open.
+var ErrLocked = errors.New("wal: data directory is in use")

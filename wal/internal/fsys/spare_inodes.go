@@ -1,4 +1,4 @@
-package wal
+package fsys
 
 import (
 	"errors"
@@ -12,32 +12,32 @@ import (
 const (
 	spareInodesName = "spare-inodes"
 	spareInodes     = 16
-	probeName       = "probe" + newSuffix
+	probeName       = "probe" + NewSuffix
 )
 
-func (s *spare) inodePath(i int) string {
+func (s *Spare) inodePath(i int) string {
 	return filepath.Join(filepath.Dir(s.path), spareInodesName, strconv.Itoa(i))
 }
 
-// restoreInodes creates the missing files unless space is scarce. After an error, the next call retries.
-func (s *spare) restoreInodes() {
+// RestoreInodes creates the missing files unless space is scarce. After an error, the next call retries.
+func (s *Spare) RestoreInodes() {
 	s.mu.Lock()
 	defer s.mu.Unlock()
 	if s.hasInodes || s.scarce.Load() {
 		return
 	}
-	err := makeDirectory(filepath.Dir(s.inodePath(0)))
+	err := MakeDirectory(filepath.Dir(s.inodePath(0)))
 	for i := 0; i < spareInodes && err == nil; i++ {
-		if err = beginSegment(s.inodePath(i)); errors.Is(err, os.ErrExist) {
+		if err = BeginSegment(s.inodePath(i)); errors.Is(err, os.ErrExist) {
 			err = nil
 		}
 	}
-	s.note(err)
+	s.Note(err)
 	s.hasInodes = err == nil
 }
 
 // releaseInode frees one inode, unless only keep are left.
-func (s *spare) releaseInode(keep int) bool {
+func (s *Spare) releaseInode(keep int) bool {
 	s.mu.Lock()
 	defer s.mu.Unlock()
 	s.hasInodes = false
@@ -49,8 +49,8 @@ func (s *spare) releaseInode(keep int) bool {
 	return false
 }
 
-// note reports whether err means a full disk. If so, the next measurement looks for a quota.
-func (s *spare) note(err error) bool {
+// Note reports whether err means a full disk. If so, the next measurement looks for a quota.
+func (s *Spare) Note(err error) bool {
 	full := isDiskFull(err)
 	if full && s != nil {
 		s.refused.Store(true)
@@ -59,7 +59,7 @@ func (s *spare) note(err error) bool {
 }
 
 // probe takes inodes and bytes from the file system, and gives them back.
-func (s *spare) probe(files int, bytes int64) error {
+func (s *Spare) probe(files int, bytes int64) error {
 	s.mu.Lock()
 	defer s.mu.Unlock()
 	path := filepath.Join(filepath.Dir(s.path), probeName)
@@ -79,21 +79,21 @@ func (s *spare) probe(files int, bytes int64) error {
 	return nil
 }
 
-// makeRoom releases the spare until a new file of the given size fits, and reports whether it released
+// MakeRoom releases the spare until a new file of the given size fits, and reports whether it released
 // anything. It leaves minSize bytes, and the same share of the inodes.
-func (s *spare) makeRoom(bytes, minSize int64) (released bool) {
+func (s *Spare) MakeRoom(bytes, minSize int64) (released bool) {
 	if s == nil {
 		return false
 	}
 	bytes += s.rewrites / 8 // Btrfs charges a rename hundreds of KiB in advance
-	for step := bytes + tailBytes; ; released = true {
+	for step := bytes + TailBytes; ; released = true {
 		err := s.probe(1, bytes)
-		noFile := isDiskFullWrite(err) // the open failed, which may also be for lack of bytes
+		noFile := IsDiskFullWrite(err) // the open failed, which may also be for lack of bytes
 		switch {
-		case !s.note(err):
+		case !s.Note(err):
 			return released
-		case noFile && s.releaseInode(int(spareInodes*minSize/spareBytes)):
-		case s.release(step, minSize):
+		case noFile && s.releaseInode(int(spareInodes*minSize/SpareBytes)):
+		case s.Release(step, minSize):
 			step *= 2
 		case noFile && minSize == 0 && os.Remove(s.path) == nil:
 		default:
@@ -102,33 +102,33 @@ func (s *spare) makeRoom(bytes, minSize int64) (released bool) {
 	}
 }
 
-// retry runs a write without which the broker cannot start or delete a replica. On a full disk it
+// Retry runs a write without which the broker cannot start or delete a replica. On a full disk it
 // repeats the write with space from the spare.
-func (s *spare) retry(bytes int, write func() error) error {
+func (s *Spare) Retry(bytes int, write func() error) error {
 	err := write()
-	if s == nil || !s.note(err) {
+	if s == nil || !s.Note(err) {
 		return err
 	}
-	minSize := int64(spareBytes / 2)
+	minSize := int64(SpareBytes / 2)
 	if s.starting {
 		minSize = 0 // a broker that does not run frees nothing
 	}
-	repeatable := errors.Is(err, errNotReplaced) || isDiskFullWrite(err) || isDiskFullRename(err)
-	if repeatable && s.makeRoom(int64(bytes)+tailBytes, minSize) {
+	repeatable := errors.Is(err, ErrNotReplaced) || IsDiskFullWrite(err) || isDiskFullRename(err)
+	if repeatable && s.MakeRoom(int64(bytes)+TailBytes, minSize) {
 		return write()
 	}
 	return err
 }
 
-// spareOf returns the spare of the open directory that sys belongs to, or nil.
-func spareOf(sys system) *spare {
-	if s, ok := sys.(*grouped); ok {
+// SpareOf returns the spare of the open directory that sys belongs to, or nil.
+func SpareOf(sys System) *Spare {
+	if s, ok := sys.(*Grouped); ok {
 		return s.spare
 	}
 	return nil
 }
 
-// replaceUsingSpare is replaceFile with spare.retry.
-func replaceUsingSpare(sys system, path string, b []byte) error {
-	return spareOf(sys).retry(len(b), func() error { return replaceFile(sys, path, b) })
+// ReplaceUsingSpare is ReplaceFile with spare.retry.
+func ReplaceUsingSpare(sys System, path string, b []byte) error {
+	return SpareOf(sys).Retry(len(b), func() error { return ReplaceFile(sys, path, b) })
 }

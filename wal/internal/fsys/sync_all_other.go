@@ -1,6 +1,6 @@
 //go:build !linux
 
-package wal
+package fsys
 
 import (
 	"errors"

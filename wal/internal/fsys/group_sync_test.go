@@ -1,4 +1,4 @@
-package wal
+package fsys
 
 import (
 	"errors"
@@ -6,10 +6,9 @@ import (
 	"sync"
 	"testing"
 	"testing/synctest"
-
-	"troupe/partitions"
-	"troupe/partitions/id"
 )
+
+var errDisk = errors.New("the disk says no")
 
 // groupBench is a groupSync whose fsync and syncfs calls block until the test ends them.
 type groupBench struct {
@@ -165,36 +164,5 @@ func TestFileElsewhereIsNotGrouped(t *testing.T) {
 	must(t, g.sync(1, func() bool { return false }, func() error { fsyncs++; return nil }))
 	if fsyncs != 1 {
 		t.Errorf("%d fsyncs of a file on another disk", fsyncs)
-	}
-}
-
-// Logs that are written concurrently are intact after a restart, however their files were made
-// durable.
-func TestManyLogsSyncTogether(t *testing.T) {
-	b := newBench(t, Options{SyncAllFrom: 4})
-	const logs, commits = 40, 10
-	var group sync.WaitGroup
-	for r := id.Replica(1000); r < 1000+logs; r++ {
-		group.Go(func() {
-			p := id.Partition{Topic: id.TopicID(r)}
-			must(t, b.directory.Create(p, r, new(initialCheckpoint()), partitions.HardState{Term: 1, Commit: 1}))
-			l, err := b.directory.Open(p, r)
-			must(t, err)
-			s := newStory()
-			for range commits {
-				s.commit(t, l.(*Log), s.batch(100))
-			}
-		})
-	}
-	group.Wait()
-	b.kill()
-	b.start()
-	for r := id.Replica(1000); r < 1000+logs; r++ {
-		l, err := b.directory.Open(id.Partition{Topic: id.TopicID(r)}, r)
-		must(t, err)
-		if found := l.Recovered(); found.Damage != nil || found.Last != bornAt+commits {
-			t.Errorf("replica %d ends at %d, damage %v", r, found.Last, found.Damage)
-		}
-		must(t, l.Close())
 	}
 }

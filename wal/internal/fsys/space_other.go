@@ -1,6 +1,6 @@
 //go:build !linux
 
-package wal
+package fsys
 
 import (
 	"errors"
@@ -16,5 +16,5 @@ func blockBytes(s *unix.Statfs_t) int64 { return int64(s.Bsize) }
 // allocate is supported only on Linux.
 func allocate(*os.File, int64, int64, bool) error { return errors.ErrUnsupported }
 
-// directIO is the flag that opens a file without the page cache. It is used only on Linux.
-const directIO = 0
+// DirectIO is the flag that opens a file without the page cache. It is used only on Linux.
+const DirectIO = 0

@@ -1,4 +1,4 @@
-package wal
+package fsys
 
 import (
 	"os"
@@ -26,5 +26,5 @@ func allocate(f *os.File, at, bytes int64, grow bool) error {
 	return unix.Fallocate(int(f.Fd()), mode, at, bytes)
 }
 
-// directIO is the flag that opens a file without the page cache.
-const directIO = unix.O_DIRECT
+// DirectIO is the flag that opens a file without the page cache.
+const DirectIO = unix.O_DIRECT

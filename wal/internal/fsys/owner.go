@@ -1,8 +1,9 @@
-package wal
+package fsys
 
 import (
 	"errors"
 	"fmt"
+	"io/fs"
 	"os"
 	"os/user"
 	"path/filepath"
@@ -17,19 +18,19 @@ import (
 	"troupe/wal/internal/format"
 )
 
-// keepOwner gives a newly created file or directory the mode of the one that it will replace. If
+// KeepOwner gives a newly created file or directory the mode of the one that it will replace. If
 // the process is root, it also gives it that file's owner, or else the parent directory's.
 // Otherwise a repair run as root would leave files that the broker's user cannot open.
 //
 // Some file systems have no owners, and root is not always allowed to chown. That is not an error:
-// checkAccess reports it to the affected user.
-func keepOwner(path string) error {
+// CheckAccess reports it to the affected user.
+func KeepOwner(path string) error {
 	created, err := os.Lstat(path)
 	if err != nil {
 		return err
 	}
 	owner := created
-	if old, err := os.Lstat(strings.TrimSuffix(path, newSuffix)); err == nil {
+	if old, err := os.Lstat(strings.TrimSuffix(path, NewSuffix)); err == nil {
 		owner = old
 		if old.Mode() != created.Mode() {
 			if err := os.Chmod(path, old.Mode().Perm()); err != nil {
@@ -61,10 +62,10 @@ func ownerOf(info os.FileInfo) (uid, gid int) {
 	return int(s.Uid), int(s.Gid)
 }
 
-// checkAccess returns ErrOwner for the first file of a data directory that this process cannot
+// CheckAccess returns ErrOwner for the first file of a data directory that this process cannot
 // access, since its log could never be opened. It ignores foreign files, and those that a repair
 // has set aside. Of a log's numbered files, it checks only the newest of each kind.
-func checkAccess(data string) error {
+func CheckAccess(data string) error {
 	for _, name := range []string{"", format.LockName, format.IdentityName, format.RegisterName, format.ReplicasName} {
 		if err := mayUse(data, name, true); err != nil {
 			return err
@@ -82,7 +83,7 @@ func checkAccess(data string) error {
 		if err := mayUse(data, replica, true); err != nil {
 			return err
 		}
-		names, err := namesIn(filepath.Join(data, replica))
+		names, err := NamesIn(filepath.Join(data, replica))
 		if err != nil {
 			continue
 		}
@@ -91,7 +92,7 @@ func checkAccess(data string) error {
 			written = append(written, format.SegmentName(firsts[len(firsts)-1]))
 		}
 		for i, name := range names {
-			if i+checkedFiles < len(names) && fileKind(name) == fileKind(names[i+checkedFiles]) {
+			if i+CheckedFiles < len(names) && fileKind(name) == fileKind(names[i+CheckedFiles]) {
 				continue
 			}
 			if err := mayUse(data, filepath.Join(replica, name), slices.Contains(written, name)); err != nil {
@@ -141,3 +142,39 @@ func userName(uid int) string {
 	}
 	return strconv.Itoa(uid)
 }
+
+// The modes of a log's files.
+const (
+	LogMode     fs.FileMode = 0o640
+	privateMode fs.FileMode = 0o600
+)
+
+// ModeIn returns the mode for new files in a replica's directory, which may still have its
+// temporary name.
+func ModeIn(directory string) fs.FileMode {
+	if p, _, ok := format.ParseReplicaName(strings.TrimSuffix(filepath.Base(directory), NewSuffix)); ok && p.Topic == format.CatalogTopic {
+		return privateMode
+	}
+	return LogMode
+}
+
+// Restrict makes the files in a directory accessible only to their owner. Older versions made them
+// group-readable. It ignores errors, because some file systems have no modes.
+func Restrict(directory string) {
+	entries, err := os.ReadDir(directory)
+	if err != nil {
+		return // opening the log will report it
+	}
+	for _, e := range entries {
+		if info, err := e.Info(); err == nil && info.Mode().IsRegular() && info.Mode().Perm()&^privateMode != 0 {
+			_ = os.Chmod(filepath.Join(directory, e.Name()), privateMode)
+		}
+	}
+}
+
+// ErrOwner: this process cannot access a file in the data directory, usually because another
+// user owns it.
+var ErrOwner = errors.New("wal: this user cannot access files in the data directory")
+
+// CheckedFiles is the number of files of one kind, the newest, whose inodes a start reads.
+const CheckedFiles = 8

@@ -1,4 +1,4 @@
-package wal
+package fsys
 
 import (
 	"bytes"
@@ -29,7 +29,7 @@ func TestTailWritesTheSameFiles(t *testing.T) {
 			for range 4 {
 				var b tidwall.Batch
 				for range 1 + r.IntN(4) {
-					entry := nextEntryBuffer(&b, maxEntry)[:1+r.IntN(maxEntry)]
+					entry := NextEntryBuffer(&b, maxEntry)[:1+r.IntN(maxEntry)]
 					for i := range entry {
 						entry[i] = byte(r.Uint32())
 					}
@@ -58,31 +58,6 @@ func fileContents(t *testing.T, directory string) map[string][]byte {
 		must(t, err)
 	}
 	return files
-}
-
-func TestOpenLogsHoldNoEntriesInMemory(t *testing.T) {
-	const logs, entryBytes = 8, 600 << 10
-	heap := func() int64 {
-		runtime.GC()
-		runtime.GC() // empties the pools
-		var m runtime.MemStats
-		runtime.ReadMemStats(&m)
-		return int64(m.HeapAlloc)
-	}
-	before := heap()
-	for range logs {
-		tail, err := openTidwall(t.TempDir(), 1<<20)
-		must(t, err)
-		defer tail.Close()
-		var b tidwall.Batch
-		for index := range uint64(3) { // one full segment, and one entry in the next
-			b.Write(index+1, make([]byte, entryBytes))
-		}
-		must(t, tail.WriteBatch(&b))
-	}
-	if held := heap() - before; held > entryBytes {
-		t.Errorf("%d open logs hold %d bytes", logs, held)
-	}
 }
 
 func TestSameLayout(t *testing.T) {
@@ -118,5 +93,47 @@ func TestTailSyncsAtCloseOnlyIfNeeded(t *testing.T) {
 		if got := tail.Close().(*os.PathError).Op; (got == "sync") != want {
 			t.Errorf("after %q, Close begins with %s", steps, got)
 		}
+	}
+}
+
+func TestOpenLogsHoldNoEntriesInMemory(t *testing.T) {
+	const logs, entryBytes = 8, 600 << 10
+	heap := func() int64 {
+		runtime.GC()
+		runtime.GC() // empties the pools
+		var m runtime.MemStats
+		runtime.ReadMemStats(&m)
+		return int64(m.HeapAlloc)
+	}
+	before := heap()
+	for range logs {
+		tail, err := openTidwall(t.TempDir(), 1<<20)
+		must(t, err)
+		defer tail.Close()
+		var b tidwall.Batch
+		for index := range uint64(3) { // one full segment, and one entry in the next
+			b.Write(index+1, make([]byte, entryBytes))
+		}
+		must(t, tail.WriteBatch(&b))
+	}
+	if held := heap() - before; held > entryBytes {
+		t.Errorf("%d open logs hold %d bytes", logs, held)
+	}
+}
+
+// fastDirectory is a temporary directory in memory where the system has one: tidwall fsyncs whenever it closes a file.
+func fastDirectory(t testing.TB) string {
+	path, err := os.MkdirTemp("/dev/shm", "troupe-wal-")
+	if err != nil {
+		return t.TempDir()
+	}
+	t.Cleanup(func() { os.RemoveAll(path) })
+	return path
+}
+
+func must(t testing.TB, err error) {
+	t.Helper()
+	if err != nil {
+		t.Fatal(err)
 	}
 }

@@ -1,6 +1,6 @@
 //lint:file-ignore U1000 The mirrored types need fields that only the library uses.
 
-package wal
+package fsys
 
 import (
 	"encoding/binary"
@@ -39,7 +39,7 @@ type (
 		epos  []tidwallPosition
 	}
 	tidwallPosition struct{ pos, end int }
-	tidwallBatch    struct {
+	Frames          struct {
 		entries []tidwallEntry
 		datas   []byte
 	}
@@ -75,7 +75,7 @@ var segmentsOffset = sync.OnceValues(func() (uintptr, error) {
 	if !ok || !hasField[string](pathField, "path") || !hasField[uint64](lastIndexField, "lastIndex") ||
 		!hasField[*os.File](fileField, "sfile") ||
 		!sameLayout(field.Type, reflect.TypeFor[[]*tidwallSegment]()) ||
-		!sameLayout(reflect.TypeFor[tidwall.Batch](), reflect.TypeFor[tidwallBatch]()) {
+		!sameLayout(reflect.TypeFor[tidwall.Batch](), reflect.TypeFor[Frames]()) {
 		return 0, errors.New("unsupported version of github.com/tidwall/wal: build with v1.2.1")
 	}
 	return field.Offset, nil
@@ -102,7 +102,7 @@ func sameLayout(a, b reflect.Type) bool {
 }
 
 // batchFields returns the private fields of a batch. They are valid if segmentsOffset succeeds.
-func batchFields(b *tidwall.Batch) *tidwallBatch { return (*tidwallBatch)(unsafe.Pointer(b)) }
+func batchFields(b *tidwall.Batch) *Frames { return (*Frames)(unsafe.Pointer(b)) }
 
 // tidwallTail is a tidwall log that holds no entries in memory between writes.
 type tidwallTail struct {
@@ -131,7 +131,7 @@ func (t *tidwallTail) Close() error {
 
 // openTidwall opens the segments in a directory for appending.
 func openTidwall(directory string, segmentBytes int) (*tidwallTail, error) {
-	return openTidwallWithMode(directory, segmentBytes, modeIn(directory))
+	return openTidwallWithMode(directory, segmentBytes, ModeIn(directory))
 }
 
 func openTidwallWithMode(directory string, segmentBytes int, mode os.FileMode) (*tidwallTail, error) {
@@ -160,7 +160,7 @@ func openLastSegment(directory string, segmentBytes int, last id.Index) (*tidwal
 	if err != nil {
 		return nil, err
 	}
-	temporary, name := filepath.Join(directory, "tail"+newSuffix), format.SegmentName(last)
+	temporary, name := filepath.Join(directory, "tail"+NewSuffix), format.SegmentName(last)
 	defer os.RemoveAll(temporary) // what stays is removed by the next opening
 	if err := os.Mkdir(temporary, 0o750); err != nil {
 		return nil, err
@@ -168,7 +168,7 @@ func openLastSegment(directory string, segmentBytes int, last id.Index) (*tidwal
 	if err := os.Symlink(filepath.Join("..", name), filepath.Join(temporary, name)); err != nil {
 		return nil, err
 	}
-	t, err := openTidwallWithMode(temporary, segmentBytes, modeIn(directory))
+	t, err := openTidwallWithMode(temporary, segmentBytes, ModeIn(directory))
 	if err != nil {
 		return nil, err
 	}
@@ -216,11 +216,11 @@ func (t *tidwallTail) WriteBatch(b *tidwall.Batch) error {
 			size := rest.entries[entries].size
 			entries, data, encoded = entries+1, data+size, encoded+int(format.EntryBytes(size))
 		}
-		*batchFields(&l.part) = tidwallBatch{rest.entries[:entries], rest.datas[:data]}
+		*batchFields(&l.part) = Frames{rest.entries[:entries], rest.datas[:data]}
 		if err := t.write(l, entries, encoded); err != nil {
 			return err
 		}
-		rest = tidwallBatch{rest.entries[entries:], rest.datas[data:]}
+		rest = Frames{rest.entries[entries:], rest.datas[data:]}
 	}
 	return nil
 }
@@ -233,7 +233,7 @@ const (
 
 // writeLarge appends the large entries at the start of b without copying them, and returns the
 // others. It leaves an entry that reaches the end of the segment to the library, which then rolls.
-func (t *tidwallTail) writeLarge(l *loan, b tidwallBatch) (rest tidwallBatch, err error) {
+func (t *tidwallTail) writeLarge(l *loan, b Frames) (rest Frames, err error) {
 	last := fieldOf[uint64](t.Log, lastIndexField)
 	n, size := 0, t.size
 	for ; n < min(len(b.entries), maxVectorEntries); n++ {
@@ -270,9 +270,9 @@ func (t *tidwallTail) write(l *loan, entries, encoded int) error {
 	return t.Log.WriteBatch(&l.part)
 }
 
-// nextEntryBuffer returns an empty slice with a capacity of at least n bytes, at the position where b
+// NextEntryBuffer returns an empty slice with a capacity of at least n bytes, at the position where b
 // stores its next entry. Batch.Write does not copy an entry that was encoded there.
-func nextEntryBuffer(b *tidwall.Batch, n int) []byte {
+func NextEntryBuffer(b *tidwall.Batch, n int) []byte {
 	if _, err := segmentsOffset(); err != nil {
 		return nil
 	}

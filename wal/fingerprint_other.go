@@ -1,5 +1,0 @@
-//go:build !linux
-
-package wal
-
-func inodeFingerprint(string) string { return "" }
