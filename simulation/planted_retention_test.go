@@ -44,12 +44,12 @@ var plantedInRetention = []bug{
 	},
 	{
 		name:    "erasure skips the journal",
-		changes: []change{{"wal/journal_flush.go", "j.startErasing()", ""}},
+		changes: []change{{"wal/internal/journal/release.go", "j.startErasing()", ""}},
 		found:   []string{"not-erased"}, nodes: "1", disk: "real",
 	},
 	{
 		name:    "erasure does not wait for the journal's release",
-		changes: []change{{"wal/journal_erase.go", "x.generation < needed &&", ""}},
+		changes: []change{{"wal/internal/journal/erase.go", "x.generation < needed &&", ""}},
 		found:   []string{"ack-before-durable", "entry-forgotten", "false-damage"}, nodes: "1", disk: "real",
 	},
 	{

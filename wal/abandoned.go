@@ -83,7 +83,7 @@ func (d *Directory) keepLog(p id.Partition, r id.Replica, infix string, now id.T
 	stamp := time.UnixMilli(int64(now)).UTC().Format(holderTime)
 	holder := filepath.Join(d.path, format.AsideName, format.ReplicaName(p, r)+infix+stamp)
 	path := filepath.Join(holder, format.ReplicaName(p, r))
-	err := d.journal.beforeOpen(r)
+	err := d.journal.BeforeOpen(r)
 	if err == nil {
 		err = d.createHolder(holder)
 	}

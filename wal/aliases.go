@@ -5,6 +5,7 @@ import (
 	"troupe/partitions/id"
 	"troupe/wal/internal/format"
 	"troupe/wal/internal/fsys"
+	"troupe/wal/internal/journal"
 )
 
 // These released names are defined in internal packages. To read the fields and methods of a type,
@@ -226,3 +227,6 @@ const (
 	StepCloseTail     = fsys.StepCloseTail     // makes the last segment durable; do must be called, or its descriptor stays open
 	StepWriteback     = fsys.StepWriteback     // of a file's dirty pages from At; makes nothing durable, and its error counts as a failed fsync
 )
+
+// JournalStats describes the work of the commit journal since the directory was opened.
+type JournalStats = journal.Stats

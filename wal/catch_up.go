@@ -26,7 +26,7 @@ func (l *Log) noteCatchUp(writes []partitions.Write) {
 			}
 		}
 	}
-	l.catchingUp = l.journal != nil && committed > l.journal.recordBytes
+	l.catchingUp = l.journal != nil && committed > l.journal.RecordBytes()
 }
 
 // isPaced reports whether the current append yields to the commits of other logs.

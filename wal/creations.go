@@ -149,6 +149,15 @@ func (b *creations) syncFiles(batch []*newReplica) {
 	}
 }
 
+// syncAllFor offers syncAll to the replay of the journal, if that is faster than fsyncs in these directories.
+func (b *creations) syncAllFor(directories []string) func() error {
+	if b.file == nil || b.failed || len(directories) < b.sys.SyncAllFrom() ||
+		slices.ContainsFunc(directories, func(path string) bool { return !b.sys.CoversPath(path) }) {
+		return nil
+	}
+	return b.syncAll
+}
+
 func (b *creations) syncAll() error {
 	err := b.sys.SyncAll(b.file)
 	b.mu.Lock()

@@ -55,7 +55,7 @@ func (l *Log) TryCommit(writes []partitions.Write, done func(error)) bool {
 // mayDefer reports whether length more bytes can be appended later without opening a file or
 // starting a segment.
 func (l *Log) mayDefer(length int) bool {
-	return length > 0 && l.tail != nil && l.phase == format.PhaseBegun && !l.needsDirSync && l.journal.hasAmpleSpace() &&
+	return length > 0 && l.tail != nil && l.phase == format.PhaseBegun && !l.needsDirSync && l.journal.HasAmpleSpace() &&
 		l.segments[len(l.segments)-1].size+int64(length) < int64(l.segmentBytes)
 }
 
@@ -70,8 +70,12 @@ func (l *Log) reserveDeferred(n int) bool {
 	}
 	// A log that is still busy probably needs as much as last time.
 	capacity := fsys.DeferredCapacity(max(n, l.lastDeferred))
-	if n > fsys.MaxDeferredBytes || !l.journal.chargeDeferred(l, capacity-had) {
+	if n > fsys.MaxDeferredBytes || !l.journal.ChargeDeferred(capacity-had) {
 		return false
+	}
+	if !l.listedBehind {
+		l.listedBehind = true
+		l.journal.ListDeferred(member{l})
 	}
 	l.replaceDeferred(fsys.NewDeferred(capacity, l.segments[len(l.segments)-1].size, old))
 	return true
@@ -106,20 +110,20 @@ func (l *Log) writeDeferred() error {
 // dropDeferred frees the deferred frames, whether or not they were written.
 func (l *Log) dropDeferred() {
 	if l.deferred != nil {
-		l.journal.deferredBytes.Add(-int64(l.deferred.Capacity()))
+		l.journal.RefundDeferred(l.deferred.Capacity())
 		l.replaceDeferred(nil)
 	}
 }
 
-// writeBehind is writeDeferred for the journal's background job.
-func (l *Log) writeBehind() error {
+// WriteBehind is writeDeferred for the journal's background job.
+func (l member) WriteBehind() error {
 	l.writing.Lock()
 	defer l.unlock()
 	l.listedBehind = false
 	if l.deferred == nil || l.writable() != nil {
 		return nil
 	}
-	l.awake.enter(l) // does not wait: the log has open files
+	l.awake.enter(l.Log) // does not wait: the log has open files
 	defer l.startWriteback()
 	return l.writeDeferred()
 }

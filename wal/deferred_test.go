@@ -83,7 +83,7 @@ func TestDeferredFramesAreReadAndReplayed(t *testing.T) {
 
 	r.cache.before = nil
 	r.tick()
-	if n, held := r.unwritten(0), r.directory.journal.deferredBytes.Load(); n != 0 || held != 0 {
+	if n, held := r.unwritten(0), r.directory.journal.RefundDeferred(0); n != 0 || held != 0 {
 		t.Errorf("after a tick, %d bytes are unwritten and %d are held", n, held)
 	}
 	r.stories[0].check(t, r.logs[0])
@@ -122,7 +122,7 @@ func TestLimitsOfDeferring(t *testing.T) {
 		t.Error("a log without open files deferred a commit")
 	}
 	taken := 0
-	r.directory.journal.flusher.busy = true // a flush would write the frames
+	r.withheld = "maintain" // a flush would write the frames
 	for i := range r.logs {
 		r.commit(i, 100)
 	}
@@ -134,13 +134,13 @@ func TestLimitsOfDeferring(t *testing.T) {
 	if taken != 8 {
 		t.Errorf("%d logs deferred 16 KiB each within a limit of 128 KiB", taken)
 	}
-	r.directory.journal.flusher.busy = false
+	r.withheld, r.jobs = "", append(r.jobs, r.held...)
 	for r.tick(); r.tryCommit(0, 9000); r.tick() {
 	}
 	if l := r.logs[0]; len(l.segments) != 1 || l.segments[0].size < 90_000 {
 		t.Errorf("deferring ended with %d segments, and %d bytes in the first", len(l.segments), l.segments[0].size)
 	}
-	free = 6 * r.directory.journal.fileBytes // enough to keep the journal
+	free = 6 * options.JournalBytes / 2 // enough to keep the journal
 	_, err := r.directory.Space()
 	must(t, err)
 	if r.tryCommit(1, 100) {

@@ -16,6 +16,7 @@ import (
 	"troupe/wal/internal/device"
 	"troupe/wal/internal/format"
 	"troupe/wal/internal/fsys"
+	"troupe/wal/internal/journal"
 )
 
 // Options configure a Directory. Zero fields take their defaults.
@@ -117,14 +118,12 @@ type Directory struct {
 	awake        *awakeLogs
 	creations    *creations
 	level        featureLevel
-	journal      *journal
+	journal      *journal.Journal
 	pacer        *device.Pacer
 	device       device.Monitor
-	staggered    bool // logs have different segment sizes
-	namesDurable bool // all names that an earlier process created are durable
-	// journalDamage and replayErrors are set while the directory is opened: see JournalDamage and ReplayErrors.
-	journalDamage error
-	replayErrors  []error
+	staggered    bool              // logs have different segment sizes
+	namesDurable bool              // all names that an earlier process created are durable
+	replayed     journal.Recovered // set while the directory is opened
 
 	indexCache indexCache
 	abandoned  abandonedLogs
@@ -193,7 +192,7 @@ func OpenDirectory(path string, options Options) (*Directory, error) {
 	}
 	d.options.system = sys
 	space, err := d.measure()
-	d.journal = newJournal(d, options.system, space.Total)
+	d.journal = journal.New(d.journalConfig(options.system, space.Total))
 	if options.system == (fsys.Disk{}) {
 		number, _ := fsys.DeviceOf(d.lock) // device 0 has no counters
 		d.device.Path = device.StatPath(number)

@@ -50,6 +50,6 @@ func (d *Directory) Close() error {
 	d.background.stop() // without mu, which those calls take
 	d.mu.Lock()
 	defer d.mu.Unlock()
-	d.journal.close()
+	d.journal.Close()
 	return errors.Join(d.register.file.Close(), d.creations.close(), fsys.Unlock(d.lock))
 }

@@ -12,6 +12,8 @@ import (
 
 	"troupe/partitions"
 	"troupe/partitions/id"
+	"troupe/wal/internal/format"
+	"troupe/wal/internal/journal"
 )
 
 // BenchmarkCommit compares the ways to make commits durable. In each iteration every log commits
@@ -112,7 +114,8 @@ func BenchmarkReplay(b *testing.B) {
 		b.StopTimer()
 		d.SetFeatureLevel(JournalLevel)
 		d.UseJournal(jobs.Go, func(err error) { b.Error(err) })
-		d.journal.maintain()
+		d.journal.Submit(journal.Commit{}, &format.JournalRecord{}, 0, nil) // is refused, and creates the journal
+		jobs.Wait()
 		each(func(p id.Partition, r id.Replica) error {
 			l, err := d.Open(p, r)
 			if err != nil {

@@ -10,6 +10,7 @@ import (
 	"troupe/partitions"
 	"troupe/partitions/id"
 	"troupe/wal/internal/fsys"
+	"troupe/wal/internal/journal"
 )
 
 // logModel is the content of a log.
@@ -88,7 +89,7 @@ func (w *journalWorkload) step() {
 		w.now += defaultJournalAge
 		w.directory.TickJournal(w.now)
 	case n < 6:
-		w.directory.journal.erase(allGenerations)
+		w.directory.journal.Erase(journal.AllGenerations)
 		w.now += defaultJournalAge / eraseDelayShare
 		w.directory.TickJournal(w.now)
 	case m.pending:
@@ -176,7 +177,11 @@ func TestJournalSurvivesCrashesAndErrors(t *testing.T) {
 	for seed := range uint64(8) {
 		t.Run(fmt.Sprint("seed ", seed), func(t *testing.T) {
 			const logs = 3
-			r := newJournalRig(t, logs, Options{SegmentBytes: 16 << 10, JournalRecordBytes: 2000, SyncAllFrom: 2 * int(seed%2)})
+			r := newJournalRig(t, logs, Options{
+				SegmentBytes: 16 << 10, JournalRecordBytes: 2000, SyncAllFrom: 2 * int(seed%2),
+				Saturated: func() bool { return seed >= 4 },
+			})
+			r.directory.TickJournal(0)
 			w := &journalWorkload{journalRig: r, random: rand.New(rand.NewPCG(seed, 0)), models: make([]modelledLog, logs)}
 			for i, s := range r.stories {
 				m := logModel{base: bornAt, entries: s.entries, state: r.logs[i].state}
@@ -192,7 +197,6 @@ func TestJournalSurvivesCrashesAndErrors(t *testing.T) {
 				return nil
 			}
 			for range 300 {
-				r.directory.journal.saturation.on.Store(seed >= 4)
 				w.step()
 			}
 			if stats := r.directory.JournalStats(); stats.Commits == 0 || w.deferred == 0 {

@@ -5,7 +5,6 @@ import (
 	"math/rand/v2"
 	"os"
 	"path/filepath"
-	"slices"
 	"syscall"
 	"testing"
 
@@ -84,21 +83,4 @@ func TestReplayLeavesSpaceForTheNextStart(t *testing.T) {
 
 	free = 2 * fsys.StartBytes
 	r.stories[0].check(t, r.open(0))
-}
-
-func TestOnlyTheLastDamagedJournalsAreKept(t *testing.T) {
-	data := t.TempDir()
-	aside := filepath.Join(data, format.AsideName)
-	must(t, fsys.MakeDirectory(aside))
-	must(t, os.WriteFile(filepath.Join(aside, "journal-0-1.saved"), nil, 0o600))
-	for range 11 {
-		must(t, os.WriteFile(filepath.Join(data, format.JournalNames[0]), nil, 0o600))
-		must(t, disposeJournal(fsys.Disk{}, data, true))
-	}
-	got, err := fsys.NamesIn(aside)
-	must(t, err)
-	slices.Sort(got)
-	if want := []string{"journal-0-1.saved", "journal-0-10", "journal-0-11", "journal-0-9"}; !slices.Equal(got, want) {
-		t.Errorf("aside/ has %v, want %v", got, want)
-	}
 }

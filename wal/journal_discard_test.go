@@ -13,7 +13,7 @@ func TestReleaseWaitsForTheRemovalOfADiscardedLog(t *testing.T) {
 		must(t, r.logs[1].Discard())
 		r.runJobs()
 		p, replica := rigReplica(1)
-		if !r.directory.journal.isAbandoned(replica) || r.storedJournal() != before {
+		if !r.directory.journal.Membership(replica).Abandoned || r.storedJournal() != before {
 			t.Fatal("the discarded log's records were replayed or released")
 		}
 		if removed {

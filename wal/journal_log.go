@@ -6,7 +6,14 @@ import (
 	"troupe/partitions"
 	"troupe/partitions/id"
 	"troupe/wal/internal/format"
+	"troupe/wal/internal/journal"
 )
+
+// member is a log as the journal sees it. It keeps these methods out of Log's public API.
+type member struct{ *Log }
+
+func (l member) Replica() id.Replica { return l.owner }
+func (l member) Directory() string   { return l.directory }
 
 // journaled describes the newest record that a log has submitted to the journal.
 type journaled struct {
@@ -31,7 +38,7 @@ func (l *Log) commitOrSubmit(writes []partitions.Write, done func(error)) (submi
 	length, small := l.recordLength(writes)
 	if small && l.bypassesJournal(length) {
 		small = false
-		l.journal.saturation.bypassed.Add(int64(length))
+		l.journal.Bypassed(length)
 	}
 	if err := l.append(writes); err != nil {
 		return false, err
@@ -73,7 +80,7 @@ func (l *Log) recordLength(writes []partitions.Write) (length int, ok bool) {
 			next++
 		}
 	}
-	return length, length <= l.journal.recordBytes
+	return length, length <= l.journal.RecordBytes()
 }
 
 // record returns the journal record of a commit that adds no bytes to the log as it is now.
@@ -101,8 +108,8 @@ func (l *Log) submitAppended(writes []partitions.Write, length int, done func(er
 // submit passes a record to the journal, and reports whether it took it. appendBytes must append the
 // record's length bytes.
 func (l *Log) submit(r *format.JournalRecord, length int, done func(error), appendBytes func([]byte) []byte) bool {
-	c := journalCommit{log: l, segment: l.segments[len(l.segments)-1], done: done}
-	submitted := r.Sequence != 0 && l.journal.submit(c, r, length, appendBytes)
+	c := journal.Commit{Log: member{l}, Generation: &l.segments[len(l.segments)-1].generation, Done: done}
+	submitted := r.Sequence != 0 && l.journal.Submit(c, r, length, appendBytes)
 	if submitted {
 		l.journaled = journaled{sequence: r.Sequence, last: r.Last, state: r.HardState}
 	}
@@ -169,8 +176,8 @@ func (l *Log) withoutWaking(write func() error) error {
 	return errors.Join(write(), l.slots.Close())
 }
 
-// flushGeneration makes the log independent of the journal up to a generation.
-func (l *Log) flushGeneration(generation uint64) error {
+// FlushGeneration makes the log independent of the journal up to a generation.
+func (l member) FlushGeneration(generation uint64) error {
 	l.writing.Lock()
 	defer l.unlock()
 	if l.writable() != nil {
@@ -181,13 +188,13 @@ func (l *Log) flushGeneration(generation uint64) error {
 	}
 	// The durable index must survive, too: it tells damage from a torn write. A later record
 	// carries it, which saves a busy log the second fsync.
-	if l.journal.advance(l.owner, generation) {
+	if l.journal.Advance(l.owner, generation) {
 		return nil
 	}
 	if err := l.fenceJournal(); err != nil {
 		return err
 	}
-	l.journal.leave(l.owner)
+	l.journal.Leave(l.owner)
 	return nil
 }
 
@@ -195,8 +202,29 @@ func (l *Log) flushGeneration(generation uint64) error {
 func (l *Log) leaveJournal() {
 	switch {
 	case l.mayBeReplayed():
-		l.journal.abandon(l.owner, l.poison == nil)
+		l.journal.Abandon(l.owner, l.poison == nil)
 	case l.journaled.sequence != 0:
-		l.journal.leave(l.owner)
+		l.journal.Leave(l.owner)
 	}
+}
+
+// bypassesJournal reports whether a small commit of length bytes syncs the log's own files, to save bandwidth.
+// It also does if it alone has two thirds of the largest record: a small cloud volume transfers that much
+// in the time of one operation.
+func (l *Log) bypassesJournal(length int) bool {
+	if length == 0 || !l.journal.Saturated() {
+		return false
+	}
+	largest := l.journal.RecordBytes()
+	return 3*length >= 2*largest || l.dirtyBytes()+int64(length) >= int64(largest)
+}
+
+// eraseJournaled schedules the erasure of the journal's copies of the first n segments. Those of old
+// segments were overwritten long ago, so retention usually causes no work.
+func (l *Log) eraseJournaled(n int) {
+	through := l.openedIn
+	for _, s := range l.segments[:n] {
+		through = max(through, s.generation.Load())
+	}
+	l.journal.Erase(through)
 }

@@ -6,6 +6,8 @@ import (
 	"math/rand/v2"
 	"os"
 	"path/filepath"
+	"reflect"
+	"runtime"
 	"slices"
 	"strings"
 	"syscall"
@@ -16,6 +18,16 @@ import (
 	"troupe/partitions/id"
 	"troupe/wal/internal/format"
 	"troupe/wal/internal/fsys"
+	"troupe/wal/internal/journal"
+)
+
+// The journal's limits, as the tests expect them.
+const (
+	defaultJournalAge = 30 * time.Second
+	eraseDelayShare   = 3
+	maxStall          = 3 * time.Second
+	removalWait       = 5 * time.Second
+	minJournalBytes   = 64 << 10
 )
 
 // pageCache is a Steps that tracks which bytes of a data directory are durable. Names count as
@@ -122,8 +134,11 @@ type journalRig struct {
 	logs    []*Log
 	stories []*story
 	jobs    []func()
-	errors  []error
-	now     time.Duration
+	// Jobs that run the method with the name in withheld go to held instead of jobs.
+	withheld string
+	held     []func()
+	errors   []error
+	now      time.Duration
 }
 
 func rigReplica(i int) (id.Partition, id.Replica) {
@@ -146,10 +161,19 @@ func layOutRig(t testing.TB, options Options, files map[string][]byte) *journalR
 	return r
 }
 
-// newJournalRig returns a rig with n open logs and an active journal.
-func newJournalRig(t testing.TB, n int, options Options) *journalRig {
+// newJournalRig returns a rig with n open logs and an active journal. Each of tune changes the
+// journal's configuration, until the rig is started again.
+func newJournalRig(t testing.TB, n int, options Options, tune ...func(*journal.Config)) *journalRig {
 	r := layOutRig(t, options, nil)
 	r.start()
+	for _, change := range tune {
+		config := r.directory.journalConfig(fsys.WithSteps(r.cache), 0)
+		change(&config)
+		r.directory.journal = journal.New(config)
+		r.directory.UseJournal(r.schedule, func(err error) { r.errors = append(r.errors, err) })
+		_, err := r.directory.Space()
+		must(t, err)
+	}
 	for i := range n {
 		p, replica := rigReplica(i)
 		must(t, r.directory.Create(p, replica, newInitial(), partitions.HardState{Term: 1, Commit: 1}))
@@ -164,7 +188,15 @@ func newJournalRig(t testing.TB, n int, options Options) *journalRig {
 func (r *journalRig) start() {
 	r.bench.start()
 	r.directory.SetFeatureLevel(JournalLevel)
-	r.directory.UseJournal(func(job func()) { r.jobs = append(r.jobs, job) }, func(err error) { r.errors = append(r.errors, err) })
+	r.directory.UseJournal(r.schedule, func(err error) { r.errors = append(r.errors, err) })
+}
+
+func (r *journalRig) schedule(job func()) {
+	if name := runtime.FuncForPC(reflect.ValueOf(job).Pointer()).Name(); strings.HasSuffix(name, "."+r.withheld+"-fm") {
+		r.held = append(r.held, job)
+	} else {
+		r.jobs = append(r.jobs, job)
+	}
 }
 
 func (r *journalRig) open(i int) *Log {
@@ -247,7 +279,7 @@ func (r *journalRig) storedJournal() format.JournalState {
 }
 
 func (r *journalRig) contents() *format.JournalContents {
-	c, err := readJournal(r.path, r.storedJournal())
+	c, err := journal.Read(r.path, r.storedJournal())
 	must(r.t, err)
 	return c
 }

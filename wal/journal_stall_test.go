@@ -4,6 +4,7 @@ import (
 	"testing"
 	"time"
 
+	"troupe/wal/internal/device"
 	"troupe/wal/internal/format"
 	"troupe/wal/internal/fsys"
 )
@@ -15,7 +16,7 @@ func TestFullJournalOfACongestedDeviceStalls(t *testing.T) {
 		overflows int64
 	}{
 		{"until the release", func(r *journalRig, release []func()) { r.jobs = release }, 0},
-		{"for a limited time", func(r *journalRig, _ []func()) { r.directory.TickJournal(maxStall) }, 2},
+		{"for a limited time", func(r *journalRig, _ []func()) { r.directory.TickJournal(maxStall + 1) }, 2},
 		{"until the release fails", func(r *journalRig, release []func()) {
 			r.failing(format.IdentityName, fsys.StepWrite)
 			r.jobs = release
@@ -23,7 +24,7 @@ func TestFullJournalOfACongestedDeviceStalls(t *testing.T) {
 	} {
 		t.Run(c.name, func(t *testing.T) {
 			r := newJournalRig(t, 2, Options{})
-			r.directory.journal.saturation.congestedUntil = time.Hour
+			r.directory.journal.Tick(1, device.Load{Known: true, Utilization: 1, WriteLatency: time.Second})
 			var release []func()
 			for range 12 {
 				r.submit(0, 100)
@@ -33,7 +34,7 @@ func TestFullJournalOfACongestedDeviceStalls(t *testing.T) {
 			first := r.submit(0, 100)
 			r.runJobs()
 			second := r.submit(1, 100)
-			r.directory.TickJournal(maxStall - 1)
+			r.directory.TickJournal(maxStall)
 			if r.runJobs(); *first || *second || r.cache.syncs["segment"] > 0 {
 				t.Fatalf("the commits did not wait: %v", r.cache.syncs)
 			}

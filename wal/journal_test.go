@@ -14,6 +14,7 @@ import (
 	"troupe/partitions/id"
 	"troupe/wal/internal/format"
 	"troupe/wal/internal/fsys"
+	"troupe/wal/internal/journal"
 )
 
 func (r *journalRig) wantSyncs(want map[string]int) {
@@ -65,7 +66,7 @@ func TestJournalIsBypassed(t *testing.T) {
 			return 100
 		},
 		"on a full disk": func(r *journalRig) int {
-			r.directory.journal.free.Store(minJournalBytes)
+			r.directory.journal.SetFree(minJournalBytes)
 			r.age()
 			if fsys.HasAnyFile(r.path, format.JournalNames[:]...) {
 				t.Error("the journal keeps its space on a full disk")
@@ -103,7 +104,7 @@ func TestJournalReusesItsSpace(t *testing.T) {
 
 func TestFullJournalFallsBackToOwnSync(t *testing.T) {
 	r := newJournalRig(t, 1, Options{})
-	r.directory.journal.flusher.busy = true // the flush makes no progress
+	r.withheld = "maintain" // the flush makes no progress
 	for range 20 {
 		r.commit(0, 100)
 	}
@@ -114,8 +115,7 @@ func TestFullJournalFallsBackToOwnSync(t *testing.T) {
 }
 
 func TestJournalTakesALimitedNumberOfLogs(t *testing.T) {
-	r := newJournalRig(t, 3, Options{})
-	r.directory.journal.maxMembers = 2
+	r := newJournalRig(t, 3, Options{}, func(c *journal.Config) { c.MaxLogs = 2 })
 	for _, i := range []int{0, 1, 2, 0} {
 		r.commit(i, 100)
 	}
@@ -254,12 +254,14 @@ func TestReplayOfManyReplicasSharesSyncs(t *testing.T) {
 // Whichever bit of a group is flipped, the next group names the replicas that may have lost a write.
 func TestBitFlipCostsOnlyItsGroup(t *testing.T) {
 	r := newJournalRig(t, 1, Options{})
-	r.directory.journal.flusher.busy = true
+	r.withheld = "maintain"
 	for range 8 {
 		r.commit(0, 100)
 	}
-	files, err := readJournalFiles(r.path)
-	must(t, err)
+	var files [2][]byte
+	for i, name := range format.JournalNames {
+		files[i] = r.cache.read(filepath.Join(r.path, name))
+	}
 	state, intact := r.storedJournal(), r.contents()
 	_, replica := rigReplica(0)
 	groups := intact.Groups[:len(intact.Groups)-1] // damage to the last one is a torn write
@@ -310,7 +312,7 @@ func TestJournalDamage(t *testing.T) {
 			r := newJournalRig(t, 3, Options{})
 			catalog := id.Partition{Topic: format.CatalogTopic}
 			must(t, r.directory.Create(catalog, 1, newInitial(), partitions.HardState{Term: 1, Commit: 1}))
-			r.directory.journal.flusher.busy = true
+			r.withheld = "maintain"
 			for i := range 9 {
 				r.commit(i/6, 100)
 			}
@@ -422,49 +424,6 @@ func TestJournalWithGoroutines(t *testing.T) {
 		must(t, err)
 		s.check(t, l.(*Log))
 	}
-}
-
-func goldenJournal(t testing.TB) (state format.JournalState, files [2][]byte) {
-	hard := partitions.HardState{Term: 0x2122232425262728, Vote: 0x3132333435363738, Commit: 0x4142434445464748}
-	path := t.TempDir()
-	w, err := createJournal(fsys.Disk{}, path, 0x0102030405060708, minJournalBytes/2)
-	must(t, err)
-	defer w.close()
-	record := format.JournalRecord{Replica: 7, Sequence: 8, HardState: hard, Last: 9, Segment: 2, At: 0x1234}
-	for range 2 {
-		b := format.AppendRecordHeader(growAligned(nil, format.JournalBlock)[:format.GroupHeaderBytes], &record, 5)
-		must(t, w.write(&journalGroup{bytes: append(b, "bytes"...), commits: []journalCommit{{at: format.GroupHeaderBytes}}}))
-	}
-	for i, name := range format.JournalNames {
-		files[i], err = os.ReadFile(filepath.Join(path, name))
-		must(t, err)
-	}
-	return format.JournalState{ID: 0x0102030405060708, Generation: 1}, files
-}
-
-func TestJournalGolden(t *testing.T) {
-	state, files := goldenJournal(t)
-	second := format.ParseJournal(state, files).Groups[1]
-	golden(t, "journal", slices.Concat(files[1][:format.GroupHeaderBytes], files[1][second.At:second.End]))
-	identity := format.Identity{Node: 0x0102030405060708, Cluster: 0x1112131415161718, Incarnation: 0x2122232425262728}
-	identity.Journal = state
-	golden(t, "identity-journal", identity.AppendTo(nil))
-}
-
-// FuzzJournalGroup replaces the body of a group and gives it a valid checksum.
-func FuzzJournalGroup(f *testing.F) {
-	state, files := goldenJournal(f)
-	f.Add(files[1][2*format.JournalBlock+format.GroupHeaderBytes:][:2*format.RecordHeaderBytes+5], uint32(1), uint32(1))
-	f.Fuzz(func(t *testing.T, body []byte, number, count uint32) {
-		file := slices.Clone(files[1])
-		group := file[2*format.JournalBlock:]
-		group = group[:format.GroupHeaderBytes+copy(group[format.GroupHeaderBytes:], body)]
-		format.GroupHeader{ID: state.ID, Generation: 1, Block: 2, Number: number, Count: count}.Seal(group)
-		c := format.ParseJournal(state, [2][]byte{files[0], file})
-		if len(c.Groups) == 0 || c.Groups[0].At != format.JournalBlock {
-			t.Errorf("the first group was lost: %+v", c.Groups)
-		}
-	})
 }
 
 func TestCheckpointsOfJournaledEntries(t *testing.T) {

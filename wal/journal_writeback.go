@@ -11,23 +11,7 @@ const (
 	// writebackRecords is how much a log collects before its pages are written back, in records of the
 	// largest size. Smaller writes would use up a cloud volume's operations before its bandwidth.
 	writebackRecords = 2
-	// maxWritebacks bounds the queue. What does not fit is left to the log's next fsync.
-	maxWritebacks = 1024
 )
-
-// writeback is the state of the job that writes the segments of journaled commits to the device as they
-// grow. Otherwise the release of a generation would write them all at once, ahead of new commits.
-// journal.mu guards it.
-type writeback struct {
-	queue   []logRange
-	running bool // set if the queue is not empty
-}
-
-// logRange is a range of one of a log's segments.
-type logRange struct {
-	log *Log
-	device.FileRange
-}
 
 // writebackResult is the outcome of a log's background writebacks, which run without l.writing.
 //
@@ -66,8 +50,8 @@ func (w *writebackResult) close() error {
 	return w.err
 }
 
-// writeBack writes a queued range back. It locks the log only to poison it.
-func (l *Log) writeBack(r device.FileRange) error {
+// WriteBack writes a queued range back. It locks the log only to poison it.
+func (l member) WriteBack(r device.FileRange) error {
 	err := l.writebacks.run(func() error { return device.Unpaced.WriteBack(l.sys.WriteBack, r) })
 	if err == nil {
 		return nil
@@ -96,52 +80,13 @@ func (l *Log) dirtyRange() device.FileRange {
 // l.writing, and has written the deferred frames.
 func (l *Log) startWriteback() {
 	// The second bound applies only to the simulator's small segments.
-	enough := int64(max(min(writebackRecords*l.journal.recordBytes, l.segmentBytes/8), 1))
+	enough := int64(max(min(writebackRecords*l.journal.RecordBytes(), l.segmentBytes/8), 1))
 	if l.dirtyBytes() < enough {
 		return
 	}
 	r := l.dirtyRange()
 	r.N -= (r.At + r.N) % min(format.JournalBlock, enough)
-	if l.journal.queueWriteback(logRange{l, r}) {
+	if l.journal.QueueWriteback(member{l}, r) {
 		l.segments[len(l.segments)-1].clean += r.N
 	}
-}
-
-// queueWriteback reports whether the queue had space for r.
-func (j *journal) queueWriteback(r logRange) bool {
-	j.mu.Lock()
-	defer j.mu.Unlock()
-	w := &j.writeback
-	if len(w.queue) == maxWritebacks {
-		return false
-	}
-	w.queue = append(w.queue, r)
-	if !w.running {
-		w.running = true
-		j.run(j.writeQueued)
-	}
-	return true
-}
-
-// writeQueued writes back ranges until none is queued. One range at a time is already little,
-// and behind the pacer's other work the queue would never drain.
-func (j *journal) writeQueued() {
-	j.dir.pacer.BeginPriority()
-	defer j.dir.pacer.EndPriority()
-	j.mu.Lock()
-	defer j.mu.Unlock()
-	w := &j.writeback
-	for len(w.queue) > 0 && !j.closed {
-		r := w.queue[0]
-		w.queue[0], w.queue = logRange{}, w.queue[1:]
-		j.mu.Unlock()
-		err := r.log.writeBack(r.FileRange)
-		j.dir.pacer.ContinuePriority()
-		j.mu.Lock()
-		if err != nil {
-			j.stats.Errors++
-			j.report(err) // the log is poisoned: its records are replayed after it is closed
-		}
-	}
-	*w = writeback{}
 }

@@ -18,6 +18,7 @@ import (
 	"troupe/wal/internal/format"
 	"troupe/wal/internal/fsys"
 	"troupe/wal/internal/hardstate"
+	"troupe/wal/internal/journal"
 )
 
 // Log is one replica's log in a directory of its own. It implements partitions.Log.
@@ -27,9 +28,9 @@ type Log struct {
 	owner        id.Replica
 	segmentBytes int
 	level        *featureLevel
-	journal      *journal      // nil for the catalog, and for a log that is opened offline
-	pacer        *device.Pacer // nil for a log that is opened offline
-	openedIn     uint64        // the journal's generation when the log was opened
+	journal      *journal.Journal // nil for the catalog, and for a log that is opened offline
+	pacer        *device.Pacer    // nil for a log that is opened offline
+	openedIn     uint64           // the journal's generation when the log was opened
 	recovered    partitions.Recovered
 	// onRelease is called once, when the log is closed, with the error that poisoned it, if any,
 	// and its durable index.
@@ -337,7 +338,7 @@ func (l *Log) sync() error {
 		return l.poisoned("hard state write", err)
 	}
 	if journaled {
-		l.journal.synced(l.owner)
+		l.journal.Synced(l.owner)
 	}
 	return nil
 }

@@ -39,7 +39,7 @@ type Offline struct {
 	// journal is nil if there is none, or once it was replayed into all logs.
 	journal *format.JournalContents
 	// unreplayed is nil until the journal was replayed, and then has the logs for which that failed.
-	unreplayed []*redo
+	unreplayed map[id.Replica]error
 }
 
 // Stored is one replica's directory.

@@ -5,12 +5,12 @@ import (
 	"fmt"
 	"os"
 	"path/filepath"
-	"slices"
 
 	"troupe/partitions"
 	"troupe/partitions/id"
 	"troupe/wal/internal/format"
 	"troupe/wal/internal/fsys"
+	"troupe/wal/internal/journal"
 )
 
 // After a crash, acknowledged writes may be only in the commit journal. The offline tools show each
@@ -19,7 +19,7 @@ import (
 
 // journalEntries bounds the entries of one log that are durable only in the commit journal. They all
 // belong to one segment, so this also covers a journal that has grown for many logs.
-const journalEntries = maxDefaultJournalBytes / format.FrameOverhead
+const journalEntries = journal.MaxDefaultBytes / format.FrameOverhead
 
 // readJournal reads the data directory's commit journal, if it has one.
 func (o *Offline) readJournal() (err error) {
@@ -27,23 +27,23 @@ func (o *Offline) readJournal() (err error) {
 		return nil
 	}
 	if o.Identity.Journal.ID == 0 {
-		if o.Identity.Journal, err = unnamedJournal(o.Data); err != nil {
+		if o.Identity.Journal, err = journal.Unnamed(o.Data); err != nil {
 			return err
 		}
 	}
 	if o.Identity.Journal.ID != 0 {
-		o.journal, err = readJournal(o.Data, o.Identity.Journal)
+		o.journal, err = journal.Read(o.Data, o.Identity.Journal)
 	}
 	return err
 }
 
 // removeObsoleteJournal durably removes journal files that hold no needed record. A repair writes
-// new slots, after which unnamedJournal could not tell that the records are obsolete.
+// new slots, after which Unnamed could not tell that the records are obsolete.
 func (o *Offline) removeObsoleteJournal() error {
 	if o.Identity.Journal.ID != 0 {
 		return nil
 	}
-	if err := removeJournalFiles(o.sys, o.Data); err != nil {
+	if err := journal.RemoveFiles(o.sys, o.Data); err != nil {
 		return err
 	}
 	return fsys.Disk{}.SyncDirectory(o.Data)
@@ -64,7 +64,7 @@ func (o *Offline) overlay(s Stored) (journalOverlay, error) {
 		return journalOverlay{}, nil
 	}
 	v := journalOverlay{records: o.journal.Records[s.Replica]}
-	if !lossMarked(o.Data, o.Identity.Journal) {
+	if !journal.LossMarked(o.Data, o.Identity.Journal) {
 		v.damage = o.journal.Damage
 	}
 	if len(v.records) == 0 {
@@ -113,7 +113,7 @@ func (i *Inspection) inspectJournal(names []string) {
 		newest := v.records[len(v.records)-1]
 		i.slot.HardState, i.slot.Durable = newest.HardState, newest.Last
 	}
-	if marked := journalLoss(names); marked != nil {
+	if marked := journal.Loss(names); marked != nil {
 		i.JournalLost = true
 		i.addFinding(Finding{Health: HealthAmnesia, File: marked.File, Text: marked.Reason})
 	} else if v.damage != nil {
@@ -137,20 +137,16 @@ func (o *Offline) replayFor(s Stored) (replayed bool, err error) {
 			o.journal = nil
 		}
 	}
-	if n := slices.IndexFunc(o.unreplayed, func(r *redo) bool { return r.replica == s.Replica }); n >= 0 {
-		return false, replayError(s.Path, o.unreplayed[n].err)
+	if err := o.unreplayed[s.Replica]; err != nil {
+		return false, journal.ReplayError(s.Path, err)
 	}
 	return replayed, nil
 }
 
 // replayJournal does what a broker does when it starts. It returns the replicas that it failed for.
-func (o *Offline) replayJournal() (failed []*redo, err error) {
-	v := &journalRecovery{sys: o.sys, data: o.Data, state: o.Identity.Journal, directories: map[id.Replica]string{}}
-	reserve := fsys.NewSpare(o.Data)
-	v.measure = func() (partitions.Space, error) {
-		return reserve.SpaceForReplay(func() (partitions.Space, error) { return fsys.MeasureDisk(o.Data) })
-	}
-	v.clear = func() error {
+func (o *Offline) replayJournal() (map[id.Replica]error, error) {
+	directories := map[id.Replica]string{}
+	clear := func() error {
 		next := o.Identity
 		next.Journal = format.JournalState{}
 		if err := fsys.ReplaceFile(o.sys, filepath.Join(o.Data, format.IdentityName), next.AppendTo(nil)); err != nil {
@@ -161,8 +157,8 @@ func (o *Offline) replayJournal() (failed []*redo, err error) {
 	}
 	for _, s := range o.All {
 		if s.Partition.Topic != format.CatalogTopic {
-			v.directories[s.Replica] = s.Path
+			directories[s.Replica] = s.Path
 		}
 	}
-	return v.run()
+	return journal.ReplayOffline(o.sys, o.Data, o.Identity.Journal, directories, clear)
 }

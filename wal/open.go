@@ -14,6 +14,7 @@ import (
 	"troupe/wal/internal/format"
 	"troupe/wal/internal/fsys"
 	"troupe/wal/internal/hardstate"
+	"troupe/wal/internal/journal"
 )
 
 // opening is the state of opening a replica's log, which takes these steps:
@@ -33,8 +34,8 @@ type opening struct {
 	awake        *awakeLogs
 	level        *featureLevel
 	indexCache   *indexCache
-	journal      *journal      // nil: none
-	pacer        *device.Pacer // nil: none
+	journal      *journal.Journal // nil: none
+	pacer        *device.Pacer    // nil: none
 	// hasFailure is set if this process has recorded a failure for the log. failure.durable is
 	// raised to what the survey finds, so that it is remembered if this open fails too.
 	hasFailure bool
@@ -106,7 +107,7 @@ func (o *opening) open() (*Log, error) {
 	if err != nil {
 		return nil, err
 	}
-	damage = worst(journalLoss(o.names), damage, o.verdict.Damage, missing, terms.damage, o.compacted, aborted)
+	damage = worst(journal.Loss(o.names), damage, o.verdict.Damage, missing, terms.damage, o.compacted, aborted)
 	o.recover(damage, terms.found)
 	if damage != nil {
 		return o.log(), nil
@@ -318,7 +319,7 @@ func (o *opening) log() *Log {
 	l := &Log{
 		sys: o.sys, directory: o.directory, owner: o.owner, segmentBytes: o.segmentBytes, awake: o.awake,
 		recovered: o.recovered, checkpoints: o.checkpoints, state: o.recovered.HardState,
-		phase: o.slot.Phase, level: o.level, journal: o.journal, pacer: o.pacer, openedIn: o.journal.generation(),
+		phase: o.slot.Phase, level: o.level, journal: o.journal, pacer: o.pacer, openedIn: o.journal.Generation(),
 		last: o.verdict.Last, durable: o.verdict.Last,
 	}
 	l.begin, l.commit, l.requiredEnd = o.firsts[0], l.state.Commit, o.requiredEnd

@@ -11,6 +11,7 @@ import (
 	"troupe/wal/internal/format"
 	"troupe/wal/internal/fsys"
 	"troupe/wal/internal/hardstate"
+	"troupe/wal/internal/journal"
 )
 
 // Create durably creates a replica's log, with an initial checkpoint, the hard state and an empty
@@ -125,7 +126,7 @@ func (d *Directory) Open(p id.Partition, r id.Replica) (partitions.Log, error) {
 		o.journal = nil // the catalog must outlive the loss of the journal
 	}
 	var l *Log
-	if err = d.journal.beforeOpen(r); err == nil {
+	if err = d.journal.BeforeOpen(r); err == nil {
 		l, err = o.open()
 	}
 	d.mu.Lock()
@@ -229,7 +230,7 @@ func (d *Directory) unregister(p id.Partition, r id.Replica) error {
 	delete(d.failures, r)
 	delete(d.opened, r)
 	d.mu.Unlock()
-	d.journal.forget(r)
-	d.journal.erase(allGenerations)
+	d.journal.Forget(r)
+	d.journal.Erase(journal.AllGenerations)
 	return nil
 }

@@ -16,8 +16,8 @@ func (d *Directory) Space() (partitions.Space, error) {
 	if err != nil {
 		return s, err
 	}
-	d.journal.free.Store(s.Free)
-	d.spare.Measured(s.Free, d.journal.spareBytes())
+	d.journal.SetFree(s.Free)
+	d.spare.Measured(s.Free, d.journal.SpareBytes())
 	if d.options.Measure == nil {
 		d.spare.RestoreInodes()
 	}

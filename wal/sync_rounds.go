@@ -15,7 +15,7 @@ func (l *Log) syncTail() error {
 		defer l.pacer.EndPriority()
 	}
 	t, grouped := l.tail.(*fsys.GroupedTail)
-	if !grouped || !t.JoinsRounds() || l.journal == nil || !l.saturated() && !l.journal.stalled.Load() {
+	if !grouped || !t.JoinsRounds() || l.journal == nil || !l.journal.Saturated() && !l.journal.IsStalled() {
 		return l.tail.Sync()
 	}
 	if err := device.Unpaced.WriteBack(l.sys.WriteBack, l.dirtyRange()); err != nil {

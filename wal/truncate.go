@@ -56,7 +56,7 @@ func (l *Log) cutFiles(index id.Index) error {
 	var later []id.Index
 	for _, s := range l.segments[keep+1:] {
 		later = append(later, s.first)
-		l.journal.erase(s.generation.Load())
+		l.journal.Erase(s.generation.Load())
 	}
 	if err := fsys.RemoveSegments(l.sys, l.directory, later); err != nil {
 		return err

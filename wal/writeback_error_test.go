@@ -28,12 +28,11 @@ func (r *journalRig) failAllocations() {
 // them back.
 func rigBeforeWriteback(t *testing.T) (*journalRig, func()) {
 	r := newJournalRig(t, 2, Options{JournalRecordBytes: 4096, JournalBytes: 1 << 20})
-	j := r.directory.journal
-	j.writeback.running = true
-	for len(j.writeback.queue) == 0 {
+	r.withheld = "writeQueued"
+	for len(r.held) == 0 {
 		r.commit(1, 1000)
 	}
-	return r, j.writeQueued
+	return r, r.held[0]
 }
 
 func TestJournalOutlivesAFailedWriteback(t *testing.T) {
@@ -105,8 +104,9 @@ func TestUnsupportedWritebackIsNoFailure(t *testing.T) {
 func TestFailedWritebackFailsItsCommit(t *testing.T) {
 	for name, saturated := range map[string]bool{"saturated": true, "catching up": false} {
 		t.Run(name, func(t *testing.T) {
-			r := newJournalRig(t, 2, Options{JournalRecordBytes: 1000, SyncAllFrom: 100})
-			r.directory.journal.saturation.on.Store(saturated)
+			r := newJournalRig(t, 2, Options{JournalRecordBytes: 1000, SyncAllFrom: 100, Saturated: func() bool { return saturated }})
+			r.directory.TickJournal(0)
+			r.runJobs()
 			s, l := r.stories[1], r.logs[1]
 			w := partitions.Write{Entries: s.batches(3, 4000), Changed: !saturated}
 			w.HardState = s.state(s.next - 1)

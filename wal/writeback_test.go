@@ -73,7 +73,7 @@ func TestAPacedReplicaLeavesTheJournal(t *testing.T) {
 		w.HardState.Vote = 0
 		l.Commit([]partitions.Write{w}, func(err error) { must(t, err) })
 		r.runJobs()
-		if _, member := r.directory.journal.members[l.owner]; member != (size == 100) || member != l.mayBeReplayed() {
+		if member := r.directory.journal.Membership(l.owner).Member; member != (size == 100) || member != l.mayBeReplayed() {
 			t.Errorf("after %d bytes: member %v, may be replayed %v", size, member, l.mayBeReplayed())
 		}
 	}

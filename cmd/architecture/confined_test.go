@@ -23,7 +23,7 @@ var confined = []struct {
 	{"unsafe or linkname", usesUnsafe, []string{
 		"cmd/troupe-sim/internal/gotest/edits.go", "gateway/protocol/reader.go", "simulation/internal/overlay/fatal.go",
 		"simulation/internal/overlay/network.go", "simulation/internal/overlay/seed.go", "simulation/tracker_handle.go",
-		"wal/index_cache.go", "wal/journal_writer.go", "wal/internal/fsys/tail.go",
+		"wal/index_cache.go", "wal/internal/journal/writer.go", "wal/internal/fsys/tail.go",
 	}, true},
 	{"ProtoMethods", mentions("ProtoMethods"), []string{
 		"gateway/schema/internal/protobuf/runtime.go", "partitions/raft_clone.go",

@@ -62,7 +62,7 @@ func (s *Spare) SetStarting(on bool) { s.starting = on }
 func (s *Spare) IsScarce() bool { return s != nil && s.scarce.Load() }
 
 // Measured records the disk's free space and, if there is enough, restores the spare, with extra
-// more bytes than spareBytes. It ignores errors, since the next call retries.
+// more bytes than SpareBytes. It ignores errors, since the next call retries.
 func (s *Spare) Measured(free, extra int64) {
 	s.scarce.Store(free < scarceBytes)
 	if free < scarceBytes {

@@ -1,4 +1,4 @@
-package wal
+package journal
 
 import (
 	"errors"
@@ -10,6 +10,7 @@ import (
 	"time"
 
 	"troupe/partitions/id"
+	"troupe/wal/internal/device"
 	"troupe/wal/internal/format"
 	"troupe/wal/internal/fsys"
 )
@@ -33,29 +34,26 @@ const (
 	stalledFlushJobs = 32
 )
 
-// journalFlusher is the state of the journal's background work. journal.mu guards it.
-type journalFlusher struct {
+// flusher is the state of the journal's background work. journal.mu guards it.
+type flusher struct {
 	busy    bool   // from startMaintenance until the last job has ended
 	through uint64 // the generation that is being released
-	logs    []*Log // that still have to be synced
+	logs    []Log  // that still have to be synced
 	jobs    int    // of flushNext
 	// now is the time of the last tick. After an error, ticks start nothing before retryAt.
 	now, rotatedAt, fullAt, retryAt time.Duration
 }
 
-// TickJournal lets the commit journal write what Log.TryCommit has deferred, flush logs whose records
-// are old, erase deleted records, and retry what has failed. Call it about twice a second, with a
-// reading of a monotonic clock. It does not block.
-func (d *Directory) TickJournal(now time.Duration) {
-	j, load := d.journal, d.device.Load(now)
+// Tick starts the background work that is due. now is a reading of a monotonic clock.
+func (j *Journal) Tick(now time.Duration, load device.Load) {
 	j.mu.Lock()
 	defer j.mu.Unlock()
 	f := &j.flusher
 	f.now = now
-	d.pacer.Tick(load)
-	j.saturation.tick(now, load, j.recordBytes)
-	if d.options.Saturated != nil {
-		j.saturation.on.Store(d.options.Saturated())
+	j.config.Pacer.Tick(load)
+	j.saturation.tick(now, load, j.config.RecordBytes)
+	if j.config.Saturated != nil {
+		j.saturation.on.Store(j.config.Saturated())
 	}
 	if !j.mayStall() {
 		j.resume()
@@ -65,32 +63,32 @@ func (d *Directory) TickJournal(now time.Duration) {
 	if len(j.members) == 0 {
 		f.rotatedAt = now
 	}
-	due := !j.accepting || j.current != j.state.Generation || j.diskIsFull() || now-f.rotatedAt >= j.age ||
-		j.eraser.awaitsRelease(j.current, now-j.age)
+	due := !j.accepting || j.current != j.state.Generation || j.diskIsFull() || now-f.rotatedAt >= j.config.Age ||
+		j.eraser.awaitsRelease(j.current, now-j.config.Age)
 	if j.state.ID != 0 && due && now >= f.retryAt {
 		j.startMaintenance()
 	}
 }
 
 // diskIsFull reports whether the journal has to give up its space. A replay needs some, too. mu is held.
-func (j *journal) diskIsFull() bool { return j.free.Load() < 4*max(j.fileBytes, j.grownTo) }
+func (j *Journal) diskIsFull() bool { return j.free.Load() < 4*max(j.config.FileBytes, j.grownTo) }
 
 // mayCreate reports whether a journal that is off may be created. mu is held.
-func (j *journal) mayCreate() bool {
-	return j.flusher.now >= j.flusher.retryAt && j.hasAmpleSpace()
+func (j *Journal) mayCreate() bool {
+	return j.flusher.now >= j.flusher.retryAt && j.HasAmpleSpace()
 }
 
 // failed reports an error, and delays the next attempt. mu is held.
-func (j *journal) failed(err error) {
+func (j *Journal) failed(err error) {
 	j.stats.Errors++
-	j.flusher.retryAt = j.flusher.now + j.age
+	j.flusher.retryAt = j.flusher.now + j.config.Age
 	if j.report != nil {
 		j.report(err)
 	}
 }
 
 // startMaintenance schedules maintain, unless background work is in progress. mu is held.
-func (j *journal) startMaintenance() {
+func (j *Journal) startMaintenance() {
 	if !j.flusher.busy && !j.closed && j.run != nil {
 		j.flusher.busy = true
 		j.run(j.maintain)
@@ -98,7 +96,7 @@ func (j *journal) startMaintenance() {
 }
 
 // maintain creates the journal if it is off, and otherwise starts to release a generation.
-func (j *journal) maintain() {
+func (j *Journal) maintain() {
 	j.admin.Lock()
 	defer j.admin.Unlock()
 	if j.closed {
@@ -132,11 +130,11 @@ func (j *journal) maintain() {
 // hurries reports whether a release skips the logs that have synced themselves, and runs more jobs. On a
 // device with capacity to spare, a full journal is no loss: commits then share a syncfs, and their larger
 // batches raise the throughput of a broker that lacks CPU time by a fifth.
-func (j *journal) hurries() bool { return j.saturation.on.Load() }
+func (j *Journal) hurries() bool { return j.saturation.on.Load() }
 
 // startFlushJobs raises the number of flushNext jobs to what the remaining logs need, and at least to one.
 // mu is held.
-func (j *journal) startFlushJobs() {
+func (j *Journal) startFlushJobs() {
 	f := &j.flusher
 	limit := max(len(f.logs)/logsPerFlushJob, minFlushJobs)
 	switch {
@@ -153,7 +151,7 @@ func (j *journal) startFlushJobs() {
 }
 
 // finish ends the background work.
-func (j *journal) finish(err error) {
+func (j *Journal) finish(err error) {
 	j.mu.Lock()
 	defer j.mu.Unlock()
 	j.flusher.busy = false
@@ -166,18 +164,18 @@ func (j *journal) finish(err error) {
 }
 
 // create creates the files and names them in the identity file. admin is held.
-func (j *journal) create() error {
-	d := j.dir
-	if err := d.checkPath(); err != nil {
+func (j *Journal) create() error {
+	number, err := j.config.NewID()
+	if err != nil {
 		return err
 	}
-	state := format.JournalState{ID: d.newJournalID(), Generation: 1}
-	w, err := createJournal(j.sys, d.path, state.ID, j.fileBytes)
+	state := format.JournalState{ID: number, Generation: 1}
+	w, err := createJournal(j.config.Sys, j.config.Path, state.ID, j.config.FileBytes)
 	if err != nil {
 		return fmt.Errorf("cannot create the commit journal: %w", err)
 	}
-	err = d.storeJournal(state) // after an error the file may have either state, so drain
-	d.spare.Measured(j.free.Load(), j.maxDeferred())
+	err = j.config.Store(state) // after an error the file may have either state, so drain
+	j.config.Spare.Measured(j.free.Load(), j.maxDeferred())
 	j.writing.Lock()
 	defer j.writing.Unlock()
 	j.mu.Lock()
@@ -189,10 +187,10 @@ func (j *journal) create() error {
 }
 
 // flushNext syncs one log and schedules itself again. The last job to end releases the generation.
-func (j *journal) flushNext() {
+func (j *Journal) flushNext() {
 	j.mu.Lock()
 	f := &j.flusher
-	for len(f.logs) > 0 && !j.holdsBack(f.logs[0]) {
+	for len(f.logs) > 0 && !j.holdsBack(f.logs[0].Replica()) {
 		f.logs[0], f.logs = nil, f.logs[1:]
 	}
 	if len(f.logs) == 0 {
@@ -207,7 +205,7 @@ func (j *journal) flushNext() {
 	l, through := f.logs[0], f.through
 	f.logs[0], f.logs = nil, f.logs[1:]
 	j.mu.Unlock()
-	err := l.flushGeneration(through)
+	err := l.FlushGeneration(through)
 	j.mu.Lock()
 	defer j.mu.Unlock()
 	if err != nil {
@@ -218,14 +216,14 @@ func (j *journal) flushNext() {
 }
 
 // holdsBack reports whether a log still needs the generation that is being released. mu is held.
-func (j *journal) holdsBack(l *Log) bool {
-	m := j.members[l.owner]
+func (j *Journal) holdsBack(r id.Replica) bool {
+	m := j.members[r]
 	return m != nil && m.oldest <= j.flusher.through
 }
 
-// synced records that a log's own files hold all its entries. It still needs its newest record, which has
+// Synced records that a log's own files hold all its entries. It still needs its newest record, which has
 // its durable index.
-func (j *journal) synced(r id.Replica) {
+func (j *Journal) Synced(r id.Replica) {
 	j.mu.Lock()
 	defer j.mu.Unlock()
 	if m := j.members[r]; m != nil && j.hurries() {
@@ -233,9 +231,9 @@ func (j *journal) synced(r id.Replica) {
 	}
 }
 
-// advance moves a member past a generation if it has a durable record in a later one, and reports
+// Advance moves a member past a generation if it has a durable record in a later one, and reports
 // whether it has. The log's own files must hold all its entries.
-func (j *journal) advance(r id.Replica, generation uint64) bool {
+func (j *Journal) Advance(r id.Replica, generation uint64) bool {
 	j.mu.Lock()
 	defer j.mu.Unlock()
 	m := j.members[r]
@@ -246,8 +244,8 @@ func (j *journal) advance(r id.Replica, generation uint64) bool {
 	return true
 }
 
-// leave ends a membership. The replica's records must be obsolete durably.
-func (j *journal) leave(r id.Replica) {
+// Leave ends a membership. The replica's records must be obsolete durably.
+func (j *Journal) Leave(r id.Replica) {
 	j.mu.Lock()
 	defer j.mu.Unlock()
 	if m := j.members[r]; m != nil && m.log == nil {
@@ -260,8 +258,8 @@ func (j *journal) leave(r id.Replica) {
 // its records. A replay reads the whole journal, and holds up commits meanwhile.
 const removalWait = 5 * time.Second
 
-// abandon records that a log was closed with records that are not obsolete.
-func (j *journal) abandon(r id.Replica, discarded bool) {
+// Abandon records that a log was closed with records that are not obsolete.
+func (j *Journal) Abandon(r id.Replica, discarded bool) {
 	j.mu.Lock()
 	defer j.mu.Unlock()
 	if m := j.members[r]; m != nil {
@@ -273,7 +271,7 @@ func (j *journal) abandon(r id.Replica, discarded bool) {
 }
 
 // replayIsDue reports whether a closed log has records, and is not about to be removed.
-func (j *journal) replayIsDue() bool {
+func (j *Journal) replayIsDue() bool {
 	j.mu.Lock()
 	defer j.mu.Unlock()
 	for _, m := range j.members { // any order: one is enough
@@ -285,7 +283,7 @@ func (j *journal) replayIsDue() bool {
 }
 
 // release releases the generations up to flusher.through, if no member needs them.
-func (j *journal) release() error {
+func (j *Journal) release() error {
 	j.admin.Lock()
 	defer j.admin.Unlock()
 	if j.closed {
@@ -309,7 +307,7 @@ func (j *journal) release() error {
 	case drained:
 		return j.remove()
 	}
-	if err := j.dir.storeJournal(next); err != nil {
+	if err := j.config.Store(next); err != nil {
 		return err
 	}
 	j.mu.Lock()
@@ -320,30 +318,30 @@ func (j *journal) release() error {
 }
 
 // remove turns off a journal that has no members and accepts no commits. admin is held.
-func (j *journal) remove() error {
-	if err := j.dir.storeJournal(format.JournalState{}); err != nil {
+func (j *Journal) remove() error {
+	if err := j.config.Store(format.JournalState{}); err != nil {
 		return err
 	}
 	j.writing.Lock()
 	defer j.writing.Unlock()
 	j.closeFiles()
-	j.dir.spare.ReleaseExtra()
-	damaged := lossMarked(j.dir.path, j.state)
+	j.config.Spare.ReleaseExtra()
+	damaged := LossMarked(j.config.Path, j.state)
 	j.mu.Lock()
 	j.state = format.JournalState{}
 	j.mu.Unlock()
-	return disposeJournal(j.sys, j.dir.path, damaged)
+	return disposeJournal(j.config.Sys, j.config.Path, damaged)
 }
 
-func (j *journal) closeFiles() {
+func (j *Journal) closeFiles() {
 	if j.writer != nil {
 		j.writer.close()
 		j.writer = nil
 	}
 }
 
-// removeJournalFiles removes files that the identity does not name. A power loss may undo that.
-func removeJournalFiles(sys fsys.System, data string) error {
+// RemoveFiles removes files that the identity does not name. A power loss may undo that.
+func RemoveFiles(sys fsys.System, data string) error {
 	for _, name := range format.JournalNames {
 		if !fsys.HasAnyFile(data, name) {
 			continue
@@ -355,9 +353,9 @@ func removeJournalFiles(sys fsys.System, data string) error {
 	return nil
 }
 
-// close removes the journal after all logs were closed. If that fails, the next opening of the
+// Close removes the journal after all logs were closed. If that fails, the next opening of the
 // directory replays it.
-func (j *journal) close() {
+func (j *Journal) Close() {
 	j.admin.Lock()
 	defer j.admin.Unlock()
 	j.writing.Lock()
@@ -379,27 +377,4 @@ func (j *journal) close() {
 	j.closeFiles()
 	j.writing.Unlock()
 	j.finish(err)
-}
-
-// newJournalID returns an id that no other journal has and, with Options.Random, no client can guess.
-func (d *Directory) newJournalID() uint64 {
-	d.storedMu.Lock()
-	defer d.storedMu.Unlock()
-	n := uint64(d.stored.Node) + d.stored.Incarnation<<1
-	if d.options.Random != nil {
-		n ^= d.options.Random.Uint64()
-	}
-	return n | 1
-}
-
-// storeJournal durably changes the journal's state in the identity file.
-func (d *Directory) storeJournal(state format.JournalState) error {
-	if err := d.checkPath(); err != nil {
-		return err
-	}
-	d.storedMu.Lock()
-	defer d.storedMu.Unlock()
-	next := d.stored
-	next.Journal = state
-	return d.storeIdentity(next)
 }

@@ -1,4 +1,4 @@
-package wal
+package journal
 
 import "troupe/wal/internal/format"
 
@@ -7,7 +7,7 @@ const (
 	// within these bounds.
 	journalDiskShare       = 128
 	minDefaultJournalBytes = 2 << 20
-	maxDefaultJournalBytes = 128 << 20
+	MaxDefaultBytes        = 128 << 20
 	minJournalBytes        = 64 << 10
 	// defaultJournalLogs bounds the time of a replay, which writes several files for each log and
 	// delays the start of all partitions.
@@ -20,31 +20,30 @@ const (
 	journalMemoryShare = 16
 )
 
-// journalFileSizes returns the max size of a journal file with few logs, and with any number of them.
-func journalFileSizes(o *Options, diskBytes int64) (base, limit int64) {
-	if o.JournalBytes != 0 {
-		base = format.WholeBlocks(max(o.JournalBytes, minJournalBytes) / 2)
+// FileSizes returns the max size of a journal file with few logs, and with any number of them.
+// journalBytes bounds both files together, or is 0 for the default.
+func FileSizes(journalBytes, diskBytes int64) (base, limit int64) {
+	if journalBytes != 0 {
+		base = format.WholeBlocks(max(journalBytes, minJournalBytes) / 2)
 		return base, base
 	}
 	share := diskBytes / journalDiskShare
-	base = format.WholeBlocks(min(max(share, minDefaultJournalBytes), maxDefaultJournalBytes) / 2)
+	base = format.WholeBlocks(min(max(share, minDefaultJournalBytes), MaxDefaultBytes) / 2)
 	return base, max(base, min(format.WholeBlocks(share/2), defaultJournalLogs*generationBytesPerLog))
 }
 
-// FitJournal limits the commit journal's growth beyond 128 MiB, so that a replay fits into the given
-// memory.
-func (d *Directory) FitJournal(memoryBytes int64) {
-	j := d.journal
+// Fit limits the growth with many logs, so that a replay fits into the given memory.
+func (j *Journal) Fit(memoryBytes int64) {
 	j.mu.Lock()
 	defer j.mu.Unlock()
-	j.maxFileBytes = max(j.fileBytes, min(j.maxFileBytes, format.WholeBlocks(memoryBytes/journalMemoryShare/2)))
+	j.config.MaxFileBytes = max(j.config.FileBytes, min(j.config.MaxFileBytes, format.WholeBlocks(memoryBytes/journalMemoryShare/2)))
 }
 
 // growGeneration raises the size of the current generation to what the members need, as far as the
 // free space stays ample. writing and mu are held.
-func (j *journal) growGeneration() {
+func (j *Journal) growGeneration() {
 	if j.accepting {
-		wanted := min(int64(len(j.members))*generationBytesPerLog, j.maxFileBytes, format.WholeBlocks(j.free.Load()/8))
+		wanted := min(int64(len(j.members))*generationBytesPerLog, j.config.MaxFileBytes, format.WholeBlocks(j.free.Load()/8))
 		j.writer.fileBytes = max(j.writer.fileBytes, wanted)
 		j.grownTo = max(j.writer.sizes[0], j.writer.sizes[1])
 	}

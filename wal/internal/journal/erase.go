@@ -1,4 +1,4 @@
-package wal
+package journal
 
 import (
 	"fmt"
@@ -19,7 +19,7 @@ const (
 	eraseDelayShare = 3
 	// eraseSyncBytes bounds the zeros that the fdatasync of a commit may have to flush.
 	eraseSyncBytes = 4 << 20
-	allGenerations = math.MaxUint64
+	AllGenerations = math.MaxUint64
 )
 
 // generationExtent is what remains of a generation in its file.
@@ -32,8 +32,8 @@ type generationExtent struct {
 	eraseAt time.Duration
 }
 
-// journalEraser tracks which bytes of the journal's files hold groups. journal.mu guards it.
-type journalEraser struct {
+// eraser tracks which bytes of the journal's files hold groups. journal.mu guards it.
+type eraser struct {
 	// extents are disjoint, and ascend by position in each file, so their generations descend. They
 	// are added, resized and removed only with journal.writing held, too.
 	extents [2][]generationExtent
@@ -41,7 +41,7 @@ type journalEraser struct {
 }
 
 // written notes that a generation now reaches a position.
-func (e *journalEraser) written(generation uint64, end int64, now time.Duration) {
+func (e *eraser) written(generation uint64, end int64, now time.Duration) {
 	all := e.extents[generation%2]
 	if len(all) == 0 || all[0].generation != generation {
 		all = slices.Insert(all, 0, generationExtent{generation: generation, at: format.JournalBlock, began: now})
@@ -57,13 +57,13 @@ func (e *journalEraser) written(generation uint64, end int64, now time.Duration)
 }
 
 // awaitsRelease reports whether a generation has deleted records, and began by the given time.
-func (e *journalEraser) awaitsRelease(generation uint64, began time.Duration) bool {
+func (e *eraser) awaitsRelease(generation uint64, began time.Duration) bool {
 	all := e.extents[generation%2]
 	return len(all) > 0 && all[0].generation == generation && all[0].deleted && all[0].began <= began
 }
 
 // due returns the next extent to erase, or nil. Generations from needed on are not released yet.
-func (e *journalEraser) due(needed uint64, now time.Duration) *generationExtent {
+func (e *eraser) due(needed uint64, now time.Duration) *generationExtent {
 	var next *generationExtent
 	for _, all := range e.extents {
 		for i := range all {
@@ -77,14 +77,14 @@ func (e *journalEraser) due(needed uint64, now time.Duration) *generationExtent 
 }
 
 // erased notes that an extent is zero below a position.
-func (e *journalEraser) erased(x *generationExtent, end int64) {
+func (e *eraser) erased(x *generationExtent, end int64) {
 	all := &e.extents[x.generation%2]
 	x.at = end
 	*all = slices.DeleteFunc(*all, func(x generationExtent) bool { return x.at == x.end })
 }
 
-// generation returns the current generation. j may be nil.
-func (j *journal) generation() uint64 {
+// Generation returns the current generation. j may be nil.
+func (j *Journal) Generation() uint64 {
 	if j == nil {
 		return 0
 	}
@@ -93,8 +93,8 @@ func (j *journal) generation() uint64 {
 	return j.current
 }
 
-// erase schedules the erasure of all generations up to the given one. j may be nil.
-func (j *journal) erase(through uint64) {
+// Erase schedules the erasure of all generations up to the given one. j may be nil.
+func (j *Journal) Erase(through uint64) {
 	if j == nil {
 		return
 	}
@@ -103,25 +103,15 @@ func (j *journal) erase(through uint64) {
 	for _, all := range j.eraser.extents {
 		for i := range all {
 			if x := &all[i]; x.generation <= through && !x.deleted {
-				x.deleted, x.eraseAt = true, j.flusher.now+j.age/eraseDelayShare
+				x.deleted, x.eraseAt = true, j.flusher.now+j.config.Age/eraseDelayShare
 			}
 		}
 	}
 }
 
-// eraseJournaled schedules the erasure of the journal's copies of the first n segments. Those of old
-// segments were overwritten long ago, so retention usually causes no work.
-func (l *Log) eraseJournaled(n int) {
-	through := l.openedIn
-	for _, s := range l.segments[:n] {
-		through = max(through, s.generation.Load())
-	}
-	l.journal.erase(through)
-}
-
 // startErasing schedules eraseNext if it has work. A journal that accepts no commits is about to be
 // removed instead. mu is held.
-func (j *journal) startErasing() {
+func (j *Journal) startErasing() {
 	if e := &j.eraser; !e.busy && j.accepting && e.due(j.state.Generation, j.flusher.now) != nil {
 		e.busy = true
 		j.run(j.eraseNext)
@@ -129,7 +119,7 @@ func (j *journal) startErasing() {
 }
 
 // eraseNext erases a part of an extent and schedules itself again, so commits wait for one write.
-func (j *journal) eraseNext() {
+func (j *Journal) eraseNext() {
 	j.writing.Lock()
 	defer j.writing.Unlock()
 	j.mu.Lock()
@@ -153,10 +143,10 @@ func (j *journal) eraseNext() {
 
 // erase overwrites the beginning of a range with zeros, and returns where it stopped. The zeros are
 // durable once they reach the end.
-func (w *journalWriter) erase(file uint64, at, end int64) (int64, error) {
+func (w *writer) erase(file uint64, at, end int64) (int64, error) {
 	next, first := min(end, at+maxJournalGrowth), at == format.JournalBlock
 	if first {
-		// unnamedJournal finds a generation by its first block, and would take a partly erased one
+		// Unnamed finds a generation by its first block, and would take a partly erased one
 		// for damaged. So that block is erased durably before the others.
 		next = at + format.JournalBlock
 	}

@@ -1,4 +1,4 @@
-package wal
+package journal
 
 import (
 	"errors"
@@ -35,8 +35,8 @@ func growAligned(b []byte, n int) []byte {
 	return append(aligned(make([]byte, 2*(len(b)+n)+format.JournalBlock))[:0], b...)
 }
 
-// journalWriter writes groups to the two files of a journal. After an error it must not be used.
-type journalWriter struct {
+// writer writes groups to the two files of a journal. After an error it must not be used.
+type writer struct {
 	sys       fsys.System
 	direct    bool  // writes may bypass the page cache
 	fileBytes int64 // how much of its file the current generation may use
@@ -47,8 +47,8 @@ type journalWriter struct {
 }
 
 // createJournal durably creates the files of an empty journal at generation 1.
-func createJournal(sys fsys.System, data string, journal uint64, fileBytes int64) (*journalWriter, error) {
-	w := &journalWriter{sys: sys, fileBytes: fileBytes, next: format.GroupHeader{ID: journal, Generation: 1, Block: 1}}
+func createJournal(sys fsys.System, data string, journal uint64, fileBytes int64) (*writer, error) {
+	w := &writer{sys: sys, fileBytes: fileBytes, next: format.GroupHeader{ID: journal, Generation: 1, Block: 1}}
 	w.direct = sys == (fsys.Disk{})
 	for i, name := range format.JournalNames {
 		b := growAligned(nil, 2*format.JournalBlock)[:2*format.JournalBlock]
@@ -95,22 +95,22 @@ func createJournalFile(sys fsys.System, path string, b []byte) (*os.File, error)
 }
 
 // end returns where a group with n bytes of header and records would end.
-func (w *journalWriter) end(n int) int64 {
+func (w *writer) end(n int) int64 {
 	return int64(w.next.Block)*format.JournalBlock + format.WholeBlocks(int64(n+len(w.repeated)))
 }
 
 // fits reports whether the current generation has space for a group.
-func (w *journalWriter) fits(g *journalGroup) bool {
+func (w *writer) fits(g *group) bool {
 	return w.end(len(g.bytes))+format.JournalBlock <= w.fileBytes
 }
 
 // rotate starts the next generation. The one before the current one must have been released.
-func (w *journalWriter) rotate() {
+func (w *writer) rotate() {
 	w.next = format.GroupHeader{ID: w.next.ID, Generation: w.next.Generation + 1, Block: 1, Prior: w.next.Number}
 }
 
 // write makes a group durable. The group must fit.
-func (w *journalWriter) write(g *journalGroup) error {
+func (w *writer) write(g *group) error {
 	file, at, end := w.next.Generation%2, int64(w.next.Block)*format.JournalBlock, w.end(len(g.bytes))
 	if err := w.grow(file, end+format.JournalBlock); err != nil {
 		return err
@@ -139,7 +139,7 @@ func (w *journalWriter) write(g *journalGroup) error {
 // A direct write must not extend the file. ext4 would add the blocks to the last extent first, and
 // raise the size in a later transaction. If a disk error comes between the two, e2fsck clears that
 // whole extent, including its acknowledged groups.
-func (w *journalWriter) grow(file uint64, minSize int64) error {
+func (w *writer) grow(file uint64, minSize int64) error {
 	size := w.sizes[file]
 	if size >= minSize {
 		return nil
@@ -165,7 +165,7 @@ func (w *journalWriter) grow(file uint64, minSize int64) error {
 }
 
 // close closes the files. Every group that counts was synced, so an error would mean nothing.
-func (w *journalWriter) close() {
+func (w *writer) close() {
 	for _, f := range w.files {
 		if f != nil {
 			_ = f.Close()

@@ -1,4 +1,4 @@
-package wal
+package journal
 
 import (
 	"fmt"
@@ -22,8 +22,8 @@ func lossMarkedName(state format.JournalState) string {
 	return fmt.Sprintf("%s%016x", lossMarkedPrefix, state.ID)
 }
 
-// lossMarked reports whether the replicas were already marked for the damage of a journal.
-func lossMarked(data string, state format.JournalState) bool {
+// LossMarked reports whether the replicas were already marked for the damage of a journal.
+func LossMarked(data string, state format.JournalState) bool {
 	return fsys.HasAnyFile(data, lossMarkedName(state))
 }
 
@@ -51,7 +51,7 @@ func disposeJournal(sys fsys.System, data string, damaged bool) error {
 			_ = os.Remove(filepath.Join(data, name))
 		}
 	}
-	return removeJournalFiles(sys, data)
+	return RemoveFiles(sys, data)
 }
 
 // maxDamagedJournals is how many copies of each journal file aside/ keeps. All that was intact in

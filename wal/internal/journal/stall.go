@@ -1,4 +1,4 @@
-package wal
+package journal
 
 import "time"
 
@@ -10,19 +10,18 @@ import "time"
 const maxStall = 3 * time.Second
 
 // mayStall reports whether commits should wait while the journal is full. mu is held.
-func (j *journal) mayStall() bool {
+func (j *Journal) mayStall() bool {
 	f := &j.flusher
 	return f.busy && f.now-f.fullAt < maxStall && j.congested()
 }
 
-// congested implements Directory.Congested. mu is held.
-func (j *journal) congested() bool {
+// congested implements Congested. mu is held.
+func (j *Journal) congested() bool {
 	return j.saturation.on.Load() || j.flusher.now < j.saturation.congestedUntil
 }
 
-// Congested reports whether writes have lately had to queue at the device. It does no I/O.
-func (d *Directory) Congested() bool {
-	j := d.journal
+// Congested reports whether writes have lately had to queue at the device.
+func (j *Journal) Congested() bool {
 	j.mu.Lock()
 	defer j.mu.Unlock()
 	return j.congested()
@@ -30,7 +29,7 @@ func (d *Directory) Congested() bool {
 
 // stall reports whether a group has to wait for space. resume then restarts writeGroups. writing and mu
 // are held.
-func (j *journal) stall(g *journalGroup) bool {
+func (j *Journal) stall(g *group) bool {
 	if !j.accepting || j.current == j.state.Generation || j.writer.fits(g) {
 		return false
 	}
@@ -47,8 +46,11 @@ func (j *journal) stall(g *journalGroup) bool {
 	return true
 }
 
+// IsStalled reports whether commits wait for a release.
+func (j *Journal) IsStalled() bool { return j.stalled.Load() }
+
 // resume ends a stall, if there is one. mu is held.
-func (j *journal) resume() {
+func (j *Journal) resume() {
 	if j.stalled.Swap(false) {
 		j.run(j.writeGroups)
 	}

@@ -1,4 +1,4 @@
-package wal
+package journal
 
 import (
 	"errors"
@@ -26,8 +26,8 @@ import (
 // replayBatchBytes bounds what a replay writes before a syncfs, well below maxDirtyBytes.
 const replayBatchBytes = 16 << 20
 
-// readJournal reads the journal of a data directory.
-func readJournal(data string, state format.JournalState) (*format.JournalContents, error) {
+// Read reads the journal of a data directory.
+func Read(data string, state format.JournalState) (*format.JournalContents, error) {
 	files, err := readJournalFiles(data)
 	if err != nil {
 		return nil, err
@@ -194,7 +194,7 @@ func (r *redo) checkSpace(allocated int64) error {
 	return nil
 }
 
-func replayError(directory string, err error) error {
+func ReplayError(directory string, err error) error {
 	return fmt.Errorf("cannot replay the commit journal into %s: %w", directory, fsys.MarkDiskFull(err))
 }
 
@@ -237,8 +237,8 @@ func markLost(sys fsys.System, directory string) error {
 	return sys.SyncDirectory(directory)
 }
 
-// journalLoss returns the damage of a replica whose directory has the given names, or nil.
-func journalLoss(names []string) *partitions.Damage {
+// Loss returns the damage of a replica whose directory has the given names, or nil.
+func Loss(names []string) *partitions.Damage {
 	if !slices.Contains(names, format.JournalLostName) {
 		return nil
 	}
@@ -250,9 +250,9 @@ func journalLoss(names []string) *partitions.Damage {
 
 // replayAbandoned replays the records of all members whose logs are closed, and returns the errors
 // of those that stay members. admin is held.
-func (j *journal) replayAbandoned() map[id.Replica]error {
+func (j *Journal) replayAbandoned() map[id.Replica]error {
 	j.mu.Lock()
-	abandoned := map[id.Replica]journalMember{}
+	abandoned := map[id.Replica]member{}
 	for r, m := range j.members { // any order: into a map
 		if m.log == nil {
 			abandoned[r] = *m
@@ -267,30 +267,30 @@ func (j *journal) replayAbandoned() map[id.Replica]error {
 	for _, r := range slices.Sorted(maps.Keys(abandoned)) {
 		m, err := abandoned[r], unreadable
 		if err == nil {
-			todo := newRedo(r, m.directory, c, j.dir.spaceForReplay)
+			todo := newRedo(r, m.directory, c, j.spaceForReplay)
 			todo.sequence = m.sequence
-			todo.run(j.sys)
+			todo.run(j.config.Sys)
 			err = todo.err
 			if c.Damage != nil {
-				err = errors.Join(err, markLost(j.sys, m.directory))
+				err = errors.Join(err, markLost(j.config.Sys, m.directory))
 			}
 		}
 		if err != nil {
-			failed[r] = replayError(m.directory, err)
+			failed[r] = ReplayError(m.directory, err)
 		} else {
-			j.leave(r)
+			j.Leave(r)
 		}
 	}
 	return failed
 }
 
 // read reads the journal while it is in use. A damaged one stops accepting commits. admin is held.
-func (j *journal) read() (*format.JournalContents, error) {
+func (j *Journal) read() (*format.JournalContents, error) {
 	j.setReading(true)
 	defer j.setReading(false)
 	j.writing.Lock()
 	defer j.writing.Unlock()
-	c, err := readJournal(j.dir.path, j.state)
+	c, err := Read(j.config.Path, j.state)
 	if err != nil {
 		return nil, err
 	}
@@ -313,23 +313,30 @@ func (j *journal) read() (*format.JournalContents, error) {
 	return c, nil
 }
 
-func (j *journal) setReading(on bool) {
+func (j *Journal) setReading(on bool) {
 	j.mu.Lock()
 	defer j.mu.Unlock()
 	j.reading = on
 }
 
-// isAbandoned reports whether a replica has records that must be replayed.
-func (j *journal) isAbandoned(r id.Replica) bool {
+// Membership is a replica's relation to the journal.
+type Membership struct {
+	Member    bool // it has records that may still be needed
+	Abandoned bool // its log was closed, so they must be replayed
+	HoldsBack bool // it needs the generation that is being released
+}
+
+// Membership returns a replica's relation to the journal.
+func (j *Journal) Membership(r id.Replica) Membership {
 	j.mu.Lock()
 	defer j.mu.Unlock()
 	m := j.members[r]
-	return m != nil && m.log == nil
+	return Membership{Member: m != nil, Abandoned: m != nil && m.log == nil, HoldsBack: j.holdsBack(r)}
 }
 
-// beforeOpen replays a replica's records, if its log was closed without syncing them.
-func (j *journal) beforeOpen(r id.Replica) error {
-	if !j.isAbandoned(r) {
+// BeforeOpen replays a replica's records, if its log was closed without syncing them.
+func (j *Journal) BeforeOpen(r id.Replica) error {
+	if !j.Membership(r).Abandoned {
 		return nil
 	}
 	j.admin.Lock()
@@ -337,11 +344,11 @@ func (j *journal) beforeOpen(r id.Replica) error {
 	return j.replayAbandoned()[r]
 }
 
-// forget drops the records of a replica that was removed for good.
-func (j *journal) forget(r id.Replica) {
-	if j.isAbandoned(r) {
+// Forget drops the records of a replica that was removed for good.
+func (j *Journal) Forget(r id.Replica) {
+	if j.Membership(r).Abandoned {
 		j.admin.Lock() // a replay may be writing to its directory
 		defer j.admin.Unlock()
-		j.leave(r)
+		j.Leave(r)
 	}
 }

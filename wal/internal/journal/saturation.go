@@ -1,4 +1,4 @@
-package wal
+package journal
 
 import (
 	"sync/atomic"
@@ -71,16 +71,8 @@ func (s *saturation) tick(now time.Duration, load device.Load, recordBytes int) 
 	s.groups, s.bytes, s.pauses, s.tickedAt = 0, 0, 0, now
 }
 
-// saturated reports whether the log's device is saturated.
-func (l *Log) saturated() bool { return l.journal != nil && l.journal.saturation.on.Load() }
+// Saturated reports whether the device lacks the bandwidth to write small commits twice. j may be nil.
+func (j *Journal) Saturated() bool { return j != nil && j.saturation.on.Load() }
 
-// bypassesJournal reports whether a small commit of length bytes syncs the log's own files, to save bandwidth.
-// It also does if it alone has two thirds of the largest record: a small cloud volume transfers that much
-// in the time of one operation.
-func (l *Log) bypassesJournal(length int) bool {
-	if length == 0 || !l.saturated() {
-		return false
-	}
-	largest := l.journal.recordBytes
-	return 3*length >= 2*largest || l.dirtyBytes()+int64(length) >= int64(largest)
-}
+// Bypassed counts a small commit that synced its log's own files because the device is saturated.
+func (j *Journal) Bypassed(bytes int) { j.saturation.bypassed.Add(int64(bytes)) }

@@ -1,4 +1,4 @@
-package wal
+package journal
 
 import (
 	"cmp"
@@ -7,7 +7,9 @@ import (
 	"sync/atomic"
 	"time"
 
+	"troupe/partitions"
 	"troupe/partitions/id"
+	"troupe/wal/internal/device"
 	"troupe/wal/internal/format"
 	"troupe/wal/internal/fsys"
 )
@@ -22,7 +24,45 @@ const (
 	maxGroupBytes = 8 << 20
 )
 
-// journal is the commit journal of a data directory: see the package comment. It is in one of three
+// Config is what a journal needs from its data directory.
+type Config struct {
+	Sys   fsys.System // without the group sync: the journal's fdatasync waits for no other
+	Path  string      // of the data directory
+	Pacer *device.Pacer
+	Spare *fsys.Spare
+	// FileBytes is the size of a generation with few logs, and MaxFileBytes with many.
+	FileBytes, MaxFileBytes int64
+	// MaxLogs is the number of members from which new ones are refused, so only groups in progress exceed it.
+	MaxLogs     int
+	RecordBytes int           // the max size of a commit
+	Age         time.Duration // how long a commit may be durable only in the journal
+	// Saturated, if it is set, decides at each tick whether the device lacks bandwidth.
+	Saturated func() bool
+	// Measure returns the space of the disk.
+	Measure func() (partitions.Space, error)
+	// NewID returns the id of a new journal, or an error if the directory may not have one.
+	NewID func() (uint64, error)
+	// Store durably changes the journal's state in the identity file.
+	Store func(format.JournalState) error
+}
+
+// Log is a log that commits through the journal. The journal's jobs call its methods without
+// holding a lock of the journal, except for Replica and Directory.
+type Log interface {
+	Replica() id.Replica
+	Directory() string
+	// Sync makes the log's own files hold all its commits.
+	Sync() error
+	// FlushGeneration makes the log independent of the journal up to a generation, and then calls
+	// [Journal.Advance] or [Journal.Leave].
+	FlushGeneration(generation uint64) error
+	// WriteBehind appends the deferred frames to their segment.
+	WriteBehind() error
+	// WriteBack sends a range that the log has queued to the device.
+	WriteBack(r device.FileRange) error
+}
+
+// Journal is the commit journal of a data directory. It is in one of three
 // states:
 //
 //   - off: state is zero. The first commit that could use it has it created.
@@ -32,15 +72,9 @@ const (
 //
 // This file has the commit path. Locks are taken in the order admin, writing, mu. A log's lock may
 // be held when mu is taken, but not with the others.
-type journal struct {
-	dir          *Directory
-	sys          fsys.System // without the group: the journal's fdatasync waits for no other
-	fileBytes    int64       // the size of a generation with few logs
-	maxFileBytes int64       // and with many; mu guards it
-	recordBytes  int
-	maxMembers   int // new members are refused from here on, so only groups in progress exceed it
-	age          time.Duration
-	free         atomic.Int64 // bytes on the disk, as last measured
+type Journal struct {
+	config Config       // mu guards MaxFileBytes
+	free   atomic.Int64 // bytes on the disk, as last measured
 	// deferredBytes is the memory that the deferred frames of all logs hold.
 	deferredBytes atomic.Int64
 
@@ -48,10 +82,10 @@ type journal struct {
 	admin sync.Mutex
 	// writing is held while the files are written or read.
 	writing sync.Mutex
-	writer  *journalWriter // nil while off, and for a journal that an earlier process left
+	writer  *writer // nil while off, and for a journal that an earlier process left
 
 	mu     sync.Mutex
-	run    func(job func()) // nil until UseJournal
+	run    func(job func()) // nil until start
 	report func(error)
 	// state changes only with admin held, too. The identity file never names an older generation.
 	state     format.JournalState
@@ -62,23 +96,23 @@ type journal struct {
 	reading   bool  // a replay reads the files, which takes too long for commits to wait
 	grownTo   int64 // the size of the larger file
 	// members are the replicas with records that may still be needed.
-	members map[id.Replica]*journalMember
+	members map[id.Replica]*member
 	// waiting is the next group. If it has commits, a writeGroups job is scheduled or running, unless
 	// the journal is stalled.
-	waiting, idle *journalGroup
+	waiting, idle *group
 	committing    bool
 	stalled       atomic.Bool // may be read without mu; set only while flusher.busy is
-	flusher       journalFlusher
-	eraser        journalEraser
+	flusher       flusher
+	eraser        eraser
 	behind        writeBehind
 	writeback     writeback
 	saturation    saturation
-	stats         JournalStats
+	stats         Stats
 }
 
-// journalMember is a replica with records in the journal.
-type journalMember struct {
-	log       *Log // nil if it was closed before its files had the records: they must be replayed
+// member is a replica with records in the journal.
+type member struct {
+	log       Log // nil if it was closed before its files had the records: they must be replayed
 	directory string
 	sequence  uint64 // of its newest record, even if writing that failed
 	// oldest is the generation that cannot be released before the member is flushed. newest is the
@@ -91,31 +125,34 @@ type journalMember struct {
 
 // recorded notes that a record has become durable. A new sequence shows that the log has synced its own
 // files since the previous record, so it needs no earlier generation. hurry is as in journal.hurries.
-func (m *journalMember) recorded(generation, sequence uint64, hurry bool) {
+func (m *member) recorded(generation, sequence uint64, hurry bool) {
 	if hurry && sequence > m.durable {
 		m.oldest = generation
 	}
 	m.newest, m.durable = generation, sequence
 }
 
-// journalGroup is the commits that share one write and one fdatasync.
-type journalGroup struct {
+// group is the commits that share one write and one fdatasync.
+type group struct {
 	bytes   []byte // space for the header, then the records; aligned
-	commits []journalCommit
+	commits []Commit
 }
 
-// journalCommit is a Log.Commit that waits for the journal.
-type journalCommit struct {
-	log      *Log
-	segment  *segment // that has its bytes
-	done     func(error)
+// Commit is a commit that waits for the journal.
+type Commit struct {
+	Log Log
+	// Generation is set to the generation that has the record, once that is durable.
+	Generation *atomic.Uint64
+	// Done is called once, from one of the journal's jobs.
+	Done func(error)
+
 	at       int // of its record in the group
 	sequence uint64
-	member   *journalMember // set when the group is written
+	member   *member // set when the group is written
 }
 
-// JournalStats describes the work of the commit journal since the directory was opened.
-type JournalStats struct {
+// Stats describes the work of the commit journal since the directory was opened.
+type Stats struct {
 	// Syncs counts the groups that were made durable, Commits their records, and Bytes their size.
 	Syncs, Commits, Bytes int64
 	// Overflows counts the commits that needed their own fsync because the journal was full.
@@ -128,30 +165,28 @@ type JournalStats struct {
 	Active bool
 }
 
-func newJournal(d *Directory, sys fsys.System, diskBytes int64) *journal {
-	o := &d.options
-	base, limit := journalFileSizes(o, diskBytes)
-	return &journal{
-		dir: d, sys: sys, fileBytes: base, maxFileBytes: limit,
-		recordBytes: cmp.Or(o.JournalRecordBytes, defaultJournalRecordBytes), age: cmp.Or(o.JournalAge, defaultJournalAge),
-		maxMembers: defaultJournalLogs, members: map[id.Replica]*journalMember{}, waiting: &journalGroup{}, idle: &journalGroup{},
-	}
+// New returns a journal that is off. MaxLogs, RecordBytes and Age may be zero for their defaults.
+func New(c Config) *Journal {
+	c.MaxLogs = cmp.Or(c.MaxLogs, defaultJournalLogs)
+	c.RecordBytes, c.Age = cmp.Or(c.RecordBytes, defaultJournalRecordBytes), cmp.Or(c.Age, defaultJournalAge)
+	return &Journal{config: c, members: map[id.Replica]*member{}, waiting: &group{}, idle: &group{}}
 }
 
-// UseJournal lets Log.Commit use the commit journal from JournalLevel on. The journal does all its
-// I/O in jobs that it passes to run. run must return without blocking and without calling the job.
-// report receives errors, none of which loses a write; it must not block. The caller must also
-// call TickJournal.
-func (d *Directory) UseJournal(run func(job func()), report func(error)) {
-	j := d.journal
+// RecordBytes returns the max size of a commit.
+func (j *Journal) RecordBytes() int { return j.config.RecordBytes }
+
+// SetFree records the free space of the disk.
+func (j *Journal) SetFree(bytes int64) { j.free.Store(bytes) }
+
+// Start lets the journal accept commits: see [troupe/wal.Directory.UseJournal].
+func (j *Journal) Start(run func(job func()), report func(error)) {
 	j.mu.Lock()
 	defer j.mu.Unlock()
 	j.run, j.report = run, report
 }
 
-// JournalStats returns the counters of the commit journal.
-func (d *Directory) JournalStats() JournalStats {
-	j := d.journal
+// Stats returns the counters.
+func (j *Journal) Stats() Stats {
 	j.mu.Lock()
 	defer j.mu.Unlock()
 	stats := j.stats
@@ -159,9 +194,9 @@ func (d *Directory) JournalStats() JournalStats {
 	return stats
 }
 
-// submit adds a record to the next group, and reports whether it did. appendBytes must append the
+// Submit adds a record to the next group, and reports whether it did. appendBytes must append the
 // record's length bytes.
-func (j *journal) submit(c journalCommit, r *format.JournalRecord, length int, appendBytes func([]byte) []byte) bool {
+func (j *Journal) Submit(c Commit, r *format.JournalRecord, length int, appendBytes func([]byte) []byte) bool {
 	j.mu.Lock()
 	defer j.mu.Unlock()
 	if !j.accepting {
@@ -173,8 +208,8 @@ func (j *journal) submit(c journalCommit, r *format.JournalRecord, length int, a
 	g := j.waiting
 	// An empty file has space for any group, together with the headers that it repeats.
 	if j.reading || j.full && !j.mayStall() ||
-		int64(len(g.bytes)+format.RecordHeaderBytes+length) > min(j.fileBytes/4, maxGroupBytes) ||
-		len(j.members)+len(g.commits) >= j.maxMembers && j.members[r.Replica] == nil {
+		int64(len(g.bytes)+format.RecordHeaderBytes+length) > min(j.config.FileBytes/4, maxGroupBytes) ||
+		len(j.members)+len(g.commits) >= j.config.MaxLogs && j.members[r.Replica] == nil {
 		j.stats.Overflows++
 		return false
 	}
@@ -192,14 +227,14 @@ func (j *journal) submit(c journalCommit, r *format.JournalRecord, length int, a
 
 // writeGroups writes groups until no commit waits. There is no timer: a group is whatever arrived
 // while the previous one was written.
-func (j *journal) writeGroups() {
+func (j *Journal) writeGroups() {
 	for {
 		g, durable := j.writeGroup()
 		if g == nil {
 			return
 		}
 		for i := range g.commits {
-			if log, done := g.commits[i].log, g.commits[i].done; durable {
+			if log, done := g.commits[i].Log, g.commits[i].Done; durable {
 				done(nil)
 			} else {
 				j.run(func() { done(log.Sync()) })
@@ -212,7 +247,7 @@ func (j *journal) writeGroups() {
 
 // writeGroup takes the waiting group and tries to make it durable. It returns nil if none waits, or if
 // the journal stalls.
-func (j *journal) writeGroup() (g *journalGroup, durable bool) {
+func (j *Journal) writeGroup() (g *group, durable bool) {
 	j.writing.Lock()
 	defer j.writing.Unlock()
 	j.mu.Lock()
@@ -233,9 +268,9 @@ func (j *journal) writeGroup() (g *journalGroup, durable bool) {
 	}
 	j.mu.Unlock()
 	bytes := int64(len(g.bytes))
-	j.dir.pacer.BeginSync(bytes)
+	j.config.Pacer.BeginSync(bytes)
 	err := j.writer.write(g)
-	j.dir.pacer.EndSync(bytes)
+	j.config.Pacer.EndSync(bytes)
 	j.mu.Lock()
 	if err != nil {
 		// The group may be on the disk in part or whole. No group may follow it.
@@ -246,7 +281,7 @@ func (j *journal) writeGroup() (g *journalGroup, durable bool) {
 	}
 	for i := range g.commits {
 		g.commits[i].member.recorded(j.current, g.commits[i].sequence, j.hurries())
-		g.commits[i].segment.generation.Store(j.current)
+		g.commits[i].Generation.Store(j.current)
 	}
 	j.eraser.written(j.current, int64(j.writer.next.Block)*format.JournalBlock, j.flusher.now)
 	j.saturation.groups++
@@ -258,7 +293,7 @@ func (j *journal) writeGroup() (g *journalGroup, durable bool) {
 }
 
 // admit finds space for a group and makes its logs members. writing and mu are held.
-func (j *journal) admit(g *journalGroup) bool {
+func (j *Journal) admit(g *group) bool {
 	if !j.accepting {
 		return false
 	}
@@ -272,10 +307,10 @@ func (j *journal) admit(g *journalGroup) bool {
 	}
 	for i := range g.commits {
 		c := &g.commits[i]
-		c.member = j.members[c.log.owner]
+		c.member = j.members[c.Log.Replica()]
 		if c.member == nil {
-			c.member = &journalMember{log: c.log, directory: c.log.directory, oldest: j.current}
-			j.members[c.log.owner] = c.member
+			c.member = &member{log: c.Log, directory: c.Log.Directory(), oldest: j.current}
+			j.members[c.Log.Replica()] = c.member
 		}
 		c.member.sequence = c.sequence
 	}
@@ -283,9 +318,9 @@ func (j *journal) admit(g *journalGroup) bool {
 }
 
 // rotate starts the next generation. writing and mu are held.
-func (j *journal) rotate() {
+func (j *Journal) rotate() {
 	j.writer.rotate()
-	j.writer.fileBytes = j.fileBytes
+	j.writer.fileBytes = j.config.FileBytes
 	j.current++
 	j.flusher.rotatedAt = j.flusher.now
 }
