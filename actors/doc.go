@@ -72,7 +72,7 @@
 // offsets (partitions/append.go). It returns an Outbox. Messages for the followers are sent at once
 // (peer_send.go). The partition's storage (storage.go) makes all queued entries durable in one
 // commit. It copies a small one to the commit journal within the same turn (wal/deferred.go), and
-// runs a job for any other (wal/journal_log.go). The followers do the same and respond. When a
+// runs a job for any other (wal/commit.go). The followers do the same and respond. When a
 // majority has the batch, the high watermark advances (partitions/apply.go), and the client gets its
 // response. The followers learn of the commit with the next append or heartbeat
 // (partitions/coalesce.go).

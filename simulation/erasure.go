@@ -169,7 +169,7 @@ func recordsEnd(frames []byte, owner id.Replica) (end id.Offset) {
 // journalRemains returns the records of all groups in a journal file. Unlike a replay, it also finds
 // those of released generations.
 func journalRemains(file []byte) (all []wal.JournalRecord) {
-	const magic, idAt, generationAt, lengthAt = "\xf5TRJ", 16, 24, 12 // see wal/journal_format.go
+	const magic, idAt, generationAt, lengthAt = "\xf5TRJ", 16, 24, 12 // see wal/internal/format/journal.go
 	le, only := binary.LittleEndian, make([]byte, len(file))
 	for at := pageSize; at+pageSize <= len(file); at += pageSize {
 		group := file[at:]

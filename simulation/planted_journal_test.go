@@ -30,7 +30,7 @@ var plantedInJournal = []bug{
 	},
 	{
 		name: "early writeback counts as durable",
-		changes: []change{{"wal/journal_writeback.go", "if l.journal.QueueWriteback(member{l}, r) {",
+		changes: []change{{"wal/writeback.go", "if l.journal.QueueWriteback(member{l}, r) {",
 			"if l.journal.QueueWriteback(member{l}, r) {\nl.durable = l.last"}},
 		found: []string{"false-damage", "entry-forgotten", "ack-before-durable"},
 		nodes: "1", disk: "real",
@@ -84,7 +84,7 @@ var plantedInJournal = []bug{
 	},
 	{
 		name:    "the durable index counts what only the journal has",
-		changes: []change{{"wal/journal_log.go", "l.journaled = journaled{", "l.durable = l.last\nl.journaled = journaled{"}},
+		changes: []change{{"wal/commit.go", "l.journaled = journaled{", "l.durable = l.last\nl.journaled = journaled{"}},
 		found:   []string{"false-damage"},
 		nodes:   "1", disk: "real",
 	},

@@ -134,22 +134,6 @@ func (o *opening) checkAborted() (rebuild bool, damage *partitions.Damage, err e
 	return true, nil, nil
 }
 
-// inspectAborted is checkAborted for an offline log.
-func (i *Inspection) inspectAborted() error {
-	name, err := verifyAborted(i.Stored.Path, i.newest, i.dropped())
-	if !errors.Is(err, partitions.ErrAbortedFile) {
-		return err
-	}
-	f := Finding{Health: HealthAmnesia, File: name, Text: fmt.Sprintf("%v; there is no base checkpoint to rebuild it from", err)}
-	if slices.ContainsFunc(i.Checkpoints, func(c CheckpointFound) bool {
-		return c.Checkpoint != nil && c.Checkpoint.Index+1 == i.First
-	}) {
-		f.Health, f.Text = HealthSpare, fmt.Sprintf("%v; it will be rebuilt when the log is next opened", err)
-	}
-	i.addFinding(f)
-	return nil
-}
-
 // saveAborted makes the unsaved files of a checkpoint durable. They may use the spare, because a
 // trim waits for the checkpoint.
 func (c *checkpoints) saveAborted(p *partitions.Checkpoint) error {

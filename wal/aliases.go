@@ -6,6 +6,7 @@ import (
 	"troupe/wal/internal/format"
 	"troupe/wal/internal/fsys"
 	"troupe/wal/internal/journal"
+	"troupe/wal/internal/offline"
 )
 
 // These released names are defined in internal packages. To read the fields and methods of a type,
@@ -105,10 +106,6 @@ func JournalFiles() [2]string { return format.JournalFiles() }
 
 // ParseJournal reads the two files of a commit journal. A missing file is nil. The records share
 // memory with the files.
-//
-// A group is durable before the next one is written. So an invalid group at the end is a torn
-// write, and one that is followed by a valid group is damage. The loss of one group costs only the
-// bytes of its records, because the next group repeats their headers.
 func ParseJournal(state JournalState, files [2][]byte) *JournalContents {
 	return format.ParseJournal(state, files)
 }
@@ -122,17 +119,6 @@ func ParseRegister(b []byte) ([]Registration, error) { return format.ParseRegist
 
 // SegmentRepair fills the holes of one segment. It makes all decisions about which entry may go
 // where, so logs that do not keep their segments in files use it too.
-//
-//	first                                       first+len(frames)          want
-//	|  verifies  |  missing  |  verifies  |junk?|  missing                 |  the next segment
-//	|<---------- body, rewritten whole -------->|<- tail, a file of its own ->|
-//
-// The body extends to the last frame that verifies. Once it is complete, it is rewritten under the
-// segment's name. Entries missing after it, as when a whole file was lost, become one or more new
-// segments.
-//
-// If junk follows a complete segment, there would be nothing to fetch, and the damage would never
-// be repaired. The last entry then counts as missing.
 type SegmentRepair = format.SegmentRepair
 
 // NewSegmentRepair finds the holes in a segment. want is the first index of the next segment. The
@@ -144,11 +130,11 @@ func NewSegmentRepair(owner id.Replica, s SegmentBytes, want id.Index) (*Segment
 // KnownTerms is what is known about a log's terms from the entries outside its holes.
 type KnownTerms = format.KnownTerms
 
-// ErrRange: the log does not hold the requested entries, or entries passed to Fill are not in a
+// ErrRange means that the log does not hold the requested entries, or entries passed to Fill are not in a
 // hole.
 var ErrRange = format.ErrRange
 
-// ErrContradiction: an entry passed to Fill is inconsistent with the entries around the hole.
+// ErrContradiction means that an entry passed to Fill is inconsistent with the entries around the hole.
 var ErrContradiction = format.ErrContradiction
 
 // SegmentBytes is a segment file in memory: its first index, from the file name, and its content.
@@ -163,21 +149,6 @@ type Verdict = format.Verdict
 // Survey decides which entries of a log to accept after a crash. segments are the log's last
 // segments, in order, starting with one that begins at or below the durable index + 1. Logs that do
 // not keep their segments in files call it too, so that they decide alike.
-//
-// The durable index is the highest of known.Durable and the synced fields of all valid frames,
-// including those after corrupt bytes.
-//
-// If the first bad frame is above the durable index, it is a torn write, which was never
-// acknowledged. The log is truncated there even if valid frames follow, because unsynced pages
-// reach the disk in any order.
-//
-// A bad frame at or below the durable index, or a log that ends below it, is damage. The damage is
-// a hole if all missing entries are known to be committed, have a known term, and are followed by
-// valid frames up to the durable index. Otherwise it is amnesia.
-//
-// One case is undecidable: damage to the last group commit reads as a torn write if neither its
-// slot write nor a later frame reached the disk.
-//
 // The only error is partitions.ErrNewer.
 func Survey(owner id.Replica, segments []SegmentBytes, known Known) (Verdict, error) {
 	return format.Survey(owner, segments, known)
@@ -193,10 +164,10 @@ func AppendEntry(dst []byte, owner id.Replica, e partitions.Entry, synced id.Ind
 // that anything is wrong with the files. Steps may return it for a StepSyncAll.
 var ErrAlone = fsys.ErrAlone
 
-// ErrLocked: another process, or another part of this one, has the data directory open.
+// ErrLocked means that another process, or another part of this one, has the data directory open.
 var ErrLocked = fsys.ErrLocked
 
-// ErrOwner: this process cannot access a file in the data directory, usually because another
+// ErrOwner means that this process cannot access a file in the data directory, usually because another
 // user owns it.
 var ErrOwner = fsys.ErrOwner
 
@@ -230,3 +201,79 @@ const (
 
 // JournalStats describes the work of the commit journal since the directory was opened.
 type JournalStats = journal.Stats
+
+// ErrRemoved means that the replica was removed permanently. Its id is never reused.
+var ErrRemoved = format.ErrRemoved
+
+// CompactedFound describes the compacted segments of a replica that was inspected offline.
+type CompactedFound = offline.CompactedFound
+
+// SegmentFound is one compacted segment.
+type SegmentFound = offline.SegmentFound
+
+// CompactedBatch is an intact batch of a compacted segment or, with a nil Batch, damaged bytes.
+type CompactedBatch = offline.CompactedBatch
+
+// CompactedLoss is what a repair does with the compacted segments of a replica.
+type CompactedLoss = offline.CompactedLoss
+
+// Position is a byte range in a segment.
+type Position = offline.Position
+
+// Stretch is one item of a dump: a frame that verifies or, if Bad is set, corrupt bytes in place of
+// the entries from Index on.
+type Stretch = offline.Stretch
+
+// Health classifies the condition of a log. Higher values are worse.
+type Health = offline.Health
+
+// The Health values.
+const (
+	HealthWhole   = offline.HealthWhole
+	HealthTorn    = offline.HealthTorn    // an unacknowledged operation was interrupted; opening truncates or finishes it
+	HealthSpare   = offline.HealthSpare   // a checkpoint does not verify, but an older one and the entries after it give the same state
+	HealthHole    = offline.HealthHole    // entries or compacted records are missing: partitions.DamageHole
+	HealthAmnesia = offline.HealthAmnesia // the extent of the loss is unknown: partitions.DamageAmnesia
+	HealthWrong   = offline.HealthWrong   // all checksums verify, but the contents are inconsistent: a bug, not a disk fault
+	HealthNewer   = offline.HealthNewer   // written by a newer Troupe
+)
+
+// Finding is one problem in a log.
+type Finding = offline.Finding
+
+// SlotFound is one slot of the hard state file. Err is set if it cannot be decoded. A torn slot is
+// normal.
+type SlotFound = offline.SlotFound
+
+// CheckpointFound is one checkpoint file.
+type CheckpointFound = offline.CheckpointFound
+
+// Inspection is the result of inspecting one replica's log offline.
+type Inspection = offline.Inspection
+
+// ErrBeyondRepair means that even accepting the loss would not make the log usable. The wrapping
+// error says why, and what to do.
+var ErrBeyondRepair = offline.ErrBeyondRepair
+
+// ErrHasPeers means that the loss is not accepted, because a running broker can fetch the lost data
+// from other replicas. It is always combined with ErrBeyondRepair.
+var ErrHasPeers = offline.ErrHasPeers
+
+// Hole is a range of lost entries and their offsets.
+type Hole = offline.Hole
+
+// Loss describes what a repair must give up. The package comment explains why no offset is reused.
+type Loss = offline.Loss
+
+// ErrNoData means that a path is neither a data directory nor a replica's directory.
+var ErrNoData = offline.ErrNoData
+
+// Offline is a data directory, or one replica's directory, on which no broker is running. Its logs
+// can be inspected, and repaired unless it was opened with OpenReadOnly.
+type Offline = offline.Offline
+
+// Stored is one replica's directory.
+type Stored = offline.Stored
+
+// Repaired describes what a repair did.
+type Repaired = offline.Repaired

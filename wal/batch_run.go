@@ -22,10 +22,10 @@ func (q *query) takeRun(c *cursor) {
 		}
 		end := n + int(size)
 		frame := rest[n:end:end]
-		if len(frame)-format.FrameOverhead > q.left || !format.IsBatchFrame(frame, seed, c.Expect) {
+		if len(frame)-FrameOverhead > q.left || !format.IsBatchFrame(frame, seed, c.Expect) {
 			return
 		}
-		payload := frame[format.FrameOverhead:]
+		payload := frame[FrameOverhead:]
 		base, next, ok := batch.Offsets(payload)
 		if !ok {
 			return
@@ -41,7 +41,7 @@ func (q *query) takeRun(c *cursor) {
 			continue
 		}
 		if free == nil {
-			free = rest[n+format.FrameOverhead:]
+			free = rest[n+FrameOverhead:]
 		}
 		// The copy ends at or before the cursor, which never moves back.
 		q.batches[taken], free = free[:copy(free, payload)], free[len(payload):]
@@ -60,6 +60,6 @@ const minRunToExtrapolate = 4
 // expectedBatches returns how many more batches of the given size the query can take from the
 // cursor's segment.
 func (q *query) expectedBatches(c *cursor, size int) int {
-	inSegment := (c.size - c.base - int64(c.At)) / int64(size+format.FrameOverhead)
+	inSegment := (c.size - c.base - int64(c.At)) / int64(size+FrameOverhead)
 	return int(min(inSegment, int64(q.left/size))) + 1
 }

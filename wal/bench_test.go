@@ -153,7 +153,7 @@ func BenchmarkSurvey(b *testing.B) {
 	b.ReportAllocs()
 	b.SetBytes(int64(len(segment)))
 	for b.Loop() {
-		_, err := format.Survey(testReplica, []format.SegmentBytes{{First: 2, Bytes: segment}}, format.Known{})
+		_, err := format.Survey(testReplica, []SegmentBytes{{First: 2, Bytes: segment}}, Known{})
 		must(b, err)
 	}
 }

@@ -13,7 +13,6 @@ import (
 	"troupe/partitions"
 	"troupe/partitions/compaction"
 	"troupe/partitions/id"
-	"troupe/wal/internal/fsys"
 )
 
 // compactionJobs each leave a log with a job that is due, and return its log start.
@@ -164,11 +163,11 @@ func (c *crashChecker) checkFailure(disk *volatileDisk, before map[string][]byte
 	what := fmt.Sprintf("step %d (%v %s) fails with %q", disk.failAt, failed.Kind, failed.Path, disk.failWith)
 	poisoned := errors.Is(c.log.Sync(), partitions.ErrPoisoned)
 	switch {
-	case err == nil && (failed.Kind == fsys.StepSync && disk.failWith != syscall.ENOSPC || failed.Kind == fsys.StepSyncDirectory):
+	case err == nil && (failed.Kind == StepSync && disk.failWith != syscall.ENOSPC || failed.Kind == StepSyncDirectory):
 		t.Fatalf("%s: the error was lost", what) // on a full disk, the write may be retried using the spare file
-	case err != nil && errors.Is(err, partitions.ErrDiskFull) != (disk.failWith == syscall.ENOSPC) && failed.Kind != fsys.StepRename:
+	case err != nil && errors.Is(err, partitions.ErrDiskFull) != (disk.failWith == syscall.ENOSPC) && failed.Kind != StepRename:
 		t.Fatalf("%s: %v", what, err)
-	case failed.Kind == fsys.StepSyncDirectory && !poisoned:
+	case failed.Kind == StepSyncDirectory && !poisoned:
 		t.Fatalf("%s: the log is not poisoned", what)
 	case jobErr != nil && poisoned != errors.Is(jobErr, partitions.ErrPoisoned):
 		t.Fatalf("%s: poisoned is %v, but the job returned %v", what, poisoned, jobErr)
@@ -179,7 +178,7 @@ func (c *crashChecker) checkFailure(disk *volatileDisk, before map[string][]byte
 			must(t, c.finish())
 		}
 		must(t, c.log.Compacted().Sweep())
-		if len(c.strays()) > 0 && failed.Kind != fsys.StepRename {
+		if len(c.strays()) > 0 && failed.Kind != StepRename {
 			t.Fatalf("%s: stray files %v", what, c.strays())
 		}
 		c.check(what+", job retried", c.start)

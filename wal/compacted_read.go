@@ -10,6 +10,7 @@ import (
 	"troupe/partitions/batch"
 	"troupe/partitions/compaction"
 	"troupe/partitions/id"
+	"troupe/wal/internal/format"
 )
 
 var scannerPool = sync.Pool{New: func() any { return new(batch.Scanner) }}
@@ -66,7 +67,7 @@ func (s *compactedStore) checkLost(from id.Offset) error {
 	}
 	s.log.mu.Lock()
 	defer s.log.mu.Unlock()
-	if from < s.log.front || from < s.log.requiredEnd || s.log.front == 0 && s.log.requiredEnd == unknownEnd {
+	if from < s.log.front || from < s.log.requiredEnd || s.log.front == 0 && s.log.requiredEnd == format.UnknownEnd {
 		return s.lost
 	}
 	return nil

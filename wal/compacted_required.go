@@ -9,23 +9,19 @@ import (
 	"troupe/wal/internal/fsys"
 )
 
-// unknownEnd is the required end of a trimmed log that has lost its base checkpoint and its first
-// entries. Any manifest will do, but there must be one.
-const unknownEnd id.Offset = 1
-
 // findRequiredEnd sets the compacted end that the log relies on.
 func (o *opening) findRequiredEnd() (err error) {
 	if o.base != nil {
 		o.requiredEnd = o.base.RequiredEnd
 		return nil
 	}
-	o.requiredEnd, err = inferRequiredEnd(o.directory, o.owner, o.names, o.newest)
+	o.requiredEnd, err = offlineLogs{}.InferRequiredEnd(o.directory, o.owner, o.names, o.newest)
 	return err
 }
 
-// inferRequiredEnd replaces the RequiredEnd of a base checkpoint that is corrupt or missing: the
+// InferRequiredEnd replaces the RequiredEnd of a base checkpoint that is corrupt or missing: the
 // compacted segments must reach the first offset of the log. names are those of the directory.
-func inferRequiredEnd(directory string, owner id.Replica, names []string, newest *partitions.Checkpoint) (id.Offset, error) {
+func (offlineLogs) InferRequiredEnd(directory string, owner id.Replica, names []string, newest *partitions.Checkpoint) (id.Offset, error) {
 	if newest == nil || newest.Compaction.Through <= newest.LogStart {
 		return 0, nil
 	}
@@ -33,7 +29,7 @@ func inferRequiredEnd(directory string, owner id.Replica, names []string, newest
 	firsts = firsts[format.FrontSegments(firsts, c.dropped()):]
 	var unknown id.Offset
 	if c.dropped() != 0 {
-		unknown = unknownEnd
+		unknown = format.UnknownEnd
 	}
 	if len(firsts) == 0 || firsts[0] > c.baseIndex()+1 {
 		return unknown, nil

@@ -6,7 +6,6 @@ import (
 	"slices"
 	"sync"
 
-	"troupe/wal/internal/format"
 	"troupe/wal/internal/fsys"
 )
 
@@ -18,9 +17,9 @@ import (
 // It has its own descriptor for syncfs, because Linux reports an error once per descriptor.
 type creations struct {
 	sys      *fsys.Grouped
-	replicas string                             // the parent of all replica directories
-	register func(...format.Registration) error // makes records durable
-	file     *os.File                           // nil if syncfs is not trusted
+	replicas string                      // the parent of all replica directories
+	register func(...Registration) error // makes records durable
+	file     *os.File                    // nil if syncfs is not trusted
 
 	mu         sync.Mutex
 	writing    int           // replicas whose files are being written
@@ -32,7 +31,7 @@ type creations struct {
 
 // newReplica is a replica that is being created.
 type newReplica struct {
-	record format.Registration
+	record Registration
 	path   string     // of its directory; "" if that already has its final name
 	files  []*os.File // written but not yet durable
 	synced bool
@@ -106,7 +105,7 @@ func (b *creations) syncsAlone() bool {
 // them before it starts the next.
 func (b *creations) commit(batch []*newReplica) {
 	b.syncFiles(batch)
-	var records []format.Registration
+	var records []Registration
 	for _, n := range batch {
 		if n.err == nil && n.path != "" {
 			n.err = b.sys.Rename(n.path+fsys.NewSuffix, n.path)
@@ -162,7 +161,7 @@ func (b *creations) syncAll() error {
 	err := b.sys.SyncAll(b.file)
 	b.mu.Lock()
 	defer b.mu.Unlock()
-	b.declined = errors.Is(err, fsys.ErrAlone)
+	b.declined = errors.Is(err, ErrAlone)
 	b.failed = err != nil && !b.declined
 	return err
 }

@@ -9,7 +9,6 @@ import (
 
 	"troupe/partitions"
 	"troupe/partitions/id"
-	"troupe/wal/internal/fsys"
 )
 
 // creationWatcher checks that no replica's directory gets its final name before all its files are
@@ -24,16 +23,16 @@ type creationWatcher struct {
 	own      int             // files with an fsync of their own
 }
 
-func (w *creationWatcher) Do(s fsys.Step, do func() error) error {
+func (w *creationWatcher) Do(s Step, do func() error) error {
 	w.mu.Lock()
 	defer w.mu.Unlock()
 	switch s.Kind {
-	case fsys.StepWrite:
+	case StepWrite:
 		w.unsynced[s.Path], w.unsynced[filepath.Dir(s.Path)] = true, true
-	case fsys.StepSync, fsys.StepSyncDirectory:
+	case StepSync, StepSyncDirectory:
 		w.own++
 		delete(w.unsynced, s.Path)
-	case fsys.StepSyncAll:
+	case StepSyncAll:
 		w.all++
 		if w.fails {
 			return errDisk
@@ -44,7 +43,7 @@ func (w *creationWatcher) Do(s fsys.Step, do func() error) error {
 		w.mu.Lock()
 		maps.DeleteFunc(w.unsynced, func(path string, _ bool) bool { return covered[path] })
 		return err
-	case fsys.StepRename:
+	case StepRename:
 		for path := range w.unsynced { // any order
 			if strings.HasPrefix(path, s.Path) {
 				w.t.Errorf("%s gets its name before %s is durable", s.Path, path)

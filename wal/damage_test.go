@@ -100,7 +100,7 @@ func (w *crashedLog) served(l partitions.Log, want func(id.Index) bool) {
 			w.t.Fatalf("entry %d: got %s, want %s", i, line(got[0]), line(written))
 		case err != nil && want(i):
 			w.t.Fatalf("entry %d: %v", i, err)
-		case err != nil && !errors.Is(err, partitions.ErrDamaged) && !errors.Is(err, format.ErrRange):
+		case err != nil && !errors.Is(err, partitions.ErrDamaged) && !errors.Is(err, ErrRange):
 			w.t.Fatalf("entry %d: %v", i, err)
 		}
 		if written.Type != partitions.EntryBatch {
@@ -232,8 +232,8 @@ func TestEveryBitFlipped(t *testing.T) {
 		for bit := range 8 {
 			flipped := bytes.Clone(whole)
 			flipped[at] ^= 1 << bit
-			got, err := format.Survey(testReplica, []format.SegmentBytes{{First: bornAt + 1, Bytes: flipped}},
-				format.Known{Durable: wreckDurable, Commit: wreckDurable})
+			got, err := format.Survey(testReplica, []SegmentBytes{{First: bornAt + 1, Bytes: flipped}},
+				Known{Durable: wreckDurable, Commit: wreckDurable})
 			must(t, err)
 			switch {
 			case index > wreckDurable && (got.Damage != nil || got.Last != index-1 || got.At != w.ends[index-1]):
@@ -249,7 +249,7 @@ func TestEveryBitFlipped(t *testing.T) {
 // last commit is the stated limit.
 func TestFramesAloneTellDurable(t *testing.T) {
 	w := newCrashedLog(t)
-	old := format.NewSlots(format.Slot{Sequence: 1, Replica: testReplica, HardState: partitions.HardState{Term: 1, Commit: 11}, Durable: 1})
+	old := format.NewSlots(Slot{Sequence: 1, Replica: testReplica, HardState: partitions.HardState{Term: 1, Commit: 11}, Durable: 1})
 	whole := w.files[crashedSegment]
 	for index := bornAt + 1; index <= wreckLast; index++ {
 		flipped := bytes.Clone(whole)
@@ -277,7 +277,7 @@ func TestFramesAloneTellDurable(t *testing.T) {
 // counted towards a leader's quorum.
 func TestUncommittedHoleIsAmnesia(t *testing.T) {
 	w := newCrashedLog(t)
-	slots := format.NewSlots(format.Slot{Sequence: 9, Replica: testReplica, HardState: partitions.HardState{Term: 1, Commit: 5}, Durable: 11})
+	slots := format.NewSlots(Slot{Sequence: 9, Replica: testReplica, HardState: partitions.HardState{Term: 1, Commit: 5}, Durable: 11})
 	for index := id.Index(3); index <= wreckDurable; index++ {
 		flipped := bytes.Clone(w.files[crashedSegment])
 		flipped[w.ends[index]-1] ^= 1
@@ -329,7 +329,7 @@ func TestHardStateTornAtEveryByte(t *testing.T) {
 	if kept >= 0 {
 		t.Fatal("the scratch slot should be ahead")
 	}
-	next := format.Slot{
+	next := Slot{
 		Sequence: stands.Sequence + 1, Replica: testReplica,
 		HardState: partitions.HardState{Term: 9, Vote: 5, Commit: 11}, Durable: 11,
 	}.AppendTo(nil)
@@ -395,7 +395,7 @@ func TestHardStateFlipped(t *testing.T) {
 	all := func(i id.Index) bool { return true }
 	for name, b := range map[string][]byte{
 		"zero": make([]byte, len(whole)), "short": whole[:format.SlotBytes-1], "missing": nil,
-		"foreign": format.NewSlots(format.Slot{Sequence: 99, Replica: 1}),
+		"foreign": format.NewSlots(Slot{Sequence: 99, Replica: 1}),
 	} {
 		l, err := w.with(map[string][]byte{format.HardStateName: b})
 		if err != nil {
@@ -436,7 +436,7 @@ func TestCheckpointDamaged(t *testing.T) {
 	wantErr(t, err, partitions.ErrDamaged)
 	// A checkpoint says that its entries were durable.
 	l, err = w.with(map[string][]byte{
-		crashedSegment: w.files[crashedSegment][:w.ends[5]], format.HardStateName: format.NewSlots(format.Slot{Sequence: 1, Replica: testReplica}),
+		crashedSegment: w.files[crashedSegment][:w.ends[5]], format.HardStateName: format.NewSlots(Slot{Sequence: 1, Replica: testReplica}),
 	})
 	w.damaged(l, err, partitions.DamageAmnesia, 6, func(i id.Index) bool { return i <= 5 })
 	// Some entries after the only valid checkpoint are missing.

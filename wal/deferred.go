@@ -5,7 +5,6 @@ import (
 
 	"troupe/partitions"
 	"troupe/partitions/id"
-	"troupe/wal/internal/format"
 	"troupe/wal/internal/fsys"
 )
 
@@ -55,7 +54,7 @@ func (l *Log) TryCommit(writes []partitions.Write, done func(error)) bool {
 // mayDefer reports whether length more bytes can be appended later without opening a file or
 // starting a segment.
 func (l *Log) mayDefer(length int) bool {
-	return length > 0 && l.tail != nil && l.phase == format.PhaseBegun && !l.needsDirSync && l.journal.HasAmpleSpace() &&
+	return length > 0 && l.tail != nil && l.phase == PhaseBegun && !l.needsDirSync && l.journal.HasAmpleSpace() &&
 		l.segments[len(l.segments)-1].size+int64(length) < int64(l.segmentBytes)
 }
 

@@ -8,7 +8,6 @@ import (
 
 	"troupe/partitions"
 	"troupe/wal/internal/format"
-	"troupe/wal/internal/fsys"
 )
 
 // tryCommit commits one batch with TryCommit, and reports whether the log took it.
@@ -60,8 +59,8 @@ func (r *journalRig) killed(change func(files map[string][]byte)) *journalRig {
 
 func TestDeferredFramesAreReadAndReplayed(t *testing.T) {
 	r := newJournalRig(t, 1, Options{JournalBytes: 1 << 20})
-	r.cache.before = func(s fsys.Step) error {
-		if s.Kind == fsys.StepAppend {
+	r.cache.before = func(s Step) error {
+		if s.Kind == StepAppend {
 			t.Error("a deferred commit wrote to its segment")
 		}
 		return nil
@@ -153,7 +152,7 @@ func TestLimitsOfDeferring(t *testing.T) {
 func TestFailedDeferredWriteLosesNothing(t *testing.T) {
 	r := newJournalRig(t, 1, Options{})
 	r.commitDeferred(0, 100)
-	r.failing("-r10", fsys.StepAppend)
+	r.failing("-r10", StepAppend)
 	r.tick()
 	if len(r.errors) != 1 {
 		t.Errorf("reported errors: %v", r.errors)

@@ -61,7 +61,7 @@ type Options struct {
 	// IndexCacheBytes bounds the memory for positions within closed segments: 16 MiB by default.
 	IndexCacheBytes int
 	// Steps, if it is set, intercepts every storage step.
-	Steps fsys.Steps
+	Steps Steps
 	// Measure, if it is set, replaces the file system's own figures of its space. It is for simulations.
 	Measure func() partitions.Space
 	// Saturated, if it is set, decides at each TickJournal whether the device lacks bandwidth. It is for
@@ -87,15 +87,15 @@ func spread(r id.Replica) float64 { return float64(uint32(r)*0x9e3779b9) / (1 <<
 //
 //	lock                        held while the directory is open
 //	identity                    node, cluster, incarnation, epoch
-//	journal-0, journal-1        the commit journal, while a broker runs and after a crash: journal_format.go
-//	journal-marked-<id>         while a damaged journal is kept: journal_damaged.go
+//	journal-0, journal-1        the commit journal, while a broker runs and after a crash: internal/format/journal.go
+//	journal-marked-<id>         while a damaged journal is kept: internal/journal/damaged.go
 //	register                    every replica id ever created here
 //	lives                       the last seen start of every other broker: peer_starts.go
 //	reservations                the incarnations that other brokers have reserved: reservations.go
 //	founded, fenced, refused    decisions about the whole directory: markers.go
 //	scrub                       how far the logs have been verified: scrub_progress.go
-//	spare                       space reserved for freeing a full disk: spare.go
-//	spare-inodes/               inodes reserved for the same: spare_inodes.go
+//	spare                       space reserved for freeing a full disk: internal/fsys/spare.go
+//	spare-inodes/               inodes reserved for the same: internal/fsys/spare_inodes.go
 //	secret                      used for logins if the cluster has no secret: secret.go
 //	replicas/t7-p0-r12/         one replica's log: topic id, partition, replica id
 //	    hardstate               term, vote, commit and durable index
@@ -105,8 +105,8 @@ func spread(r id.Replica) float64 { return float64(uint32(r)*0x9e3779b9) / (1 <<
 //	    <first index>           segments
 //	    index                   offset and time bounds of the closed segments: index_record.go
 //	    terms                   the first entry of each term: terms_file.go
-//	aside/t7-p0-r12-1/          old files, kept for the operator to delete: offline_repair.go, epoch.go
-//	aside/journal-0-1           the last damaged journals: journal_damaged.go
+//	aside/t7-p0-r12-1/          old files, kept for the operator to delete: internal/offline/repair.go, epoch.go
+//	aside/journal-0-1           the last damaged journals: internal/journal/damaged.go
 //	aside/*-abandoned-<time>/   a replica that a recovery abandoned, kept for a while: abandoned.go
 //
 // It is safe for concurrent use.
@@ -134,7 +134,7 @@ type Directory struct {
 	creating   map[id.Replica]bool // replicas that are being created
 	fresh      map[id.Replica]bool // replicas that this process created and has not opened yet
 	opened     map[id.Replica]bool // replicas that this process has opened at least once
-	identity   format.Identity
+	identity   Identity
 	register   *register
 	peerStarts map[id.Node]PeerStart // nil until Met is called
 	open       map[id.Replica]bool   // logs open now, or being opened or removed
@@ -143,7 +143,7 @@ type Directory struct {
 
 	// storedMu orders writes of the identity file. It is taken after mu, or alone.
 	storedMu sync.Mutex
-	stored   format.Identity // stored is identity with the highest reserved incarnation, and the journal's state.
+	stored   Identity // stored is identity with the highest reserved incarnation, and the journal's state.
 }
 
 // OpenDirectory opens or creates a data directory, locks it against other processes, and increments
@@ -237,7 +237,7 @@ func (d *Directory) load() error {
 		if d.identity, err = format.ParseIdentity(b); err != nil {
 			return fmt.Errorf("%s: %w", format.IdentityName, err)
 		}
-		d.stored.Journal, d.identity.Journal = d.identity.Journal, format.JournalState{}
+		d.stored.Journal, d.identity.Journal = d.identity.Journal, JournalState{}
 	}
 	if d.identity.Recovering && !d.options.Recovers {
 		return ErrRecovering
@@ -280,7 +280,7 @@ func (d *Directory) create() error {
 	if err := sys.SyncDirectory(filepath.Dir(d.path)); err != nil {
 		return err
 	}
-	d.identity = format.Identity{Node: id.NewNode(d.options.Random)}
+	d.identity = Identity{Node: id.NewNode(d.options.Random)}
 	return nil
 }
 
@@ -302,7 +302,7 @@ func (d *Directory) sweep() error {
 	return nil
 }
 
-func (d *Directory) setIdentity(i format.Identity) error {
+func (d *Directory) setIdentity(i Identity) error {
 	d.storedMu.Lock()
 	defer d.storedMu.Unlock()
 	stored := i
@@ -321,7 +321,7 @@ func (d *Directory) replica(p id.Partition, r id.Replica) string {
 }
 
 // Identity returns the directory's identity.
-func (d *Directory) Identity() format.Identity {
+func (d *Directory) Identity() Identity {
 	d.mu.Lock()
 	defer d.mu.Unlock()
 	return d.identity
@@ -380,4 +380,50 @@ func (d *Directory) Held() map[id.Replica]id.Partition {
 		}
 	}
 	return held
+}
+
+// backgroundCalls tracks the calls that change a directory without an open log. Their callers
+// do not wait for them, and after Close the files may belong to another opening.
+type backgroundCalls struct {
+	mu      sync.Mutex
+	stopped bool // once set, running only decreases
+	running sync.WaitGroup
+}
+
+// begin reports whether a call may change the directory. If so, it must call end afterwards.
+func (b *backgroundCalls) begin() bool {
+	b.mu.Lock()
+	defer b.mu.Unlock()
+	if !b.stopped {
+		b.running.Add(1)
+	}
+	return !b.stopped
+}
+
+func (b *backgroundCalls) end() { b.running.Done() }
+
+// stop rejects further calls, and waits for those that have begun.
+func (b *backgroundCalls) stop() {
+	b.mu.Lock()
+	b.stopped = true
+	b.mu.Unlock()
+	b.running.Wait()
+}
+
+// Close releases the directory. Every log must have been closed: otherwise it returns an error that
+// unwraps to ErrOpen. It waits for running calls of Space, CompactRegister, SaveScrubProgress,
+// Abandoned and DeleteAbandoned. Later calls of these, and of Open, change no file.
+func (d *Directory) Close() error {
+	d.mu.Lock()
+	open := len(d.open)
+	d.closed = open == 0
+	d.mu.Unlock()
+	if open > 0 {
+		return fmt.Errorf("cannot close data directory %s with %d open logs: %w", d.path, open, ErrOpen)
+	}
+	d.background.stop() // without mu, which those calls take
+	d.mu.Lock()
+	defer d.mu.Unlock()
+	d.journal.Close()
+	return errors.Join(d.register.file.Close(), d.creations.close(), fsys.Unlock(d.lock))
 }

@@ -57,7 +57,7 @@ func (d *Directory) newJournalID() (uint64, error) {
 }
 
 // storeJournal durably changes the journal's state in the identity file.
-func (d *Directory) storeJournal(state format.JournalState) error {
+func (d *Directory) storeJournal(state JournalState) error {
 	if err := d.checkPath(); err != nil {
 		return err
 	}

@@ -32,7 +32,7 @@ func TestDirectoryIdentity(t *testing.T) {
 	must(t, b.directory.Close())
 	b.options.Random = nil
 	b.start()
-	if got, want := b.directory.Identity(), (format.Identity{Node: first.Node, Cluster: 77, Incarnation: 2}); got != want {
+	if got, want := b.directory.Identity(), (Identity{Node: first.Node, Cluster: 77, Incarnation: 2}); got != want {
 		t.Fatalf("identity %+v, want %+v", got, want)
 	}
 }
@@ -40,7 +40,7 @@ func TestDirectoryIdentity(t *testing.T) {
 func TestDirectoryLocked(t *testing.T) {
 	b := newBench(t, Options{Holder: "process 7, serving at a place"})
 	_, err := OpenDirectory(b.path, b.options)
-	wantErr(t, err, fsys.ErrLocked)
+	wantErr(t, err, ErrLocked)
 	if !strings.Contains(err.Error(), "another broker is running on it (process 7, serving at a place)") {
 		t.Fatalf("the message says %q", err)
 	}

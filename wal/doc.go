@@ -53,7 +53,7 @@
 // is lowered durably before anything is truncated.
 //
 // If the first bad frame is above the durable index, it therefore belongs to a write that was never
-// acknowledged. That is a torn write, and the log is truncated there (repair.go).
+// acknowledged. That is a torn write, and the log is truncated there (internal/format/survey.go).
 //
 // A bad frame at or below the durable index was once acknowledged. That is damage, which is never
 // truncated, served or hidden. The log opens read-only.
@@ -76,7 +76,7 @@
 //
 // # Replacing many fsyncs with a syncfs
 //
-// When many files are waiting to be synced, one syncfs replaces their fsyncs (group_sync.go). It
+// When many files are waiting to be synced, one syncfs replaces their fsyncs (internal/fsys/group_sync.go). It
 // makes durable everything that was written to the file system before it began, including names.
 //
 // A file that arrives after a syncfs has begun waits for the next one, even if all of its bytes
@@ -99,7 +99,7 @@
 // There is one error that syncfs never reports. If delayed allocation fails, Linux drops the pages
 // and reports the error only to the fsync or sync_file_range that hits it. One cause is a completely
 // full disk, so a syncfs starts only while far more space is free than can be written before it ends
-// (sync_all_linux.go). The other is a corrupt file system. If a syncfs or the kernel's own writeback
+// (internal/fsys/sync_all_linux.go). The other is a corrupt file system. If a syncfs or the kernel's own writeback
 // hits that, only the checksums show the loss.
 //
 // # Closing the files of an idle log
@@ -226,7 +226,7 @@
 // Freeing space itself takes space. On a completely full disk the steps keep their usual order: the
 // new log start, then the base, then the removals.
 //
-// The space for them comes from a spare file with no content (spare.go). That file is never read,
+// The space for them comes from a spare file with no content (internal/fsys/spare.go). That file is never read,
 // so nothing above depends on it. If it is used up, or another writer takes the space, the steps
 // fail as they would without it, and are retried.
 //
@@ -235,7 +235,7 @@
 // A replica's directory is complete and durable before it gets its final name. It has that name
 // before the replica is registered, and the replica is registered before its id is used. A
 // registered id without a directory therefore means amnesia, unless it is registered as removed.
-// The records of removed ids are eventually replaced by one number (register_compact.go).
+// The records of removed ids are eventually replaced by one number (register.go).
 //
 // Records are appended to the register one at a time, each durable before the next, so a bad record
 // that is followed by others is damage. A batch of many records is instead written to a new file,
@@ -292,7 +292,7 @@
 // Readers take deferred frames from memory, and verify them like any others.
 //
 // Deferring widens the stated limit, because a killed process leaves no second copy in the page
-// cache. Each TickJournal therefore writes all deferred frames (journal_behind.go). An append can
+// cache. Each TickJournal therefore writes all deferred frames (internal/journal/write_behind.go). An append can
 // also fail after its commit was acknowledged, and the log then cannot reopen until a replay
 // succeeds. So nothing is deferred while the disk is nearly full, and the spare file reserves space
 // for the replay.
@@ -333,7 +333,7 @@
 //
 // Each group starts at a new block, so writing it cannot tear an earlier group.
 //
-// Deleted records are erased by overwriting released generations with zeros (journal_erase.go). No
+// Deleted records are erased by overwriting released generations with zeros (internal/journal/erase.go). No
 // replay reads those, and they share no block with a generation in use. So a crash may leave any part
 // of them, and the start that follows removes both files.
 //
@@ -342,14 +342,14 @@
 // These mechanisms decide when bytes reach the device. None of them makes anything durable, so a wrong
 // decision costs only time.
 //
-//   - Segments are written back while they grow (journal_writeback.go), as the kernel may do at any
+//   - Segments are written back while they grow (writeback.go), as the kernel may do at any
 //     time. An error counts as a failed fsync, because the next fsync may not repeat it. So after its
 //     fsync, a log waits for the result of a writeback that is in progress.
 //   - Large reads, compaction and replicas that catch up (catch_up.go) keep few bytes in flight while
 //     other logs commit (package device). They write back in the same way, and then fsync as usual.
-//   - On a saturated device, more commits bypass the journal (journal_saturation.go), and their fsyncs
-//     are ordered in rounds (sync_rounds.go). Each log still waits for its own fsync.
-//   - Commits may wait for space in a full journal (journal_stall.go). They are not acknowledged
+//   - On a saturated device, more commits bypass the journal (internal/journal/saturation.go), and their fsyncs
+//     are ordered in rounds (internal/fsys/sync_rounds.go). Each log still waits for its own fsync.
+//   - Commits may wait for space in a full journal (internal/journal/stall.go). They are not acknowledged
 //     meanwhile. If a release syncs their log, their records are obsolete before they are written.
 //
 // # Damage to the journal
@@ -363,7 +363,7 @@
 //
 // Any wider damage, or a missing or truncated file, may have affected any replica except the
 // catalog's. Each gets the file journal-lost before the journal is given up, and opens with
-// amnesia. Even a damaged journal is kept while any replay fails (journal_damaged.go).
+// amnesia. Even a damaged journal is kept while any replay fails (internal/journal/damaged.go).
 //
 // The stated limit applies here too. Damage to only the last groups reads as a torn write, if the
 // power failed before their logs were written back, or the process ended while they were deferred.
@@ -415,7 +415,7 @@
 // In a compacted log, a hole below the compacted end costs no record, and the offsets after a lost
 // end begin above the compacted end. A compacted segment loses only its corrupt blocks, which
 // become jumps between batches; the compacted end is unchanged. A lost manifest is rebuilt only
-// from segments that do not overlap (offline_compacted_repair.go).
+// from segments that do not overlap (internal/offline/compacted_repair.go).
 //
 // The loss is not hidden: a reader continues after the gap and learns its bounds. Other effects of
 // the lost entries may be undone too, namely a log start that is in no checkpoint yet, and producer
@@ -423,13 +423,21 @@
 //
 // # Guide to the source
 //
-// Start with frame.go, which defines the format of an entry, and repair.go, which tells a torn
-// write from damage. Both are pure, and the simulator's disk uses them too.
+// The packages in internal/ know nothing of a Log. Each may import those above it in this list:
 //
-//   - Writing: log.go appends and syncs, group_sync.go shares syncs among logs, and tail.go
-//     supplies tidwall's buffers. segment_span.go starts segments by age.
-//   - Opening and repair: open.go recovers a log after a crash. fill.go restores damaged entries,
-//     as planned by segment_repair.go.
+//   - format: the bytes and names of the files, and what tells a torn write from damage. Start here.
+//   - device: paces background work by the load of the disk.
+//   - fsys: file operations, shared syncs, tidwall's buffers, and the spare for a full disk.
+//   - hardstate: writes the slots.
+//   - journal: the commit journal and its replay.
+//   - offline: inspects and repairs logs that no broker has open.
+//
+// aliases.go has their released names. This package has the Log and the Directory:
+//
+//   - Writing: log.go appends and syncs, and segment_span.go starts segments by age. commit.go
+//     decides what goes into the journal, deferred.go defers appends, and writeback.go sends them to
+//     the device early.
+//   - Opening and repair: open.go recovers a log after a crash. fill.go restores damaged entries.
 //   - Removing entries: truncate.go removes a suffix, drop_front.go removes a deleted prefix, and
 //     install.go replaces the whole log with a snapshot. summary*.go and expiry.go let retention
 //     delete segments unread.
@@ -441,19 +449,10 @@
 //   - Queues: queue_entries.go lets lookups skip long runs of queue entries, and retention.go
 //     leaves them out of retention.bytes.
 //   - Compaction: compacted*.go store and read compacted segments.
-//   - Resources: release_memory.go frees an idle log's memory and files, awake.go limits how many
-//     logs have open files, spare.go reserves space for a full disk, and owner.go preserves file
-//     ownership.
-//   - The commit journal: journal_format.go defines its format, journal_log.go decides what goes
-//     into it, journal.go forms the groups, journal_flush.go frees its space, and journal_replay.go
-//     and journal_recovery.go replay it. deferred.go and journal_behind.go defer appends.
-//     journal_size.go decides how large it grows, and journal_erase.go clears deleted records.
-//   - Offline tools: offline_inspect.go inspects a log that no broker has open, offline_loss.go
-//     computes what its damage costs, offline_repair.go repairs it, and offline_compacted*.go do
-//     all three for compacted segments.
+//   - Resources: release_memory.go frees an idle log's memory and files, and awake.go limits how many
+//     logs have open files.
 //   - The data directory: directory*.go and replicas.go manage a broker's logs, and creations.go
-//     batches their creation. register.go and identity.go store what must outlive the logs.
-//     epoch.go supports recovery from the loss of the catalog. reservations.go and markers.go keep
-//     a copy of a directory from replacing the original. abandoned.go keeps the logs that a
-//     recovery has abandoned.
+//     batches their creation. register.go stores what must outlive the logs. epoch.go supports
+//     recovery from the loss of the catalog. reservations.go and markers.go keep a copy of a
+//     directory from replacing the original. abandoned.go keeps the logs that a recovery has abandoned.
 package wal

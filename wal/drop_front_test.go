@@ -52,7 +52,7 @@ func (s *story) checkAfterBase(t *testing.T, l *Log, base *partitions.Checkpoint
 		_, err := l.ReadBatches(base.NextOffset-1, s.offset, 1)
 		wantErr(t, err, partitions.ErrOffsetOutOfRange)
 		_, err = l.Entries(base.Index, s.next, 1)
-		wantErr(t, err, format.ErrRange)
+		wantErr(t, err, ErrRange)
 	}
 	batches, err := l.ReadBatches(base.NextOffset, s.offset, 1)
 	must(t, err)

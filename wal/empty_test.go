@@ -42,7 +42,7 @@ func TestEmpty(t *testing.T) {
 	}
 	l := b.open()
 	_, err := l.Entries(1, 2, 1)
-	wantErr(t, err, format.ErrRange)
+	wantErr(t, err, ErrRange)
 	batches, err := l.ReadBatches(0, 10, 1)
 	if err != nil || len(batches) > 0 {
 		t.Fatalf("%d batches, %v", len(batches), err)
@@ -65,7 +65,7 @@ func TestEmptyIsNotAmnesia(t *testing.T) {
 	for what, spoil := range map[string]func(path string) error{
 		"its checkpoint is gone": func(path string) error { return os.Remove(filepath.Join(path, format.CheckpointName(bornAt))) },
 		"an old hard state": func(path string) error {
-			return os.WriteFile(filepath.Join(path, format.HardStateName), format.NewSlots(format.Slot{Replica: testReplica, Phase: format.PhaseEmpty}), 0o640)
+			return os.WriteFile(filepath.Join(path, format.HardStateName), format.NewSlots(Slot{Replica: testReplica, Phase: PhaseEmpty}), 0o640)
 		},
 	} {
 		b := newBench(t, Options{})

@@ -14,6 +14,4 @@ var (
 	ErrOpen = errors.New("wal: log is already open")
 	// ErrNotRegistered: no replica of that id was ever created in this data directory.
 	ErrNotRegistered = errors.New("wal: replica does not exist in this data directory")
-	// ErrRemoved: the replica was removed permanently. Its id is never reused.
-	ErrRemoved = errors.New("wal: replica was removed")
 )

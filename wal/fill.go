@@ -68,7 +68,7 @@ func (l *Log) checkFillable() error {
 
 // examine finds the holes in the segment that holds index. For an index before the first segment,
 // it describes the missing segment.
-func (l *Log) examine(index id.Index) (*format.SegmentRepair, error) {
+func (l *Log) examine(index id.Index) (*SegmentRepair, error) {
 	if err := l.beginRead(); err != nil {
 		return nil, err
 	}
@@ -80,7 +80,7 @@ func (l *Log) examine(index id.Index) (*format.SegmentRepair, error) {
 		v = l.viewLocked(i)
 	}
 	l.mu.Unlock()
-	s := format.SegmentBytes{First: v.first}
+	s := SegmentBytes{First: v.first}
 	if v.size > 0 {
 		var err error
 		if s.Bytes, err = l.readStart(v, nil); err != nil && !errors.Is(err, os.ErrNotExist) {
@@ -109,7 +109,7 @@ func (l *Log) Fill(entries []partitions.Entry) error {
 	for _, e := range entries {
 		if e.Index > l.state.Commit {
 			return fmt.Errorf("entry %d is above the last known committed entry %d: %w",
-				e.Index, l.state.Commit, format.ErrRange)
+				e.Index, l.state.Commit, ErrRange)
 		}
 		if l.repairing == nil || !l.repairing.Covers(e.Index) {
 			var err error
@@ -118,7 +118,7 @@ func (l *Log) Fill(entries []partitions.Entry) error {
 			}
 			if l.slots != nil && format.RepairedSegment(l.repairing) == l.segments[len(l.segments)-1].first {
 				l.repairing = nil
-				return fmt.Errorf("entry %d is in the active segment; close and reopen the log: %w", e.Index, format.ErrRange)
+				return fmt.Errorf("entry %d is in the active segment; close and reopen the log: %w", e.Index, ErrRange)
 			}
 		}
 		if err := l.repairing.Put(e, terms); err != nil {
@@ -137,7 +137,7 @@ func (l *Log) Fill(entries []partitions.Entry) error {
 }
 
 // replaceSegment puts a segment in place of a damaged or missing one.
-func (l *Log) replaceSegment(s format.SegmentBytes) error {
+func (l *Log) replaceSegment(s SegmentBytes) error {
 	path := filepath.Join(l.directory, format.SegmentName(s.First))
 	end := l.segments[len(l.segments)-1]
 	validSize := int64(len(s.Bytes))

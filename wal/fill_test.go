@@ -351,18 +351,18 @@ func TestFillRefuses(t *testing.T) {
 		change func(e *partitions.Entry)
 		want   error
 	}{
-		"the one before":     {func(e *partitions.Entry) { *e = w.entries(hole-1, hole-1)[0] }, format.ErrRange},
-		"the one behind":     {func(e *partitions.Entry) { *e = w.entries(hole+1, hole+1)[0] }, format.ErrRange},
-		"the very first":     {func(e *partitions.Entry) { e.Index = 1 }, format.ErrRange},
-		"none":               {func(e *partitions.Entry) { e.Index = 0 }, format.ErrRange},
-		"one not committed":  {func(e *partitions.Entry) { e.Index = w.story.next }, format.ErrRange},
-		"a lower term":       {func(e *partitions.Entry) { e.Term-- }, format.ErrContradiction},
-		"a higher term":      {func(e *partitions.Entry) { e.Term++ }, format.ErrContradiction},
-		"an unknown type":    {func(e *partitions.Entry) { e.Type = 99 }, format.ErrContradiction},
-		"half a batch":       {func(e *partitions.Entry) { e.Payload = e.Payload[:20] }, format.ErrContradiction},
-		"a lower offset":     {func(e *partitions.Entry) { e.Payload = makeBatch(base-1, 2, 1, 400) }, format.ErrContradiction},
-		"too many records":   {func(e *partitions.Entry) { e.Payload = makeBatch(base, 3, 1, 400) }, format.ErrContradiction},
-		"too few, no offset": {func(e *partitions.Entry) { e.Payload = makeBatch(base, 1, 1, 400) }, format.ErrContradiction},
+		"the one before":     {func(e *partitions.Entry) { *e = w.entries(hole-1, hole-1)[0] }, ErrRange},
+		"the one behind":     {func(e *partitions.Entry) { *e = w.entries(hole+1, hole+1)[0] }, ErrRange},
+		"the very first":     {func(e *partitions.Entry) { e.Index = 1 }, ErrRange},
+		"none":               {func(e *partitions.Entry) { e.Index = 0 }, ErrRange},
+		"one not committed":  {func(e *partitions.Entry) { e.Index = w.story.next }, ErrRange},
+		"a lower term":       {func(e *partitions.Entry) { e.Term-- }, ErrContradiction},
+		"a higher term":      {func(e *partitions.Entry) { e.Term++ }, ErrContradiction},
+		"an unknown type":    {func(e *partitions.Entry) { e.Type = 99 }, ErrContradiction},
+		"half a batch":       {func(e *partitions.Entry) { e.Payload = e.Payload[:20] }, ErrContradiction},
+		"a lower offset":     {func(e *partitions.Entry) { e.Payload = makeBatch(base-1, 2, 1, 400) }, ErrContradiction},
+		"too many records":   {func(e *partitions.Entry) { e.Payload = makeBatch(base, 3, 1, 400) }, ErrContradiction},
+		"too few, no offset": {func(e *partitions.Entry) { e.Payload = makeBatch(base, 1, 1, 400) }, ErrContradiction},
 	} {
 		e := right
 		c.change(&e)
@@ -392,7 +392,7 @@ func TestFillRefuses(t *testing.T) {
 	if err != nil || len(holes) != 1 {
 		t.Fatalf("holes %v, %v", holes, err)
 	}
-	wantErr(t, l.Fill(w.entries(w.firsts[end], w.firsts[end])), format.ErrRange)
+	wantErr(t, l.Fill(w.entries(w.firsts[end], w.firsts[end])), ErrRange)
 	must(t, l.Close())
 	w.fillAll(t, "reopened", 1)
 }
@@ -417,7 +417,7 @@ func TestHolesAboveCommit(t *testing.T) {
 	if err != nil || len(holes) != 1 {
 		t.Fatalf("holes %v, %v", holes, err)
 	}
-	wantErr(t, l.Fill([]partitions.Entry{s.entries[holes[0].First-2], s.entries[0]}), format.ErrRange)
+	wantErr(t, l.Fill([]partitions.Entry{s.entries[holes[0].First-2], s.entries[0]}), ErrRange)
 	s.check(t, l)
 }
 

@@ -96,7 +96,7 @@ func TestNoSyncfsNearlyFull(t *testing.T) {
 	f, err := os.Create(filepath.Join(smallDisk(t, "size=6m"), "file"))
 	must(t, err)
 	defer f.Close()
-	wantErr(t, fsys.Disk{}.SyncAll(f), fsys.ErrAlone)
+	wantErr(t, fsys.Disk{}.SyncAll(f), ErrAlone)
 }
 
 // TestFullDiskIsFreed: on a disk that another program has filled completely, a resting log,

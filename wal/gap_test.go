@@ -20,8 +20,8 @@ func TestMendAroundGaps(t *testing.T) {
 	whole := []partitions.Entry{
 		entry(2, partitions.EntryBatch, makeBatch(0, 10, 1, 100)), gap(3, 10, 500), gap(4, 500, 500), entry(5, partitions.EntryBatch, makeBatch(500, 2, 1, 100)),
 	}
-	terms := format.KnownTerms{Base: 1, Found: []partitions.TermStart{{Index: 2, Term: 1}}, Last: 5, Highest: 1}
-	without := func(index id.Index) *format.SegmentRepair {
+	terms := KnownTerms{Base: 1, Found: []partitions.TermStart{{Index: 2, Term: 1}}, Last: 5, Highest: 1}
+	without := func(index id.Index) *SegmentRepair {
 		var bytes []byte
 		for _, e := range whole {
 			frame := format.AppendEntry(nil, testReplica, e, 1)
@@ -30,7 +30,7 @@ func TestMendAroundGaps(t *testing.T) {
 			}
 			bytes = append(bytes, frame...)
 		}
-		m, err := format.NewSegmentRepair(testReplica, format.SegmentBytes{First: 2, Bytes: bytes}, 6)
+		m, err := format.NewSegmentRepair(testReplica, SegmentBytes{First: 2, Bytes: bytes}, 6)
 		must(t, err)
 		return m
 	}
@@ -41,6 +41,6 @@ func TestMendAroundGaps(t *testing.T) {
 		gap(3, 10, 499), gap(3, 9, 500), entry(3, partitions.EntryBatch, makeBatch(10, 1, 1, 100)), gap(4, 500, 501),
 		entry(5, partitions.EntryBatch, makeBatch(10, 2, 1, 100)), entry(2, partitions.EntryBatch, makeBatch(0, 11, 1, 100)),
 	} {
-		wantErr(t, without(e.Index).Put(e, terms), format.ErrContradiction)
+		wantErr(t, without(e.Index).Put(e, terms), ErrContradiction)
 	}
 }

@@ -51,8 +51,8 @@ func (c *fullDiskSystem) SyncBytes(*os.File) error {
 	return nil
 }
 
-func slotOf(sequence uint64) format.Slot {
-	return format.Slot{
+func slotOf(sequence uint64) Slot {
+	return Slot{
 		Sequence: sequence, Replica: 7, Durable: 1,
 		HardState: partitions.HardState{Term: id.Term(sequence), Vote: 7, Commit: 1},
 	}
@@ -65,7 +65,7 @@ func TestNoRoomKeepsVote(t *testing.T) {
 	next := slotOf(9)
 	next.Durable = 2
 	for newest := range format.ScratchPlace {
-		for whole, want := range []format.Slot{slotOf(8), slotOf(9), next} {
+		for whole, want := range []Slot{slotOf(8), slotOf(9), next} {
 			b := format.NewSlots(slotOf(7))
 			clear(b[format.ScratchPlace*format.SlotBlock:])
 			copy(b[(1-newest)*format.SlotBlock:], slotOf(8).AppendTo(nil))

@@ -67,7 +67,7 @@ func (x *sparse) add(at int64, index id.Index, s format.Span) {
 }
 
 // scan indexes a whole segment. want is the index that must follow its last entry, 0 when that is not known.
-func scan(owner id.Replica, s format.SegmentBytes, want id.Index) (*sparse, error) {
+func scan(owner id.Replica, s SegmentBytes, want id.Index) (*sparse, error) {
 	x := &sparse{}
 	w := format.NewWalker(owner, s.Bytes, s.First)
 	for {

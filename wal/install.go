@@ -43,7 +43,7 @@ func (l *Log) install(w *partitions.Write) error {
 			return err
 		}
 	}
-	if l.phase != format.PhaseEmpty {
+	if l.phase != PhaseEmpty {
 		l.eraseJournaled(len(l.segments))
 	}
 	if err := l.checkpoints.writeFreeing(format.SnapshotName(c.Index), c); err != nil {
@@ -51,7 +51,7 @@ func (l *Log) install(w *partitions.Write) error {
 	}
 	l.accept(w)
 	s := l.slot()
-	s.Durable, s.HardState.Commit, s.Phase = c.Index, c.Index, format.PhaseInstalling
+	s.Durable, s.HardState.Commit, s.Phase = c.Index, c.Index, PhaseInstalling
 	if err := l.slots.WriteSynced(s); err != nil {
 		return err
 	}
@@ -61,7 +61,7 @@ func (l *Log) install(w *partitions.Write) error {
 	}
 	l.index.shrink()
 	l.summaries().sweep()
-	s.Phase = format.PhaseBegun
+	s.Phase = PhaseBegun
 	return l.slots.Renew(s)
 }
 
@@ -92,8 +92,8 @@ func (l *Log) forgetAll(c *partitions.Checkpoint) (old []id.Index) {
 	l.index.times, l.index.unstored = timeTree{}, nil
 	l.last, l.front, l.begin = c.Index, c.NextOffset, c.Index+1
 	l.requiredEnd = c.RequiredEnd
-	l.terms, l.repairing = format.KnownTerms{Base: c.Term}, nil
-	l.durable, l.phase, l.needsDirSync = c.Index, format.PhaseBegun, false
+	l.terms, l.repairing = KnownTerms{Base: c.Term}, nil
+	l.durable, l.phase, l.needsDirSync = c.Index, PhaseBegun, false
 	return old
 }
 
@@ -167,7 +167,7 @@ func (o *opening) finishInstall() error {
 		return err
 	}
 	begun := o.slot
-	begun.Phase = format.PhaseBegun
+	begun.Phase = PhaseBegun
 	if err := o.renewSlots(begun); err != nil {
 		return err
 	}

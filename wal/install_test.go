@@ -99,7 +99,7 @@ func (s *installCase) checkAppend(t *testing.T, l *Log) {
 	_, err = l.ReadBatches(c.NextOffset-1, behind.offset, 1)
 	wantErr(t, err, partitions.ErrOffsetOutOfRange)
 	_, err = l.Entries(c.Index, behind.next, 1)
-	wantErr(t, err, format.ErrRange)
+	wantErr(t, err, ErrRange)
 	if sum := size(t, s.bench); l.Size().Bytes != sum {
 		t.Fatalf("the log says %d bytes, its files have %d", l.Size().Bytes, sum)
 	}
@@ -169,7 +169,7 @@ func TestInstall(t *testing.T) {
 			s.checkAppend(t, s.log)
 			for place := range format.SlotCount {
 				slot, ok, err := format.ParseSlot(readFiles(t, s.replicaPath())[format.HardStateName][place*format.SlotBlock:][:format.SlotBytes])
-				if err != nil || !ok || slot.Phase != format.PhaseBegun {
+				if err != nil || !ok || slot.Phase != PhaseBegun {
 					t.Fatalf("slot %d (%v, %v) would have this log wiped: %+v", place, ok, err, slot)
 				}
 			}
@@ -251,10 +251,10 @@ func TestInstallInterrupted(t *testing.T) {
 			var before, during map[string][]byte
 			for i, files := range states {
 				phase := s.openState(t, fmt.Sprintf("step %d", i), files)
-				if phase != format.PhaseInstalling && files[format.SnapshotName(c.Index)] != nil {
+				if phase != PhaseInstalling && files[format.SnapshotName(c.Index)] != nil {
 					before = files
 				}
-				if phase == format.PhaseInstalling && during == nil {
+				if phase == PhaseInstalling && during == nil {
 					during = files
 				}
 			}
@@ -266,7 +266,7 @@ func TestInstallInterrupted(t *testing.T) {
 
 // openState opens a state of the directory, which must be the old log or the new one, according to
 // its hard state.
-func (s *installCase) openState(t *testing.T, what string, files map[string][]byte) format.Phase {
+func (s *installCase) openState(t *testing.T, what string, files map[string][]byte) Phase {
 	t.Helper()
 	s.put(t, files)
 	slot, err := format.ParseSlots(files[format.HardStateName])
@@ -275,7 +275,7 @@ func (s *installCase) openState(t *testing.T, what string, files map[string][]by
 	if err != nil {
 		t.Fatalf("%s: %v", what, err)
 	}
-	if slot.Phase == format.PhaseInstalling || slot.HardState == s.write.HardState {
+	if slot.Phase == PhaseInstalling || slot.HardState == s.write.HardState {
 		s.checkReplaced(t, l.(*Log))
 	} else {
 		s.checkUnchanged(t, l.(*Log))
@@ -366,7 +366,7 @@ func TestInstallDamaged(t *testing.T) {
 	var during map[string][]byte
 	sys.watch = func(string) {
 		files := readFiles(t, s.replicaPath())
-		if slot, err := format.ParseSlots(files[format.HardStateName]); err == nil && slot.Phase == format.PhaseInstalling && during == nil {
+		if slot, err := format.ParseSlots(files[format.HardStateName]); err == nil && slot.Phase == PhaseInstalling && during == nil {
 			during = files
 		}
 	}
@@ -446,7 +446,7 @@ func (s *installCase) reopen(t *testing.T, what string, sys *faulty, twice bool)
 	t.Helper()
 	slot, err := format.ParseSlots(readFiles(t, s.replicaPath())[format.HardStateName])
 	must(t, err)
-	replaced := slot.Phase == format.PhaseInstalling || slot.HardState == s.write.HardState
+	replaced := slot.Phase == PhaseInstalling || slot.HardState == s.write.HardState
 	for failAt := 1; twice && failAt < 6; failAt++ {
 		sys.failAt = sys.count + failAt
 		l, err := s.directory.Open(testPartition, testReplica)

@@ -12,7 +12,6 @@ import (
 
 	"troupe/partitions"
 	"troupe/partitions/id"
-	"troupe/wal/internal/format"
 	"troupe/wal/internal/journal"
 )
 
@@ -114,7 +113,7 @@ func BenchmarkReplay(b *testing.B) {
 		b.StopTimer()
 		d.SetFeatureLevel(JournalLevel)
 		d.UseJournal(jobs.Go, func(err error) { b.Error(err) })
-		d.journal.Submit(journal.Commit{}, &format.JournalRecord{}, 0, nil) // is refused, and creates the journal
+		d.journal.Submit(journal.Commit{}, &JournalRecord{}, 0, nil) // is refused, and creates the journal
 		jobs.Wait()
 		each(func(p id.Partition, r id.Replica) error {
 			l, err := d.Open(p, r)

@@ -9,7 +9,6 @@ import (
 
 	"troupe/partitions"
 	"troupe/partitions/id"
-	"troupe/wal/internal/fsys"
 	"troupe/wal/internal/journal"
 )
 
@@ -154,7 +153,7 @@ func (w *journalWorkload) nextWrite(m *modelledLog) (write partitions.Write) {
 func (w *journalWorkload) crashNow(r *journalRig, again bool) {
 	after := layOutRig(w.t, w.options, r.cache.powerLoss(w.random, 50*w.random.IntN(3)))
 	if again {
-		after.cache.before = func(fsys.Step) error {
+		after.cache.before = func(Step) error {
 			if w.random.IntN(20) == 0 {
 				w.crashNow(after, false)
 			}
@@ -187,7 +186,7 @@ func TestJournalSurvivesCrashesAndErrors(t *testing.T) {
 				m := logModel{base: bornAt, entries: s.entries, state: r.logs[i].state}
 				w.models[i] = modelledLog{acknowledged: m, offered: m}
 			}
-			r.cache.before = func(s fsys.Step) error {
+			r.cache.before = func(s Step) error {
 				switch n := w.random.IntN(100); {
 				case n < 3:
 					w.crashNow(r, n == 0)

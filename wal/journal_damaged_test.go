@@ -22,7 +22,7 @@ func withUnreplayedDamage(t *testing.T) *journalRig {
 	r = r.powerLoss()
 	must(t, os.Remove(filepath.Join(r.path, format.JournalNames[0])))
 	delete(r.cache.durable, format.JournalNames[0])
-	r.failing("-r11/0", fsys.StepWrite)
+	r.failing("-r11/0", StepWrite)
 	r.start()
 	wantErr(t, r.directory.JournalDamage(), partitions.ErrDamaged)
 	return r

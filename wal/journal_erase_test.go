@@ -9,7 +9,6 @@ import (
 	"time"
 
 	"troupe/wal/internal/format"
-	"troupe/wal/internal/fsys"
 )
 
 // pass ticks the journal as a broker does, and calls each, if it is not nil, before every tick.
@@ -72,7 +71,7 @@ func TestRemovedReplicaLeavesTheJournal(t *testing.T) {
 		}
 		r.powerLoss().verify()
 		r.pass(time.Minute, nil)
-		r.cache.before = func(s fsys.Step) error {
+		r.cache.before = func(s Step) error {
 			t.Errorf("an idle journal does I/O: %v %s", s.Kind, s.Path)
 			return nil
 		}
@@ -84,12 +83,12 @@ func TestRemovedReplicaLeavesTheJournal(t *testing.T) {
 func TestErasureSurvivesPowerLossAtEveryStep(t *testing.T) {
 	r, _ := newErasureRig(t)
 	random := rand.New(rand.NewPCG(1, 1))
-	crash := func(fsys.Step) error {
+	crash := func(Step) error {
 		for _, named := range []bool{true, false} {
 			files := r.cache.powerLoss(random, 50)
 			if !named { // as if the identity file were from a backup
 				identity := r.directory.stored
-				identity.Journal = format.JournalState{}
+				identity.Journal = JournalState{}
 				files[format.IdentityName] = identity.AppendTo(nil)
 			}
 			after := layOutRig(t, r.options, files)
@@ -108,7 +107,7 @@ func TestErasureSurvivesPowerLossAtEveryStep(t *testing.T) {
 }
 
 func TestFailedErasureRemovesTheJournal(t *testing.T) {
-	for _, kind := range []fsys.StepKind{fsys.StepWrite, fsys.StepSync} {
+	for _, kind := range []StepKind{StepWrite, StepSync} {
 		r, gone := newErasureRig(t)
 		r.failing("journal-", kind)
 		r.pass(15*time.Second, nil)
@@ -132,7 +131,7 @@ func TestDroppedSegmentIsErasedOnlyIfTheJournalHasIt(t *testing.T) {
 		must(t, l.Compacted().Roll(s.offset))
 		must(t, l.DropFront(s.baseAt(s.next-1)))
 		steps := 0
-		r.cache.before = func(s fsys.Step) error {
+		r.cache.before = func(s Step) error {
 			if strings.HasPrefix(filepath.Base(s.Path), "journal-") {
 				steps++
 			}

@@ -38,18 +38,18 @@ type pageCache struct {
 	durable map[string][]byte
 	syncs   map[string]int // by file name, "segment", or "syncfs"
 	// before is called before each step, and may fail it. A failed fsync drops the file's dirty pages.
-	before func(fsys.Step) error
+	before func(Step) error
 }
 
-func (c *pageCache) Do(s fsys.Step, do func() error) error {
-	if s.Kind == fsys.StepSyncTail || s.Kind == fsys.StepCloseTail {
+func (c *pageCache) Do(s Step, do func() error) error {
+	if s.Kind == StepSyncTail || s.Kind == StepCloseTail {
 		firsts := fsys.SegmentsIn(s.Path)
 		s.Path = filepath.Join(s.Path, format.SegmentName(firsts[len(firsts)-1]))
 	}
-	sync := s.Kind == fsys.StepSync || s.Kind == fsys.StepSyncTail || s.Kind == fsys.StepCloseTail
+	sync := s.Kind == StepSync || s.Kind == StepSyncTail || s.Kind == StepCloseTail
 	if c.before != nil {
 		if err := c.before(s); err != nil {
-			if s.Kind == fsys.StepCloseTail {
+			if s.Kind == StepCloseTail {
 				_ = do()
 			}
 			if sync {
@@ -72,21 +72,21 @@ func (c *pageCache) Do(s fsys.Step, do func() error) error {
 		} else {
 			c.syncs[name]++
 		}
-	case s.Kind == fsys.StepAppend: // full segments were synced
+	case s.Kind == StepAppend: // full segments were synced
 		after := fsys.SegmentsIn(s.Path)
 		for _, first := range after[len(before)-1 : len(after)-1] {
 			path := filepath.Join(s.Path, format.SegmentName(first))
 			c.durable[path] = c.read(path)
 		}
-	case s.Kind == fsys.StepRename: // only of what is durable
+	case s.Kind == StepRename: // only of what is durable
 		for path := range c.files() {
 			if strings.HasPrefix(path, strings.TrimSuffix(s.Path, fsys.NewSuffix)) || strings.Contains(path, "/"+format.BasePrefix) {
 				c.durable[path] = c.read(path)
 			}
 		}
-	case s.Kind == fsys.StepRemove:
+	case s.Kind == StepRemove:
 		delete(c.durable, s.Path)
-	case s.Kind == fsys.StepSyncAll:
+	case s.Kind == StepSyncAll:
 		c.syncs["syncfs"]++
 		c.durable = c.files()
 	}
@@ -272,21 +272,21 @@ func (r *journalRig) verify() {
 	}
 }
 
-func (r *journalRig) storedJournal() format.JournalState {
+func (r *journalRig) storedJournal() JournalState {
 	identity, err := format.ParseIdentity(r.cache.read(filepath.Join(r.path, format.IdentityName)))
 	must(r.t, err)
 	return identity.Journal
 }
 
-func (r *journalRig) contents() *format.JournalContents {
+func (r *journalRig) contents() *JournalContents {
 	c, err := journal.Read(r.path, r.storedJournal())
 	must(r.t, err)
 	return c
 }
 
 // failing makes the steps fail whose kind matches and whose path contains part.
-func (r *journalRig) failing(part string, kinds ...fsys.StepKind) {
-	r.cache.before = func(s fsys.Step) error {
+func (r *journalRig) failing(part string, kinds ...StepKind) {
+	r.cache.before = func(s Step) error {
 		if slices.Contains(kinds, s.Kind) && strings.Contains(s.Path, part) {
 			return syscall.EIO
 		}

@@ -6,7 +6,6 @@ import (
 
 	"troupe/wal/internal/device"
 	"troupe/wal/internal/format"
-	"troupe/wal/internal/fsys"
 )
 
 func TestFullJournalOfACongestedDeviceStalls(t *testing.T) {
@@ -18,7 +17,7 @@ func TestFullJournalOfACongestedDeviceStalls(t *testing.T) {
 		{"until the release", func(r *journalRig, release []func()) { r.jobs = release }, 0},
 		{"for a limited time", func(r *journalRig, _ []func()) { r.directory.TickJournal(maxStall + 1) }, 2},
 		{"until the release fails", func(r *journalRig, release []func()) {
-			r.failing(format.IdentityName, fsys.StepWrite)
+			r.failing(format.IdentityName, StepWrite)
 			r.jobs = release
 		}, 2},
 	} {

@@ -49,7 +49,7 @@ func TestJournalSyncsOnceForAllLogs(t *testing.T) {
 			t.Errorf("log %d recovered %+v", i, got)
 		}
 	}
-	if after.storedJournal() != (format.JournalState{}) || fsys.HasAnyFile(after.path, format.JournalNames[:]...) {
+	if after.storedJournal() != (JournalState{}) || fsys.HasAnyFile(after.path, format.JournalNames[:]...) {
 		t.Error("the journal is still there after its replay")
 	}
 }
@@ -172,7 +172,7 @@ func TestFlushKeepsTheDurableIndex(t *testing.T) {
 func TestFailedJournalWriteFailsNoCommit(t *testing.T) {
 	r := newJournalRig(t, 2, Options{})
 	r.commit(1, 100)
-	r.failing("journal-", fsys.StepSync)
+	r.failing("journal-", StepSync)
 	r.commit(0, 100)
 	if len(r.errors) != 1 || r.storedJournal().ID != 0 {
 		t.Errorf("errors %v, journal %+v", r.errors, r.storedJournal())
@@ -190,7 +190,7 @@ func TestFailedFlushLosesNothing(t *testing.T) {
 	r := newJournalRig(t, 2, Options{})
 	r.commit(0, 100)
 	r.commit(1, 100)
-	r.failing("-r10/", fsys.StepSyncTail, fsys.StepSync, fsys.StepCloseTail)
+	r.failing("-r10/", StepSyncTail, StepSync, StepCloseTail)
 	r.age()
 	wantErr(t, r.logs[0].Sync(), partitions.ErrPoisoned)
 	must(t, r.logs[0].Close())
@@ -215,7 +215,7 @@ func TestReplicaThatCannotBeReplayedHoldsUpNoOther(t *testing.T) {
 		r.commit(0, 100)
 		r.commit(1, 100)
 		r = r.powerLoss()
-		r.failing("-r11/", fsys.StepWrite)
+		r.failing("-r11/", StepWrite)
 		r.start()
 		r.logs = []*Log{r.open(0)}
 		r.commit(0, 100)
@@ -283,8 +283,8 @@ func TestBitFlipCostsOnlyItsGroup(t *testing.T) {
 
 func TestJournalDamage(t *testing.T) {
 	type files = map[string][]byte
-	flip := func(groups ...int) func(files, []format.JournalExtent) {
-		return func(f files, all []format.JournalExtent) {
+	flip := func(groups ...int) func(files, []JournalExtent) {
+		return func(f files, all []JournalExtent) {
 			for _, i := range groups {
 				f[all[i].File][all[i].End-1] ^= 1
 			}
@@ -292,7 +292,7 @@ func TestJournalDamage(t *testing.T) {
 	}
 	// Log 0 writes the groups 0 to 5, which fill the first file, and log 1 the groups 6 to 8.
 	for name, c := range map[string]struct {
-		corrupt func(files, []format.JournalExtent)
+		corrupt func(files, []JournalExtent)
 		damaged []int
 	}{
 		"a torn last group":              {flip(8), nil},
@@ -301,11 +301,11 @@ func TestJournalDamage(t *testing.T) {
 		"the first of a generation":      {flip(6), []int{1}},
 		"two groups":                     {flip(2, 3), []int{0, 1, 2}},
 		"two groups in two files":        {flip(5, 6), []int{0, 1, 2}},
-		"a file header alone":            {func(f files, _ []format.JournalExtent) { f["journal-0"][20] ^= 1 }, nil},
-		"a missing file":                 {func(f files, _ []format.JournalExtent) { delete(f, "journal-0") }, []int{0, 1, 2}},
-		"a zeroed file":                  {func(f files, _ []format.JournalExtent) { clear(f["journal-0"]) }, []int{0, 1, 2}},
+		"a file header alone":            {func(f files, _ []JournalExtent) { f["journal-0"][20] ^= 1 }, nil},
+		"a missing file":                 {func(f files, _ []JournalExtent) { delete(f, "journal-0") }, []int{0, 1, 2}},
+		"a zeroed file":                  {func(f files, _ []JournalExtent) { clear(f["journal-0"]) }, []int{0, 1, 2}},
 		"a truncated file": {
-			func(f files, all []format.JournalExtent) { f["journal-0"] = f["journal-0"][:all[8].At] }, []int{0, 1, 2},
+			func(f files, all []JournalExtent) { f["journal-0"] = f["journal-0"][:all[8].At] }, []int{0, 1, 2},
 		},
 	} {
 		t.Run(name, func(t *testing.T) {
@@ -342,7 +342,7 @@ func TestJournalDamage(t *testing.T) {
 }
 
 func TestJournalWithAnIdentityFromABackup(t *testing.T) {
-	crash := func(t *testing.T, commits int, journal func(format.JournalState) format.JournalState) *journalRig {
+	crash := func(t *testing.T, commits int, journal func(JournalState) JournalState) *journalRig {
 		r := newJournalRig(t, 2, Options{})
 		for i := range commits {
 			r.commit(i%2, 100)
@@ -356,9 +356,9 @@ func TestJournalWithAnIdentityFromABackup(t *testing.T) {
 		return after
 	}
 	for _, commits := range []int{3, 8, 21} {
-		crash(t, commits, func(format.JournalState) format.JournalState { return format.JournalState{} }).verify()
+		crash(t, commits, func(JournalState) JournalState { return JournalState{} }).verify()
 	}
-	r := crash(t, 21, func(s format.JournalState) format.JournalState { return format.JournalState{ID: s.ID, Generation: 1} })
+	r := crash(t, 21, func(s JournalState) JournalState { return JournalState{ID: s.ID, Generation: 1} })
 	r.start()
 	wantErr(t, r.directory.JournalDamage(), partitions.ErrDamaged)
 }

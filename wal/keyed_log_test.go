@@ -301,7 +301,7 @@ func (k *keyedLog) put(files map[string][]byte) {
 // inspect inspects the replica after put. The caller closes the directory.
 func (k *keyedLog) inspect() (*Offline, *Inspection) {
 	k.t.Helper()
-	o, err := OpenOffline(k.path, "a test")
+	o, err := k.openOffline()
 	must(k.t, err)
 	k.t.Cleanup(func() { o.Close() }) // if the test fails first
 	i, err := o.Inspect(o.Replicas[0])

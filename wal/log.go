@@ -68,9 +68,9 @@ type Log struct {
 	catchingUp, caughtUp bool
 	// needsDirSync is set if a segment file was created since the last fsync of the directory.
 	needsDirSync bool
-	phase        format.Phase
-	terms        format.KnownTerms     // Highest is not maintained
-	repairing    *format.SegmentRepair // of the segment that is being filled; nil when there is none
+	phase        Phase
+	terms        KnownTerms     // Highest is not maintained
+	repairing    *SegmentRepair // of the segment that is being filled; nil when there is none
 
 	// fileLock is held for reading while files are read, and for writing while segments are cut away or the log is closed.
 	fileLock sync.RWMutex
@@ -184,7 +184,7 @@ func (l *Log) append(writes []partitions.Write) error {
 			if e.Index != next {
 				panic(&partitions.InvariantError{Invariant: "entries must be appended without gaps", Got: e.Index, Want: next})
 			}
-			if l.phase == format.PhaseEmpty {
+			if l.phase == PhaseEmpty {
 				panic(&partitions.InvariantError{Invariant: "an empty log must begin with a snapshot", Got: e.Index, Want: 0})
 			}
 			if err := l.limitSpan(b, &w, e); err != nil {
@@ -192,7 +192,7 @@ func (l *Log) append(writes []partitions.Write) error {
 			}
 			next++
 			b.places = append(b.places, l.encode(&b.batch, e))
-			b.bytes += format.FrameOverhead + len(e.Payload)
+			b.bytes += FrameOverhead + len(e.Payload)
 			if b.bytes >= flushBytes || b.bytes >= device.BulkBytes && l.isPaced() {
 				if err := l.flush(b); err != nil {
 					return err
@@ -230,7 +230,7 @@ func (l *Log) poisoned(what string, err error) error {
 
 // encode adds the frame of an entry to b.
 func (l *Log) encode(b *tidwall.Batch, e *partitions.Entry) place {
-	frame := format.AppendFrame(fsys.NextEntryBuffer(b, format.FrameOverhead+len(e.Payload)), l.owner, *e, l.durable)
+	frame := format.AppendFrame(fsys.NextEntryBuffer(b, FrameOverhead+len(e.Payload)), l.owner, *e, l.durable)
 	b.Write(uint64(e.Index), frame)
 	p := place{index: e.Index, term: e.Term, size: format.EntryBytes(len(frame)), queue: e.Type == partitions.EntryQueue}
 	p.span, p.batch = format.SpanOf(e)
@@ -344,8 +344,8 @@ func (l *Log) sync() error {
 }
 
 // slot returns the log's current state as a Slot.
-func (l *Log) slot() format.Slot {
-	return format.Slot{Replica: l.owner, HardState: l.state, Durable: l.durable, Phase: l.phase}
+func (l *Log) slot() Slot {
+	return Slot{Replica: l.owner, HardState: l.state, Durable: l.durable, Phase: l.phase}
 }
 
 // syncSegments makes the entries and the names of their files durable. tidwall has fsynced each
@@ -426,7 +426,7 @@ func (l *Log) Size() partitions.LogSize {
 	size := l.compacted.size()
 	l.mu.Lock()
 	defer l.mu.Unlock()
-	size.Bytes += format.HardStateBytes + l.checkpoints.bytes.Load()
+	size.Bytes += HardStateBytes + l.checkpoints.bytes.Load()
 	size.Segments += len(l.segments)
 	size.Bytes += l.bytesFrom(0) + l.index.fileBytes.Load() + l.termsFile.bytes.Load()
 	return size

@@ -34,6 +34,8 @@ type bench struct {
 	path      string
 	options   Options
 	directory *Directory
+	// offlineSystem, if it is set, replaces the disk of the offline tools.
+	offlineSystem fsys.System
 }
 
 func newBench(t testing.TB, options Options) *bench {

@@ -133,7 +133,7 @@ func TestRepairUsesTheLog(t *testing.T) {
 			gone[segment.Name()] = nil
 		}
 		var entries []Stretch
-		must(t, frames(Stored{Path: s.replicaPath(), Replica: testReplica}, 0, func(f Stretch) (bool, error) {
+		must(t, new(Offline).Frames(Stored{Path: s.replicaPath(), Replica: testReplica}, 0, func(f Stretch) (bool, error) {
 			entries = append(entries, f)
 			return true, nil
 		}))
@@ -301,7 +301,7 @@ func TestRepairCompactedLog(t *testing.T) {
 		return true, nil
 	}))
 	must(t, o.Close())
-	newest, base := format.CheckpointName(i.newest.Index), format.BaseName(s.base.Index)
+	newest, base := format.CheckpointName(newestCheckpoint(i)), format.BaseName(s.base.Index)
 	covered, points := 0, 0
 	for _, f := range all {
 		span, isBatch := format.BatchSpan(&f.Frame.Entry)
@@ -344,7 +344,7 @@ func TestRepairLosesPendingPoint(t *testing.T) {
 	s.stored, s.records = s.files(), compactedAs(s.history, s.manifest())
 	through := s.replica.Status().Compaction.Through
 	var last Stretch
-	must(t, frames(Stored{Path: s.replicaPath(), Replica: testReplica}, 0, func(f Stretch) (bool, error) {
+	must(t, new(Offline).Frames(Stored{Path: s.replicaPath(), Replica: testReplica}, 0, func(f Stretch) (bool, error) {
 		last = f
 		span, _ := format.BatchSpan(&f.Frame.Entry)
 		return span.Next != through, nil
@@ -364,11 +364,12 @@ func TestCompactedRepairInterrupted(t *testing.T) {
 	damaged := with(s.stored, map[string][]byte{name: corrupt("flip", s.stored[name], 70), format.ManifestName: []byte("corrupt")})
 	for failAt := 1; ; failAt++ {
 		s.put(damaged)
+		sys := &faulty{failAt: failAt}
+		s.offlineSystem = sys
 		o, i := s.inspect()
+		s.offlineSystem = nil
 		loss, err := i.Loss()
 		must(t, err)
-		sys := &faulty{failAt: failAt}
-		o.sys = sys
 		_, failure := o.Repair(i, loss)
 		must(t, o.Close())
 		if failure == nil && (sys.count >= failAt || failAt < 10) {

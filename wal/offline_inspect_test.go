@@ -9,6 +9,7 @@ import (
 	"troupe/partitions"
 	"troupe/partitions/id"
 	"troupe/wal/internal/format"
+	"troupe/wal/internal/offline"
 )
 
 // inspected inspects the bench's replica offline.
@@ -66,7 +67,7 @@ func TestInspectInstall(t *testing.T) {
 				_, err = o.Repair(i, nil)
 				must(t, err)
 				must(t, o.Close())
-				if slot.Phase != format.PhaseInstalling {
+				if slot.Phase != PhaseInstalling {
 					continue
 				}
 				interrupted++
@@ -122,4 +123,22 @@ func TestChangedVotersAreNotGivenUp(t *testing.T) {
 		wantErr(t, err, ErrBeyondRepair)
 	}
 	must(t, o.Close())
+}
+
+// openOffline opens the bench's directory for the offline tools.
+func (b *bench) openOffline() (*Offline, error) {
+	if b.offlineSystem == nil {
+		return OpenOffline(b.path, "a test")
+	}
+	return offline.Open(b.offlineSystem, offlineLogs{}, b.path, "a test", false)
+}
+
+// newestCheckpoint returns the index of the newest checkpoint that verifies.
+func newestCheckpoint(i *Inspection) (newest id.Index) {
+	for _, c := range i.Checkpoints {
+		if c.Checkpoint != nil {
+			newest = max(newest, c.Checkpoint.Index)
+		}
+	}
+	return newest
 }

@@ -12,6 +12,7 @@ import (
 	"troupe/partitions"
 	"troupe/simulation/testenv"
 	"troupe/wal/internal/format"
+	"troupe/wal/internal/offline"
 )
 
 // offlineView is what the offline tools show of one log.
@@ -31,7 +32,7 @@ func viewOffline(t *testing.T, path string) (views []offlineView, journaled int)
 	for _, s := range o.Replicas {
 		i, err := o.Inspect(s)
 		must(t, err)
-		v := offlineView{Health: i.Health(), State: i.slot.HardState, Durable: uint64(i.Durable)}
+		v := offlineView{Health: i.Health(), State: offline.HardState(i), Durable: uint64(i.Durable)}
 		must(t, o.Frames(s, 0, func(f Stretch) (bool, error) {
 			v.Frames = append(v.Frames, f)
 			return true, nil

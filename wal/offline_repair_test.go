@@ -16,7 +16,7 @@ import (
 	"troupe/partitions/id"
 	"troupe/simulation/testenv"
 	"troupe/wal/internal/format"
-	"troupe/wal/internal/fsys"
+	"troupe/wal/internal/offline"
 )
 
 // scene is the files of a closed log of many segments. Tests damage, inspect and repair it.
@@ -61,7 +61,7 @@ func newScene(t testing.TB, checkpoints ...id.Index) *scene {
 func (s *scene) inspectWith(files map[string][]byte) (*Offline, *Inspection) {
 	s.t.Helper()
 	s.put(files)
-	o, err := OpenOffline(s.path, "a test")
+	o, err := s.openOffline()
 	must(s.t, err)
 	i, err := o.Inspect(o.Replicas[0])
 	must(s.t, err)
@@ -306,7 +306,7 @@ func TestForgottenEnd(t *testing.T) {
 		{"the last segment is gone", map[string][]byte{end: nil}},
 		{"the last two are gone", map[string][]byte{end: nil, segments[len(segments)-2]: nil}},
 		{"the hard state is gone", map[string][]byte{format.HardStateName: nil}},
-		{"no slot verifies", map[string][]byte{format.HardStateName: make([]byte, format.HardStateBytes)}},
+		{"no slot verifies", map[string][]byte{format.HardStateName: make([]byte, HardStateBytes)}},
 		{"hard state and end are gone", map[string][]byte{format.HardStateName: nil, end: nil}},
 	} {
 		o, i := s.inspectWith(c.files)
@@ -314,15 +314,15 @@ func TestForgottenEnd(t *testing.T) {
 			t.Fatalf("%s: %v", c.name, i.Health())
 		}
 		l, status := s.repair(o, i)
-		if h := l.Holes[len(l.Holes)-1]; h.Exact || status.HighWatermark != h.Offsets.Next || h.Offsets.Next < s.story.offset+maxEntryOffsets {
+		if h := l.Holes[len(l.Holes)-1]; h.Exact || status.HighWatermark != h.Offsets.Next || h.Offsets.Next < s.story.offset+1<<31 {
 			t.Fatalf("%s: %+v, %+v", c.name, h, status)
 		}
-		if status.Term <= s.story.term || c.files[format.HardStateName] == nil && status.Term < forgottenEntries {
+		if status.Term <= s.story.term || c.files[format.HardStateName] == nil && status.Term < offline.ForgottenEntries {
 			t.Fatalf("%s: term %d", c.name, status.Term)
 		}
 	}
-	if got := partitions.DefaultLimits.UncommittedBytes / 61; got != forgottenEntries {
-		t.Fatalf("a group commit holds %d entries, not %d", got, forgottenEntries)
+	if got := partitions.DefaultLimits.UncommittedBytes / 61; got != offline.ForgottenEntries {
+		t.Fatalf("a group commit holds %d entries, not %d", got, offline.ForgottenEntries)
 	}
 }
 
@@ -331,7 +331,7 @@ func TestBadFrameWithoutHardState(t *testing.T) {
 	s := newScene(t)
 	end := s.segments()[len(s.segments())-1]
 	first := s.story.next - 3 // of the last group commit: no frame records that it was durable
-	at, err := bytesBeforeEntry(testReplica, format.SegmentBytes{First: format.SegmentNames([]string{end})[0], Bytes: s.files[end]}, first)
+	at, err := bytesBeforeEntry(testReplica, SegmentBytes{First: format.SegmentNames([]string{end})[0], Bytes: s.files[end]}, first)
 	must(t, err)
 	o, i := s.inspectWith(map[string][]byte{format.HardStateName: nil, end: corrupt("flip", s.files[end], len(at)+60)})
 	l, _ := s.repair(o, i)
@@ -421,12 +421,13 @@ func TestTearIsCutAndKept(t *testing.T) {
 // finished.
 func TestRepairInterrupted(t *testing.T) {
 	s := newScene(t, 17)
-	name := s.segments()[1]
+	name, sys := s.segments()[1], &faulty{}
+	s.offlineSystem = sys
 	o, i := s.inspectWith(map[string][]byte{name: nil})
 	l, err := i.Loss()
 	must(t, err)
 	for fails := 1; ; fails++ {
-		o.sys = &faulty{failAt: fails}
+		*sys = faulty{failAt: fails}
 		done, err := o.Repair(i, l)
 		if err == nil && !done.Finished {
 			if fails < 5 {
@@ -435,7 +436,8 @@ func TestRepairInterrupted(t *testing.T) {
 			break
 		}
 		must(t, o.Close())
-		o, err = OpenOffline(s.path, "a test")
+		*sys = faulty{}
+		o, err = s.openOffline()
 		must(t, err)
 		i, err = o.Inspect(o.Replicas[0])
 		must(t, err)
@@ -459,7 +461,7 @@ func TestOfflineIsRefusedWhileABrokerRuns(t *testing.T) {
 	s.start()
 	for _, path := range []string{s.path, s.replicaPath()} {
 		_, err := OpenOffline(path, "a test")
-		wantErr(t, err, fsys.ErrLocked)
+		wantErr(t, err, ErrLocked)
 	}
 	s.kill()
 	_, err := OpenOffline(t.TempDir(), "a test")

@@ -110,8 +110,12 @@ func TestInspectAppliesTierEntries(t *testing.T) {
 	checkpoints := format.IndicesOf(s.names, format.CheckpointPrefix)
 	o, i := s.inspectWith(map[string][]byte{format.CheckpointName(slices.Max(checkpoints)): nil})
 	must(t, o.Close())
-	if i.savedTier() != s.first || i.Tier != s.second {
-		t.Errorf("saved %+v, applied %+v", i.savedTier(), i.Tier)
+	var saved tier.State
+	for _, c := range i.Checkpoints {
+		saved = saved.Newer(c.Checkpoint.Tier)
+	}
+	if saved != s.first || i.Tier != s.second {
+		t.Errorf("saved %+v, applied %+v", saved, i.Tier)
 	}
 }
 

@@ -51,8 +51,8 @@ func TestRepairedReplicaAgreesWithReplay(t *testing.T) {
 	if damage := k.reopen(); damage != nil {
 		t.Fatalf("damage: %+v", damage)
 	}
-	if got := k.log.Recovered().Newest.Index; got != i.newest.Index {
-		t.Errorf("the repaired log starts from checkpoint %d, want %d", got, i.newest.Index)
+	if got := k.log.Recovered().Newest.Index; got != newestCheckpoint(i) {
+		t.Errorf("the repaired log starts from checkpoint %d, want %d", got, newestCheckpoint(i))
 	}
 	k.lead()
 	var want []id.Offset
@@ -66,7 +66,7 @@ func TestRepairedReplicaAgreesWithReplay(t *testing.T) {
 	}
 
 	for name := range repaired {
-		if strings.HasPrefix(name, format.CheckpointPrefix) && name != format.CheckpointName(loss.base.Index) {
+		if strings.HasPrefix(name, format.CheckpointPrefix) && name != format.CheckpointName(i.First-1) {
 			delete(repaired, name)
 		}
 	}

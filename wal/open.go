@@ -48,15 +48,15 @@ type opening struct {
 	firsts       []id.Index // of all segments but the leftovers
 	sizes        []int64    // of the leading segments that checkClosed has checked
 	leftovers    []id.Index // of segments that the base has replaced; still on disk
-	slot         format.Slot
+	slot         Slot
 	durablePlace int // the position at which slot is certainly durable; -1: none
 	checkpoints  *checkpoints
 	newest       *partitions.Checkpoint
 	base         *partitions.Checkpoint
-	lo           int                   // the first segment surveyed, in firsts
-	segments     []format.SegmentBytes // those surveyed
+	lo           int            // the first segment surveyed, in firsts
+	segments     []SegmentBytes // those surveyed
 	derived      derivedFiles
-	verdict      format.Verdict
+	verdict      Verdict
 	recovered    partitions.Recovered
 
 	manifest    *compaction.Manifest
@@ -146,13 +146,13 @@ func (o *opening) readState() (*partitions.Damage, error) {
 		err = fmt.Errorf("it belongs to replica %d: %w", o.slot.Replica, partitions.ErrDamaged)
 	}
 	if err != nil {
-		o.slot, o.durablePlace = format.Slot{Replica: o.owner}, -1
+		o.slot, o.durablePlace = Slot{Replica: o.owner}, -1
 		damage = &partitions.Damage{
 			Kind: partitions.DamageAmnesia, File: format.HardStateName,
 			Reason: fmt.Sprintf("cannot read the hardstate file, so the replica's last vote is unknown: %v", err),
 		}
 	}
-	if o.slot.Phase == format.PhaseInstalling {
+	if o.slot.Phase == PhaseInstalling {
 		if err := o.finishInstall(); err != nil {
 			return nil, err
 		}
@@ -170,7 +170,7 @@ func (o *opening) readState() (*partitions.Damage, error) {
 	if o.newest, o.base, err = o.checkpoints.load(first); err != nil {
 		return nil, err
 	}
-	if o.slot.Phase == format.PhaseEmpty {
+	if o.slot.Phase == PhaseEmpty {
 		return damage, o.checkEmpty()
 	}
 	if o.newest == nil || len(o.firsts) == 0 {
@@ -201,7 +201,7 @@ func (o *opening) checkEmpty() error {
 // them. It stops sooner if all earlier segments are settled: see open_closed.go.
 func (o *opening) survey() error {
 	index, _ := checkpointPosition(o.newest)
-	known := format.Known{
+	known := Known{
 		Durable:  max(o.slot.Durable, index),
 		Commit:   max(o.slot.HardState.Commit, index),
 		Poisoned: o.failure.poisoned,
@@ -215,7 +215,7 @@ func (o *opening) survey() error {
 		if err != nil {
 			return err
 		}
-		o.segments = append([]format.SegmentBytes{s}, o.segments...)
+		o.segments = append([]SegmentBytes{s}, o.segments...)
 		settled := o.settledBefore(o.lo)
 		if len(o.segments) < 2 && o.lo > 0 && !settled {
 			continue
@@ -327,7 +327,7 @@ func (o *opening) log() *Log {
 	if begins := o.checkpoints.baseIndex(); begins != 0 && begins < l.begin {
 		l.begin = begins + 1
 	}
-	l.terms = format.KnownTerms{Found: o.recovered.Terms, Last: o.recovered.Last}
+	l.terms = KnownTerms{Found: o.recovered.Terms, Last: o.recovered.Last}
 	if o.base != nil {
 		l.front, l.terms.Base = o.base.NextOffset, o.base.Term
 	}
@@ -434,7 +434,7 @@ func (o *opening) repairTail() error {
 // renewSlots writes the hard state to a new file and fsyncs the directory, which may have new
 // segments. A log must be readable on a full disk, so it then falls back to the existing file,
 // unless the log was poisoned.
-func (o *opening) renewSlots(next format.Slot) error {
+func (o *opening) renewSlots(next Slot) error {
 	next.Sequence = o.slot.Sequence + 1
 	err := hardstate.Create(o.sys, o.directory, next)
 	if err == nil || o.failure.poisoned || !errors.Is(err, partitions.ErrDiskFull) {
@@ -448,7 +448,7 @@ func (o *opening) renewSlots(next format.Slot) error {
 // was read may exist only in the page cache, even marked clean if an fsync failed in an earlier
 // process. So it is first made durable in the scratch slot. After that, it is safe to tear the
 // write to another slot, and then the next write to the scratch slot.
-func (o *opening) rewriteSlots(next format.Slot) error {
+func (o *opening) rewriteSlots(next Slot) error {
 	buffer := hardstate.Buffers.Get().(*hardstate.Buffer)
 	defer hardstate.Buffers.Put(buffer)
 	b, err := buffer.Read(o.directory)

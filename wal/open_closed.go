@@ -101,7 +101,7 @@ func (o *opening) verifyClosed(i int) (*partitions.Damage, error) {
 	}
 	return &partitions.Damage{
 		Kind: partitions.DamageHole, File: format.SegmentName(s.First), Index: holes[0].First,
-		Reason: missingEntries(holes[0].First, holes[0].Last),
+		Reason: format.MissingEntries(holes[0].First, holes[0].Last),
 	}, nil
 }
 

@@ -117,7 +117,7 @@ func TestSettledDamageIsFoundAndFilled(t *testing.T) {
 		"an old one is missing":  {6, os.Remove, true},
 		"a recent one is cut":    {29, cut(300), true},
 		"an old one is cut":      {6, cut(300), false},
-		"it is cut at an entry":  {6, cut(format.EntryBytes(format.FrameOverhead + timedBatchBytes)), false},
+		"it is cut at an entry":  {6, cut(format.EntryBytes(FrameOverhead + timedBatchBytes)), false},
 		"an old one is empty":    {6, cut(0), false},
 		"an old one is all zero": {6, func(path string) error { zeroFile(t, path); return nil }, false},
 	} {

@@ -79,7 +79,7 @@ func TestDurableFarBack(t *testing.T) {
 // disk and the entries did not.
 func TestCommitClamped(t *testing.T) {
 	w := newCrashedLog(t)
-	slots := format.NewSlots(format.Slot{Sequence: 9, Replica: testReplica, HardState: partitions.HardState{Term: 1, Vote: 3, Commit: 14}, Durable: 11})
+	slots := format.NewSlots(Slot{Sequence: 9, Replica: testReplica, HardState: partitions.HardState{Term: 1, Vote: 3, Commit: 14}, Durable: 11})
 	l, err := w.with(map[string][]byte{format.HardStateName: slots, crashedSegment: w.files[crashedSegment][:w.ends[12]+5]})
 	must(t, err)
 	want := partitions.HardState{Term: 1, Vote: 3, Commit: 12}
@@ -178,7 +178,7 @@ func TestTornBeforeReported(t *testing.T) {
 	b := newBench(t, Options{system: &faulty{}})
 	l, s := b.open(), newStory()
 	s.commit(t, l, s.batches(3, 100)...)
-	from := l.Size().Bytes - format.HardStateBytes - l.checkpoints.bytes.Load()
+	from := l.Size().Bytes - HardStateBytes - l.checkpoints.bytes.Load()
 	must(t, l.Append([]partitions.Write{{Entries: s.batches(2, 100)}}))
 	must(t, l.Append([]partitions.Write{{Entries: s.batches(2, 100)}}))
 	path := filepath.Join(b.replicaPath(), crashedSegment)

@@ -9,14 +9,13 @@ import (
 
 	"troupe/partitions"
 	"troupe/wal/internal/format"
-	"troupe/wal/internal/fsys"
 )
 
 // The journal still has what a failed background fsync drops, so a reader must not report damage.
 func TestReadAfterFailedFlushIsNotDamage(t *testing.T) {
 	r := newJournalRig(t, 2, Options{})
 	r.commit(0, 100)
-	r.failing("-r10/", fsys.StepSyncTail, fsys.StepSync, fsys.StepCloseTail)
+	r.failing("-r10/", StepSyncTail, StepSync, StepCloseTail)
 	r.age()
 	l := r.logs[0]
 	for _, s := range l.segments {

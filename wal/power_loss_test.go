@@ -11,7 +11,6 @@ import (
 	"testing"
 
 	"troupe/wal/internal/format"
-	"troupe/wal/internal/fsys"
 )
 
 // volatileDisk is a Steps that tracks which names and bytes of one directory are durable, so that
@@ -23,7 +22,7 @@ type volatileDisk struct {
 	names     map[string]*volatileFile
 	// images has the state of the directory before each step.
 	images []diskImage
-	steps  []fsys.Step
+	steps  []Step
 
 	// Step number failAt, counted from 1, returns failWith. If failAfter is set, the step takes
 	// effect first, but a failed fsync makes nothing durable.
@@ -93,13 +92,13 @@ func (d *volatileDisk) image() diskImage {
 }
 
 // Do implements Steps.
-func (d *volatileDisk) Do(s fsys.Step, do func() error) error {
+func (d *volatileDisk) Do(s Step, do func() error) error {
 	if d.directory == "" {
 		return do()
 	}
-	d.images, d.steps = append(d.images, d.image()), append(d.steps, fsys.Step{Kind: s.Kind, Path: s.Path})
+	d.images, d.steps = append(d.images, d.image()), append(d.steps, Step{Kind: s.Kind, Path: s.Path})
 	if len(d.steps) == d.failAt {
-		if d.failAfter && s.Kind != fsys.StepOpenTail || s.Kind == fsys.StepCloseTail {
+		if d.failAfter && s.Kind != StepOpenTail || s.Kind == StepCloseTail {
 			must(d.t, do())
 		}
 		return &os.PathError{Op: s.Kind.String(), Path: s.Path, Err: d.failWith}
@@ -107,12 +106,12 @@ func (d *volatileDisk) Do(s fsys.Step, do func() error) error {
 	if err := do(); err != nil {
 		return err
 	}
-	if s.Kind == fsys.StepSyncDirectory && s.Path == d.directory {
+	if s.Kind == StepSyncDirectory && s.Path == d.directory {
 		d.names = d.list()
 	}
 	for name, f := range d.list() {
-		tail := (s.Kind == fsys.StepSyncTail || s.Kind == fsys.StepCloseTail) && len(format.SegmentNames([]string{name})) == 1
-		if tail || s.Kind == fsys.StepSync && s.Path == filepath.Join(d.directory, name) {
+		tail := (s.Kind == StepSyncTail || s.Kind == StepCloseTail) && len(format.SegmentNames([]string{name})) == 1
+		if tail || s.Kind == StepSync && s.Path == filepath.Join(d.directory, name) {
 			f.durable = d.read(f)
 		}
 	}

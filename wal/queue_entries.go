@@ -137,7 +137,7 @@ func (l *Log) SkipToOffsets(from id.Index) (id.Index, error) {
 // smaller than the header that a message between brokers gives it, so its frame counts too.
 func ReadCost(e *partitions.Entry) int {
 	if e.Type == partitions.EntryQueue {
-		return format.FrameOverhead + len(e.Payload)
+		return FrameOverhead + len(e.Payload)
 	}
 	return len(e.Payload)
 }

@@ -11,7 +11,6 @@ import (
 
 	"troupe/partitions"
 	"troupe/partitions/id"
-	"troupe/wal/internal/format"
 )
 
 // queueEntries returns n queue entries with payloads of the given size, which wal does not decode.
@@ -166,7 +165,7 @@ func TestEntriesCountsTheFramesOfQueueEntries(t *testing.T) {
 	const payload, want = 4, 10
 	all := k.queueEntries(100, payload)
 	k.write(all)
-	got, err := k.log.Entries(all[0].Index, k.next, want*(format.FrameOverhead+payload))
+	got, err := k.log.Entries(all[0].Index, k.next, want*(FrameOverhead+payload))
 	if err != nil || len(got) != want {
 		t.Errorf("got %d entries, %v; want %d", len(got), err, want)
 	}

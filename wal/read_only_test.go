@@ -5,8 +5,6 @@ import (
 	"math/rand/v2"
 	"strings"
 	"testing"
-
-	"troupe/wal/internal/fsys"
 )
 
 // Readers share a directory with each other, but not with a broker.
@@ -16,7 +14,7 @@ func TestReadOnlyLock(t *testing.T) {
 	if err != nil {
 		t.Fatal(err)
 	}
-	if _, err := OpenReadOnly(path); !errors.Is(err, fsys.ErrLocked) {
+	if _, err := OpenReadOnly(path); !errors.Is(err, ErrLocked) {
 		t.Errorf("OpenReadOnly beside a broker: %v", err)
 	}
 	if err := d.Close(); err != nil {
@@ -32,7 +30,7 @@ func TestReadOnlyLock(t *testing.T) {
 			t.Errorf("Repair: %v", err)
 		}
 	}
-	if _, err := OpenDirectory(path, Options{}); !errors.Is(err, fsys.ErrLocked) || !strings.Contains(err.Error(), "log verify") {
+	if _, err := OpenDirectory(path, Options{}); !errors.Is(err, ErrLocked) || !strings.Contains(err.Error(), "log verify") {
 		t.Errorf("OpenDirectory beside a reader: %v", err)
 	}
 }

@@ -115,7 +115,7 @@ func (l *Log) scanSegment(v view, cache bool) (_ view, err error) {
 	if *buffer, err = l.readStart(v, *buffer); err != nil && !errors.Is(err, os.ErrNotExist) {
 		return view{}, err
 	}
-	if v.index, err = scan(l.owner, format.SegmentBytes{First: v.first, Bytes: *buffer}, v.want); err != nil {
+	if v.index, err = scan(l.owner, SegmentBytes{First: v.first, Bytes: *buffer}, v.want); err != nil {
 		return view{}, fmt.Errorf("segment %s: %w", format.SegmentName(v.first), err)
 	}
 	v.bounds, v.known = v.index.bounds, true
@@ -148,7 +148,7 @@ func (l *Log) Entries(lo, hi id.Index, maxBytes int) ([]partitions.Entry, error)
 	}
 	if lo < first || hi > last+1 || lo >= hi {
 		return nil, fmt.Errorf("cannot read entries %d to %d (exclusive): replica %d has entries %d to %d: %w",
-			lo, hi, l.owner, first, last, format.ErrRange)
+			lo, hi, l.owner, first, last, ErrRange)
 	}
 	var entries []partitions.Entry
 	for left := maxBytes; lo < hi; {
@@ -194,7 +194,7 @@ func (l *Log) entriesOfSegment(lo, hi id.Index, maxBytes int, always bool) (entr
 	defer c.close()
 	l.pacer.LimitReadahead(c.file)
 	for left := maxBytes; lo < min(hi, v.want); {
-		if len(entries) > 0 && c.need()-format.FrameOverhead-binary.MaxVarintLen32 > left {
+		if len(entries) > 0 && c.need()-FrameOverhead-binary.MaxVarintLen32 > left {
 			return entries, true, nil // the next entry cannot fit, so it is not read
 		}
 		st, ok, err := c.next()
@@ -397,7 +397,7 @@ func (l *Log) batchesOfSegment(v view, q *query) error {
 func (q *query) readAhead(c *cursor, index *sparse) error {
 	for {
 		need := c.need()
-		q.done = len(q.batches) > 0 && (need-format.FrameOverhead-binary.MaxVarintLen32 > q.left || q.slack < 0)
+		q.done = len(q.batches) > 0 && (need-FrameOverhead-binary.MaxVarintLen32 > q.left || q.slack < 0)
 		if q.done || need <= len(c.Bytes)-c.At || c.base+int64(len(c.Bytes)) >= c.size {
 			return nil
 		}

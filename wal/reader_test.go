@@ -75,7 +75,7 @@ func readEnd(t *testing.T, l *Log) {
 		if errors.Is(err, partitions.ErrClosed) {
 			return
 		}
-		if err != nil && !errors.Is(err, format.ErrRange) {
+		if err != nil && !errors.Is(err, ErrRange) {
 			t.Errorf("reader of the end: %v", err)
 			return
 		}
@@ -151,7 +151,7 @@ func TestReadBatchesBounds(t *testing.T) {
 	}
 	for _, c := range [][2]id.Index{{1, 3}, {2, 34}, {5, 5}, {33, 34}} {
 		_, err := l.Entries(c[0], c[1], 1)
-		wantErr(t, err, format.ErrRange)
+		wantErr(t, err, ErrRange)
 	}
 }
 
@@ -256,7 +256,7 @@ func oldSegment(t *testing.T, spoil func([]byte) []byte, size int) {
 		content = spoil(content)
 		must(t, os.WriteFile(path, content, 0o640))
 	}
-	entry := format.EntryBytes(format.FrameOverhead + size)
+	entry := format.EntryBytes(FrameOverhead + size)
 	b.restart()
 	l = b.open()
 	for i := id.Index(3); i < s.next; i++ {

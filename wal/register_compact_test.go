@@ -109,7 +109,7 @@ func TestRegisterCompactionInterrupted(t *testing.T) {
 
 func TestDamageNeitherHidesTheFloorNorRemovesAReplica(t *testing.T) {
 	for at := range 3 * format.RecordBytes {
-		b := format.AppendFloor(format.Registration{Replica: 1}.AppendTo(nil), 9)
+		b := format.AppendFloor(Registration{Replica: 1}.AppendTo(nil), 9)
 		b[at] ^= 1
 		records, floor, err := format.ParseRegisterWithFloor(b)
 		if err == nil && (floor != 9 || len(records) != 1) || err != nil && floor != 0 {

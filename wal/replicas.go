@@ -25,7 +25,7 @@ func (d *Directory) Create(p id.Partition, r id.Replica, initial *partitions.Che
 	if exists, err := d.reserveID(p, r); exists || err != nil {
 		return err
 	}
-	record := format.Registration{Replica: r, Partition: p}
+	record := Registration{Replica: r, Partition: p}
 	d.creations.begin()
 	n, err := d.prepare(d.replica(p, r), r, initial, state)
 	n.record = record
@@ -86,9 +86,9 @@ func (d *Directory) build(n *newReplica, r id.Replica, initial *partitions.Check
 		}
 		return err
 	}
-	slot := format.Slot{Sequence: 1, Replica: r, HardState: state, Phase: format.PhaseEmpty}
+	slot := Slot{Sequence: 1, Replica: r, HardState: state, Phase: PhaseEmpty}
 	if initial != nil {
-		slot.Durable, slot.Phase = initial.Index, format.PhaseBegun
+		slot.Durable, slot.Phase = initial.Index, PhaseBegun
 		if err := begin(format.CheckpointName(initial.Index), format.AppendCheckpoint(nil, r, initial)); err != nil {
 			return err
 		}
@@ -102,7 +102,7 @@ func (d *Directory) build(n *newReplica, r id.Replica, initial *partitions.Check
 }
 
 // checkRegistration returns an error if the replica was removed or belongs to another partition.
-func checkRegistration(r format.Registration, p id.Partition) error {
+func checkRegistration(r Registration, p id.Partition) error {
 	if r.Partition != p {
 		return fmt.Errorf("replica %d belongs to %v, not to %v: %w", r.Replica, r.Partition, p, partitions.ErrMisplaced)
 	}
@@ -220,7 +220,7 @@ func (d *Directory) unregister(p id.Partition, r id.Replica) error {
 		return err
 	}
 	defer d.release(r, nil, 0)
-	record := format.Registration{Replica: r, Partition: p, Removed: true}
+	record := Registration{Replica: r, Partition: p, Removed: true}
 	if err := d.register.add(record); err != nil {
 		return err
 	}

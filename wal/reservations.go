@@ -50,7 +50,7 @@ func (d *Directory) Reserve(n uint64) (uint64, error) {
 }
 
 // storeIdentity writes the identity file without lowering its incarnation. The caller holds storedMu.
-func (d *Directory) storeIdentity(i format.Identity) error {
+func (d *Directory) storeIdentity(i Identity) error {
 	i.Incarnation = max(i.Incarnation, d.stored.Incarnation)
 	if err := fsys.ReplaceUsingSpare(d.options.system, filepath.Join(d.path, format.IdentityName), i.AppendTo(nil)); err != nil {
 		return fmt.Errorf("%s: %w", format.IdentityName, err)
@@ -91,4 +91,19 @@ func (d *Directory) checkPath() error {
 		return errMoved
 	}
 	return nil
+}
+
+// Fingerprint returns a text that survives restarts and remounts. It differs for a directory at another
+// path and, on the usual file systems of Linux, for a copy of the files at the same path. A snapshot of the
+// block device keeps it. Hashes of it are stored, so its format must not change.
+func (d *Directory) Fingerprint() string {
+	// The data directory itself may be the root of a volume, whose inode number is always the same.
+	path := filepath.Join(d.path, format.ReplicasName)
+	if absolute, err := filepath.Abs(path); err == nil {
+		path = absolute
+	}
+	if resolved, err := filepath.EvalSymlinks(path); err == nil {
+		path = resolved
+	}
+	return path + fsys.InodeFingerprint(path)
 }

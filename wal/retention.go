@@ -6,7 +6,6 @@ import (
 
 	"troupe/partitions"
 	"troupe/partitions/id"
-	"troupe/wal/internal/format"
 )
 
 // retentionScanBytes is how much one call of StartKeeping scans before it returns ErrIndexing.
@@ -48,7 +47,7 @@ func (l *Log) batchBytes(segment int) int64 {
 }
 
 // maxEntryOverhead is what MinBatchBytes subtracts for each entry.
-const maxEntryOverhead = binary.MaxVarintLen32 + format.FrameOverhead + 8
+const maxEntryOverhead = binary.MaxVarintLen32 + FrameOverhead + 8
 
 // MinBatchBytes estimates from below the bytes of the batches in a segment, without reading it. Each
 // entry has a length, a frame and, if it is no batch, usually a payload of at most 8 bytes. The

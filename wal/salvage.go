@@ -11,6 +11,7 @@ import (
 	"troupe/partitions/id"
 	"troupe/wal/internal/format"
 	"troupe/wal/internal/fsys"
+	"troupe/wal/internal/offline"
 )
 
 // Salvage opens a replica's log as the source of a recovery, and verifies all of it. For a damaged
@@ -36,8 +37,7 @@ func (d *Directory) salvage(p id.Partition, r id.Replica, keep func(string)) (pa
 	if err != nil {
 		return nil, nil, err
 	}
-	offline := Offline{sys: d.options.system}
-	i, err := offline.Inspect(Stored{Path: d.replica(p, r), Partition: p, Replica: r, Registered: true})
+	i, err := offline.Inspect(offlineLogs{}, Stored{Path: d.replica(p, r), Partition: p, Replica: r, Registered: true})
 	if err != nil {
 		return nil, nil, errors.Join(err, original.Close())
 	}
@@ -68,20 +68,9 @@ func (d *Directory) salvage(p id.Partition, r id.Replica, keep func(string)) (pa
 }
 
 func (d *Directory) openRepairedCopy(i *Inspection, path string) (*Log, *Loss, error) {
-	if err := i.beyondRepair(); err != nil {
-		return nil, nil, err
-	}
-	loss, err := i.planLoss()
-	if err != nil {
-		return nil, nil, err
-	}
-	loss.dropUnknownEnd(i)
-	if err := errors.Join(os.RemoveAll(path), fsys.MakeDirectory(path)); err != nil {
-		return nil, nil, err
-	}
 	sys, owner := d.options.system, i.Stored.Replica
-	b := &rebuilder{sys: sys, from: i.Stored.Path, to: path, owner: owner, next: loss.first, holes: loss.Holes}
-	if err := b.build(i, loss); err != nil {
+	loss, err := offline.RepairedCopy(sys, i, path)
+	if err != nil {
 		return nil, nil, err
 	}
 	o := &opening{
@@ -97,18 +86,6 @@ func (d *Directory) openRepairedCopy(i *Inspection, path string) (*Log, *Loss, e
 		return nil, nil, errors.Join(fmt.Errorf("%s: %w: %s", i.Stored, ErrBeyondRepair, damage.Reason), log.Close())
 	}
 	return log, loss, nil
-}
-
-// dropUnknownEnd removes the hole that stands for an unknown number of entries after the log's end.
-func (l *Loss) dropUnknownEnd(i *Inspection) {
-	if n := len(l.Holes); n > 0 && !l.Holes[n-1].Exact && l.Holes[n-1].From > i.verdict.Last {
-		l.Holes = l.Holes[:n-1]
-	}
-	last := i.verdict.Last
-	for _, h := range l.Holes {
-		last = max(last, h.To)
-	}
-	l.state = l.hardState(i, last, false)
 }
 
 // linkAside keeps a replica's files for the operator, as hard links. It is a best effort: the

@@ -9,7 +9,6 @@ import (
 	"github.com/google/go-cmp/cmp"
 
 	"troupe/partitions"
-	"troupe/wal/internal/fsys"
 )
 
 // recorder notes the steps that it lets through, and fails those of one kind.
@@ -19,7 +18,7 @@ type recorder struct {
 	fails   string
 }
 
-func (r *recorder) Do(s fsys.Step, do func() error) error {
+func (r *recorder) Do(s Step, do func() error) error {
 	r.taken = append(r.taken, fmt.Sprintf("%v %s %d", s.Kind, strings.TrimPrefix(s.Path, r.replica), len(s.Bytes)))
 	if s.Kind.String() == r.fails {
 		return errors.Join(do(), errDisk) // do, or a descriptor stays open

@@ -87,7 +87,7 @@ func (l *Log) cutFiles(index id.Index) error {
 }
 
 // bytesBeforeEntry returns the part of a segment that precedes an entry. All of it must verify.
-func bytesBeforeEntry(owner id.Replica, s format.SegmentBytes, index id.Index) ([]byte, error) {
+func bytesBeforeEntry(owner id.Replica, s SegmentBytes, index id.Index) ([]byte, error) {
 	w := format.NewWalker(owner, s.Bytes, s.First)
 	for w.Expect < index {
 		st, ok, err := w.Next()

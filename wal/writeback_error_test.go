@@ -8,13 +8,12 @@ import (
 
 	"troupe/partitions"
 	"troupe/partitions/compaction"
-	"troupe/wal/internal/fsys"
 )
 
 // failAllocations makes every writeback drop its file's dirty pages, which no fsync reports.
 func (r *journalRig) failAllocations() {
-	r.cache.before = func(s fsys.Step) error {
-		if s.Kind != fsys.StepWriteback {
+	r.cache.before = func(s Step) error {
+		if s.Kind != StepWriteback {
 			return nil
 		}
 		left := make([]byte, len(r.cache.read(s.Path)))
@@ -58,13 +57,13 @@ func TestJournalOutlivesAFailedWriteback(t *testing.T) {
 func TestSyncWaitsForAWritebackInProgress(t *testing.T) {
 	r, writeBack := rigBeforeWriteback(t)
 	began, syncing, ended := make(chan struct{}), make(chan struct{}), make(chan struct{})
-	r.cache.before = func(s fsys.Step) error {
+	r.cache.before = func(s Step) error {
 		switch s.Kind {
-		case fsys.StepWriteback:
+		case StepWriteback:
 			close(began)
 			<-syncing
 			return syscall.EIO
-		case fsys.StepSyncTail:
+		case StepSyncTail:
 			close(syncing)
 		}
 		return nil
@@ -95,7 +94,7 @@ func TestClosedLogIsNotWrittenBack(t *testing.T) {
 
 func TestUnsupportedWritebackIsNoFailure(t *testing.T) {
 	r, writeBack := rigBeforeWriteback(t)
-	r.cache.before = func(fsys.Step) error { return syscall.ENOSYS }
+	r.cache.before = func(Step) error { return syscall.ENOSYS }
 	writeBack()
 	r.cache.before = nil
 	must(t, r.logs[1].Sync())

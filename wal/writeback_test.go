@@ -8,14 +8,13 @@ import (
 	"troupe/partitions/id"
 	"troupe/wal/internal/device"
 	"troupe/wal/internal/format"
-	"troupe/wal/internal/fsys"
 )
 
 // writebacks collects the positions of the writebacks from now on.
 func (r *journalRig) writebacks() *[]int64 {
 	positions := new([]int64)
-	r.cache.before = func(s fsys.Step) error {
-		if s.Kind == fsys.StepWriteback {
+	r.cache.before = func(s Step) error {
+		if s.Kind == StepWriteback {
 			*positions = append(*positions, s.At)
 		}
 		return nil

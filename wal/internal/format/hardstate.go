@@ -58,7 +58,7 @@ const (
 	// snapshot. Nothing is missing from such a log. In any other phase, a log without a checkpoint
 	// has amnesia.
 	PhaseEmpty Phase = 1
-	// PhaseInstalling: the snapshot at Durable replaces everything else in the directory: see install.go.
+	// PhaseInstalling: the snapshot at Durable replaces everything else in the directory: see wal/install.go.
 	PhaseInstalling Phase = 2
 )
 

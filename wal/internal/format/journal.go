@@ -43,7 +43,8 @@ const (
 )
 
 var (
-	groupMagic   = [4]byte{0xF5, 'T', 'R', 'J'}
+	groupMagic = [4]byte{0xF5, 'T', 'R', 'J'}
+	// JournalNames has the file of each generation, by its parity.
 	JournalNames = [2]string{"journal-0", "journal-1"}
 )
 

@@ -2,6 +2,7 @@ package format
 
 import (
 	"encoding/binary"
+	"errors"
 	"fmt"
 
 	"troupe/partitions"
@@ -22,7 +23,7 @@ import (
 // acknowledged. Any other invalid record is damage: an id may have been lost.
 //
 // From RegisterFloorLevel on, kind 3 has the floor in its replica field: every lower id without a
-// record counts as removed (register_compact.go). It is written twice, after the records below it, so
+// record counts as removed (wal/register.go). It is written twice, after the records below it, so
 // that damage to it or to them never passes for a torn write.
 const (
 	recordVersion = 1
@@ -123,3 +124,6 @@ func parseRecord(b []byte) (r Registration, ok bool, err error) {
 		Removed:   b[9] == recordRemoved,
 	}, true, nil
 }
+
+// ErrRemoved means that the replica was removed permanently. Its id is never reused.
+var ErrRemoved = errors.New("wal: replica was removed")

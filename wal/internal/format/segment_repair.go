@@ -224,9 +224,9 @@ func (k KnownTerms) Through(index id.Index) KnownTerms {
 	return k
 }
 
-// ErrRange: the log does not hold the requested entries, or entries passed to Fill are not in a
+// ErrRange means that the log does not hold the requested entries, or entries passed to Fill are not in a
 // hole.
 var ErrRange = errors.New("wal: entries out of range")
 
-// ErrContradiction: an entry passed to Fill is inconsistent with the entries around the hole.
+// ErrContradiction means that an entry passed to Fill is inconsistent with the entries around the hole.
 var ErrContradiction = errors.New("wal: entry is inconsistent with the log")

@@ -38,3 +38,7 @@ func BatchSpan(e *partitions.Entry) (s Span, ok bool) {
 	newest := partitions.RetentionTime(&h, e.AppendTime)
 	return Span{Base: h.BaseOffset, Next: h.NextOffset(), Newest: newest, Appended: e.AppendTime}, true
 }
+
+// UnknownEnd is the required end of a trimmed log that has lost its base checkpoint and its first
+// entries. Any manifest will do, but there must be one.
+const UnknownEnd id.Offset = 1

@@ -238,3 +238,11 @@ func (r *Run) add(st WalkStep, segment int) {
 		r.terms = append(r.terms, partitions.TermStart{Index: st.Index, Term: st.Frame.Entry.Term})
 	}
 }
+
+// MissingEntries describes a range of lost entries.
+func MissingEntries(from, to id.Index) string {
+	if from == to {
+		return fmt.Sprintf("entry %d is corrupt or missing", from)
+	}
+	return fmt.Sprintf("entries %d to %d are corrupt or missing", from, to)
+}

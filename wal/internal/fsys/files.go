@@ -34,6 +34,7 @@ func NamesIn(directory string) ([]string, error) {
 	return names, nil
 }
 
+// SegmentsIn returns the first indices of the segments in a directory, or nil if it cannot be listed.
 func SegmentsIn(directory string) []id.Index {
 	names, err := NamesIn(directory)
 	if err != nil {

@@ -92,5 +92,5 @@ func Unlock(lock *os.File) error {
 	return lock.Close()
 }
 
-// ErrLocked: another process, or another part of this one, has the data directory open.
+// ErrLocked means that another process, or another part of this one, has the data directory open.
 var ErrLocked = errors.New("wal: data directory is in use")

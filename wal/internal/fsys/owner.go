@@ -172,7 +172,7 @@ func Restrict(directory string) {
 	}
 }
 
-// ErrOwner: this process cannot access a file in the data directory, usually because another
+// ErrOwner means that this process cannot access a file in the data directory, usually because another
 // user owns it.
 var ErrOwner = errors.New("wal: this user cannot access files in the data directory")
 

@@ -28,6 +28,7 @@ type File struct {
 // clients.
 type Buffer [format.HardStateBytes]byte
 
+// Buffers is a pool of *Buffer.
 var Buffers = sync.Pool{New: func() any { return new(Buffer) }}
 
 // Read returns the hard state file of a directory, or as much of it as there is.

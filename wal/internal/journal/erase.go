@@ -19,6 +19,7 @@ const (
 	eraseDelayShare = 3
 	// eraseSyncBytes bounds the zeros that the fdatasync of a commit may have to flush.
 	eraseSyncBytes = 4 << 20
+	// AllGenerations makes Erase cover the whole journal.
 	AllGenerations = math.MaxUint64
 )
 

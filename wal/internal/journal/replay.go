@@ -194,6 +194,7 @@ func (r *redo) checkSpace(allocated int64) error {
 	return nil
 }
 
+// ReplayError adds the replica's directory to the error of its replay.
 func ReplayError(directory string, err error) error {
 	return fmt.Errorf("cannot replay the commit journal into %s: %w", directory, fsys.MarkDiskFull(err))
 }

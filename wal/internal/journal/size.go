@@ -7,7 +7,7 @@ const (
 	// within these bounds.
 	journalDiskShare       = 128
 	minDefaultJournalBytes = 2 << 20
-	MaxDefaultBytes        = 128 << 20
+	MaxDefaultBytes        = 128 << 20 // also bounds what one log has in a journal of any size
 	minJournalBytes        = 64 << 10
 	// defaultJournalLogs bounds the time of a replay, which writes several files for each log and
 	// delays the start of all partitions.

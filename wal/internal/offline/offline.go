@@ -1,4 +1,4 @@
-package wal
+package offline
 
 import (
 	"cmp"
@@ -9,6 +9,7 @@ import (
 	"slices"
 
 	"troupe/partitions"
+	"troupe/partitions/compaction"
 	"troupe/partitions/id"
 	"troupe/wal/internal/format"
 	"troupe/wal/internal/fsys"
@@ -36,6 +37,7 @@ type Offline struct {
 	lock     *os.File // nil if a read-only directory has no lock file
 	readOnly bool
 	sys      fsys.System
+	logs     Logs
 	// journal is nil if there is none, or once it was replayed into all logs.
 	journal *format.JournalContents
 	// unreplayed is nil until the journal was replayed, and then has the logs for which that failed.
@@ -55,16 +57,20 @@ type Stored struct {
 // String returns the standard name of the replica's directory.
 func (s Stored) String() string { return format.ReplicaName(s.Partition, s.Replica) }
 
-// OpenOffline locks path and lists its replicas. path is a data directory, or a replica's directory
-// inside or outside one. It returns ErrLocked while a broker is running on it, and ErrNoData if it
-// is neither.
-func OpenOffline(path, holder string) (*Offline, error) { return openOffline(path, holder, false) }
+// Logs is what only an open log can do.
+type Logs interface {
+	// Reopen opens the log in a directory, which repairs a torn write, and closes it.
+	Reopen(sys fsys.System, directory string, owner id.Replica) (partitions.Recovered, error)
+	// CreateCompacted begins a compacted segment in a log's directory.
+	CreateCompacted(sys fsys.System, directory string) (compaction.TempFile, error)
+	// VerifyAborted returns the first file of aborted ranges above trimmed that c lists and that fails.
+	VerifyAborted(directory string, c *partitions.Checkpoint, trimmed id.Index) (name string, err error)
+	// InferRequiredEnd returns the compacted end that a log without a base checkpoint relies on.
+	InferRequiredEnd(directory string, owner id.Replica, names []string, newest *partitions.Checkpoint) (id.Offset, error)
+}
 
-// OpenReadOnly is OpenOffline for inspection only. It writes nothing, not even the lock file, so it
-// works on a snapshot or a read-only mount. Several readers may have a directory open at once.
-func OpenReadOnly(path string) (*Offline, error) { return openOffline(path, "", true) }
-
-func openOffline(path, holder string, readOnly bool) (*Offline, error) {
+// Open implements [troupe/wal.OpenOffline] and, if readOnly is set, [troupe/wal.OpenReadOnly].
+func Open(sys fsys.System, logs Logs, path, holder string, readOnly bool) (*Offline, error) {
 	path, err := filepath.Abs(path)
 	if err != nil {
 		return nil, err
@@ -72,7 +78,7 @@ func openOffline(path, holder string, readOnly bool) (*Offline, error) {
 	if _, err := os.Stat(path); err != nil {
 		return nil, err
 	}
-	o := &Offline{sys: fsys.Disk{}, readOnly: readOnly}
+	o := &Offline{sys: sys, logs: logs, readOnly: readOnly}
 	alone := !fsys.HasAnyFile(path, format.IdentityName, format.RegisterName, format.ReplicasName)
 	data := path
 	if alone {
@@ -197,7 +203,7 @@ func (o *Offline) listOne(path string) error {
 	}
 	last, known := o.registered(s.Replica)
 	if known && last.Removed {
-		return fmt.Errorf("%s: %w; the replica's files are no longer needed", path, ErrRemoved)
+		return fmt.Errorf("%s: %w; the replica's files are no longer needed", path, format.ErrRemoved)
 	}
 	s.Registered = known && last.Partition == s.Partition
 	o.Replicas = []Stored{s}

@@ -1,10 +1,9 @@
-package wal
+package offline
 
 import (
 	"fmt"
 
 	"troupe/partitions"
-	"troupe/partitions/id"
 	"troupe/wal/internal/format"
 )
 
@@ -34,7 +33,7 @@ func (i *Inspection) decide(w *format.Surveyor) {
 		if n > 0 {
 			before := i.accepted[n-1]
 			i.addFinding(Finding{Health: HealthHole, File: format.SegmentName(w.Firsts[before.Segment]), At: int64(before.End), Index: before.Last + 1,
-				Text: missingEntries(before.Last+1, r.First-1)})
+				Text: format.MissingEntries(before.Last+1, r.First-1)})
 		}
 		if c.hasOffsets {
 			i.Next = max(i.Next, c.next)
@@ -102,12 +101,4 @@ func (i *Inspection) decideFront() {
 	i.addFinding(Finding{Health: HealthHole, File: format.SegmentName(first), Index: first - 1,
 		Text: fmt.Sprintf("the log starts at entry %d without a base checkpoint, and earlier records are missing",
 			first)})
-}
-
-// missingEntries describes a range of lost entries.
-func missingEntries(from, to id.Index) string {
-	if from == to {
-		return fmt.Sprintf("entry %d is corrupt or missing", from)
-	}
-	return fmt.Sprintf("entries %d to %d are corrupt or missing", from, to)
 }

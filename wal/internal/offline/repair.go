@@ -1,4 +1,4 @@
-package wal
+package offline
 
 import (
 	"errors"
@@ -8,7 +8,6 @@ import (
 	"slices"
 
 	"troupe/partitions"
-	"troupe/partitions/id"
 	"troupe/wal/internal/format"
 	"troupe/wal/internal/fsys"
 )
@@ -99,19 +98,8 @@ func (o *Offline) keepAndRepair(i *Inspection) (*Repaired, error) {
 			return nil, err
 		}
 	}
-	_, err := o.reopen(i.Stored.Path, i.Stored.Replica)
+	_, err := o.logs.Reopen(o.sys, i.Stored.Path, i.Stored.Replica)
 	return done, err
-}
-
-// reopen opens a log, which repairs it, and closes it.
-func (o *Offline) reopen(path string, owner id.Replica) (partitions.Recovered, error) {
-	opening := &opening{sys: o.sys, directory: path, owner: owner, segmentBytes: format.DefaultSegmentBytes}
-	l, err := opening.open()
-	if err != nil {
-		return partitions.Recovered{}, err
-	}
-	l.onRelease = func(error, id.Index) {}
-	return l.Recovered(), l.Close()
 }
 
 // keep copies some of a replica's files into a new directory in aside/.
@@ -149,11 +137,10 @@ func (o *Offline) salvage(i *Inspection, l *Loss) (*Repaired, error) {
 	if err := fsys.MakeDirectory(tmp); err != nil {
 		return nil, err
 	}
-	b := &rebuilder{sys: o.sys, from: i.Stored.Path, to: tmp, owner: i.Stored.Replica, next: l.first, holes: l.Holes}
-	if err := b.build(i, l); err != nil {
+	if err := rebuild(o.sys, i, l, tmp); err != nil {
 		return nil, fmt.Errorf("cannot repair %s: %w; the original files are unchanged", i.Stored, fsys.MarkDiskFull(err))
 	}
-	found, err := o.reopen(tmp, i.Stored.Replica)
+	found, err := o.logs.Reopen(o.sys, tmp, i.Stored.Replica)
 	if err == nil && found.Damage != nil {
 		err = fmt.Errorf("the rebuilt log is invalid (%+v): %w", *found.Damage, partitions.ErrDamaged)
 	} else if err == nil && (found.Last != l.state.Commit || found.HardState != l.state) {
@@ -181,4 +168,33 @@ func (o *Offline) rename(s Stored) error {
 		return err
 	}
 	return o.sys.SyncDirectory(filepath.Dir(s.Path))
+}
+
+// RepairedCopy writes a repaired copy of a log to path, whether or not the replica has peers. The copy
+// ends with the last entry that is known to have existed.
+func RepairedCopy(sys fsys.System, i *Inspection, path string) (*Loss, error) {
+	if err := i.beyondRepair(); err != nil {
+		return nil, err
+	}
+	loss, err := i.planLoss()
+	if err != nil {
+		return nil, err
+	}
+	loss.dropUnknownEnd(i)
+	if err := errors.Join(os.RemoveAll(path), fsys.MakeDirectory(path)); err != nil {
+		return nil, err
+	}
+	return loss, rebuild(sys, i, loss, path)
+}
+
+// dropUnknownEnd removes the hole that stands for an unknown number of entries after the log's end.
+func (l *Loss) dropUnknownEnd(i *Inspection) {
+	if n := len(l.Holes); n > 0 && !l.Holes[n-1].Exact && l.Holes[n-1].From > i.verdict.Last {
+		l.Holes = l.Holes[:n-1]
+	}
+	last := i.verdict.Last
+	for _, h := range l.Holes {
+		last = max(last, h.To)
+	}
+	l.state = l.hardState(i, last, false)
 }

@@ -1,4 +1,4 @@
-package wal
+package offline
 
 import (
 	"encoding/binary"
@@ -92,6 +92,7 @@ type Inspection struct {
 	// JournalLost is set if the commit journal was missing or corrupt after a crash.
 	JournalLost bool
 
+	logs           Logs
 	overlay        journalOverlay
 	slot           format.Slot // zero where none verifies
 	newest         *partitions.Checkpoint
@@ -137,7 +138,7 @@ func (i *Inspection) addFinding(f Finding) { i.Findings = append(i.Findings, f) 
 // Inspect reads a replica's whole log and verifies every checksum. It applies the same rules as
 // Open, but to all segments. Its errors are the operating system's.
 func (o *Offline) Inspect(s Stored) (*Inspection, error) {
-	i := &Inspection{Stored: s, next: map[id.Index]id.Offset{}}
+	i := &Inspection{Stored: s, logs: o.logs, next: map[id.Index]id.Offset{}}
 	if s.Missing {
 		f := Finding{Health: HealthAmnesia, Text: "the replica is registered, but its directory is missing"}
 		i.Finishable = fsys.HasAnyFile(s.Path+repairedSuffix, format.HardStateName)
@@ -183,6 +184,14 @@ func (o *Offline) Inspect(s Stored) (*Inspection, error) {
 	}
 	return i, i.inspectAborted()
 }
+
+// Inspect is [Offline.Inspect] for a log of a data directory that is open, so its journal is replayed.
+func Inspect(logs Logs, s Stored) (*Inspection, error) {
+	return (&Offline{logs: logs}).Inspect(s)
+}
+
+// HardState returns the hard state that an inspected log will open with.
+func HardState(i *Inspection) partitions.HardState { return i.slot.HardState }
 
 // inspectEmpty checks that a replica that is waiting for its first snapshot has no other content.
 func (i *Inspection) inspectEmpty(names []string) error {
@@ -411,4 +420,20 @@ func checkPayload(e *partitions.Entry) (err error) {
 		}
 	}
 	return err
+}
+
+// inspectAborted is checkAborted for an offline log.
+func (i *Inspection) inspectAborted() error {
+	name, err := i.logs.VerifyAborted(i.Stored.Path, i.newest, i.dropped())
+	if !errors.Is(err, partitions.ErrAbortedFile) {
+		return err
+	}
+	f := Finding{Health: HealthAmnesia, File: name, Text: fmt.Sprintf("%v; there is no base checkpoint to rebuild it from", err)}
+	if slices.ContainsFunc(i.Checkpoints, func(c CheckpointFound) bool {
+		return c.Checkpoint != nil && c.Checkpoint.Index+1 == i.First
+	}) {
+		f.Health, f.Text = HealthSpare, fmt.Sprintf("%v; it will be rebuilt when the log is next opened", err)
+	}
+	i.addFinding(f)
+	return nil
 }

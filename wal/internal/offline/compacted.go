@@ -1,4 +1,4 @@
-package wal
+package offline
 
 import (
 	"bytes"
@@ -129,7 +129,7 @@ func (i *Inspection) requiredEnd(names []string) (id.Offset, error) {
 			return c.Checkpoint.RequiredEnd, nil
 		}
 	}
-	end, err := inferRequiredEnd(i.Stored.Path, i.Stored.Replica, names, i.newest)
+	end, err := i.logs.InferRequiredEnd(i.Stored.Path, i.Stored.Replica, names, i.newest)
 	if errors.Is(err, partitions.ErrNewer) {
 		return 0, nil // inspectSegments reports it
 	}

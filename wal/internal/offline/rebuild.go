@@ -1,16 +1,45 @@
-package wal
+package offline
 
 import (
 	"errors"
 	"fmt"
 	"os"
 	"path/filepath"
+	"slices"
 
 	"troupe/partitions"
 	"troupe/partitions/id"
 	"troupe/wal/internal/format"
 	"troupe/wal/internal/fsys"
 )
+
+// recordGaps adds the new gaps to the checkpoints that follow them, because a replica that starts
+// from such a checkpoint does not apply their entries. A checkpoint below feature level 10 keeps its
+// format.
+func (b *rebuilder) recordGaps(i *Inspection, l *Loss) error {
+	for _, f := range i.Checkpoints {
+		if f.Checkpoint == nil || !f.Checkpoint.TracksGaps || len(l.Holes) == 0 || l.Holes[0].To > f.Checkpoint.Index {
+			continue
+		}
+		content, err := os.ReadFile(filepath.Join(b.to, f.Name)) // correctCheckpoints may have changed it
+		if err != nil {
+			return err
+		}
+		c, err := format.ParseCheckpoint(content, b.owner)
+		if err != nil {
+			return err
+		}
+		for _, h := range l.Holes {
+			if h.To <= c.Index {
+				c.Gaps = c.Gaps.With(id.Gap(h.Offsets))
+			}
+		}
+		if err := b.overwrite(f.Name, format.AppendCheckpoint(nil, b.owner, c)); err != nil {
+			return err
+		}
+	}
+	return nil
+}
 
 // rebuilder writes a log into a new directory: the valid entries of an old log, with gaps in place
 // of the others.
@@ -26,6 +55,12 @@ type rebuilder struct {
 	bytes    []byte   // of the current segment
 	term     id.Term  // term and time are those of the entry before next; a gap inherits them
 	time     id.Timestamp
+}
+
+// rebuild writes the repaired log into an empty directory.
+func rebuild(sys fsys.System, i *Inspection, l *Loss, to string) error {
+	b := &rebuilder{sys: sys, from: i.Stored.Path, to: to, owner: i.Stored.Replica, next: l.first, holes: l.Holes}
+	return b.build(i, l)
 }
 
 // build writes the whole log and makes it durable.
@@ -199,4 +234,51 @@ func (b *rebuilder) finish() error {
 	err := fsys.WriteNewFile(b.sys, filepath.Join(b.to, format.SegmentName(b.first)), b.bytes)
 	b.first, b.bytes = 0, nil
 	return err
+}
+
+// correctCheckpoints rewrites the checkpoints that follow a gap in the rebuilt log, so that they abort
+// the same transactions as a replay of the log does. See partitions.TransactionReplay.
+func (b *rebuilder) correctCheckpoints(i *Inspection, l *Loss) error {
+	gap := slices.IndexFunc(l.Holes, func(h Hole) bool { return h.Offsets.First < h.Offsets.Next })
+	if gap < 0 || l.base == nil { // without a base, no replica can replay the log
+		return nil
+	}
+	stale := map[id.Index]*partitions.Checkpoint{}
+	for _, f := range i.Checkpoints {
+		c := f.Checkpoint
+		if c != nil && c.Transactions != nil && c.Index >= l.Holes[gap].From && f.Name == format.CheckpointName(c.Index) {
+			stale[c.Index] = c
+		}
+	}
+	if len(stale) == 0 {
+		return nil
+	}
+	replay, saved := partitions.NewTransactionReplay(l.base), 0
+	return journalOverlay{}.frames(Stored{Path: b.to, Replica: b.owner}, l.first, func(s Stretch) (more bool, err error) {
+		if s.Bad {
+			return true, nil // salvage verifies the rebuilt log
+		}
+		if err := replay.Apply(s.Frame.Entry); err != nil || stale[s.Index] == nil {
+			return true, err
+		}
+		c := replay.Correct(*stale[s.Index])
+		for ; saved < len(c.Aborted.Files); saved++ {
+			f := &c.Aborted.Files[saved]
+			if err := b.overwrite(format.AbortedName(f.Index), f.AppendTo(nil)); err != nil {
+				return false, err
+			}
+		}
+		delete(stale, s.Index)
+		return len(stale) > 0, b.overwrite(format.CheckpointName(c.Index), format.AppendCheckpoint(nil, b.owner, c))
+	})
+}
+
+// overwrite writes a file of the new directory. An existing one is a link to an original, which must
+// not change.
+func (b *rebuilder) overwrite(name string, content []byte) error {
+	path := filepath.Join(b.to, name)
+	if err := os.Remove(path); err != nil && !errors.Is(err, os.ErrNotExist) {
+		return err
+	}
+	return fsys.WriteNewFile(b.sys, path, content)
 }

@@ -1,4 +1,4 @@
-package wal
+package offline
 
 import (
 	"errors"
@@ -49,18 +49,18 @@ const (
 	// maxEntryOffsets is the max number of offsets in one entry: a batch's record count has 31
 	// bits.
 	maxEntryOffsets = 1 << 31
-	// forgottenEntries is the max number of entries in one group commit (see
+	// ForgottenEntries is the max number of entries in one group commit (see
 	// partitions.Limits.UncommittedBytes). That many may have been acknowledged without a trace in
 	// any other frame or slot.
-	forgottenEntries = 64 << 20 / batch.HeaderSize
+	ForgottenEntries = 64 << 20 / batch.HeaderSize
 )
 
 // maxForgotten returns how many entries may have been acknowledged beyond the last trace of them.
 func (i *Inspection) maxForgotten() int64 {
 	if i.JournalLost {
-		return forgottenEntries + journalEntries
+		return ForgottenEntries + journalEntries
 	}
-	return forgottenEntries
+	return ForgottenEntries
 }
 
 // Loss returns what a repair must give up. The error unwraps to ErrBeyondRepair if that would not

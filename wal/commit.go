@@ -76,7 +76,7 @@ func (l *Log) recordLength(writes []partitions.Write) (length int, ok bool) {
 			if w.Entries[k].Index != next {
 				return 0, false
 			}
-			length += int(format.EntryBytes(format.FrameOverhead + len(w.Entries[k].Payload)))
+			length += int(format.EntryBytes(FrameOverhead + len(w.Entries[k].Payload)))
 			next++
 		}
 	}
@@ -84,9 +84,9 @@ func (l *Log) recordLength(writes []partitions.Write) (length int, ok bool) {
 }
 
 // record returns the journal record of a commit that adds no bytes to the log as it is now.
-func (l *Log) record() format.JournalRecord {
+func (l *Log) record() JournalRecord {
 	s := l.segments[len(l.segments)-1]
-	return format.JournalRecord{
+	return JournalRecord{
 		Replica: l.owner, Sequence: l.slots.Latest().Sequence, HardState: l.state, Last: l.last, Segment: s.first, At: s.size,
 	}
 }
@@ -107,7 +107,7 @@ func (l *Log) submitAppended(writes []partitions.Write, length int, done func(er
 
 // submit passes a record to the journal, and reports whether it took it. appendBytes must append the
 // record's length bytes.
-func (l *Log) submit(r *format.JournalRecord, length int, done func(error), appendBytes func([]byte) []byte) bool {
+func (l *Log) submit(r *JournalRecord, length int, done func(error), appendBytes func([]byte) []byte) bool {
 	c := journal.Commit{Log: member{l}, Generation: &l.segments[len(l.segments)-1].generation, Done: done}
 	submitted := r.Sequence != 0 && l.journal.Submit(c, r, length, appendBytes)
 	if submitted {

@@ -5,6 +5,7 @@ import (
 
 	"troupe/wal/internal/device"
 	"troupe/wal/internal/format"
+	"troupe/wal/internal/fsys"
 )
 
 const (
@@ -89,4 +90,23 @@ func (l *Log) startWriteback() {
 	if l.journal.QueueWriteback(member{l}, r) {
 		l.segments[len(l.segments)-1].clean += r.N
 	}
+}
+
+// syncTail makes the content of the last segment durable: in a round if the device is saturated, or the
+// journal stalled.
+func (l *Log) syncTail() error {
+	if dirty := l.dirtyBytes(); !l.catchingUp {
+		l.pacer.BeginSync(dirty)
+		defer l.pacer.EndSync(dirty)
+		l.pacer.BeginPriority()
+		defer l.pacer.EndPriority()
+	}
+	t, grouped := l.tail.(*fsys.GroupedTail)
+	if !grouped || !t.JoinsRounds() || l.journal == nil || !l.journal.Saturated() && !l.journal.IsStalled() {
+		return l.tail.Sync()
+	}
+	if err := device.Unpaced.WriteBack(l.sys.WriteBack, l.dirtyRange()); err != nil {
+		return err
+	}
+	return t.SyncInRound()
 }

@@ -1,4 +1,4 @@
-package wal
+package offline
 
 import (
 	"cmp"
@@ -135,7 +135,7 @@ func (l *CompactedLoss) lose(i *Inspection, s partitions.Span) {
 func (i *Inspection) requiredAfterRepair(holes []Hole) id.Offset {
 	required := i.Compacted.RequiredEnd
 	front := slices.IndexFunc(i.contents, func(c runSummary) bool { return c.hasOffsets })
-	if required == unknownEnd && front >= 0 && (len(holes) == 0 || i.contents[front].at < holes[0].From) {
+	if required == format.UnknownEnd && front >= 0 && (len(holes) == 0 || i.contents[front].at < holes[0].From) {
 		return max(required, i.contents[front].base)
 	}
 	return required
@@ -210,8 +210,7 @@ func (b *rebuilder) compacted(i *Inspection, l *CompactedLoss) error {
 // rewriteCompacted copies the intact batches of a segment that lie within a manifest's offsets. The
 // result is zero if there are none.
 func (b *rebuilder) rewriteCompacted(i *Inspection, s SegmentFound, m *compaction.Manifest) (compaction.Segment, error) {
-	store := &compactedStore{log: &Log{sys: b.sys, directory: b.to}}
-	file, err := store.Create()
+	file, err := i.logs.CreateCompacted(b.sys, b.to)
 	if err != nil {
 		return compaction.Segment{}, err
 	}

@@ -1,4 +1,4 @@
-package wal
+package offline
 
 import (
 	"troupe/partitions/id"
@@ -30,11 +30,6 @@ func (o *Offline) Frames(s Stored, from id.Index, visit func(Stretch) (more bool
 		return err
 	}
 	return v.frames(s, from, visit)
-}
-
-// frames is Frames for a log that has nothing in the commit journal.
-func frames(s Stored, from id.Index, visit func(Stretch) (more bool, err error)) error {
-	return journalOverlay{}.frames(s, from, visit)
 }
 
 func (v journalOverlay) frames(s Stored, from id.Index, visit func(Stretch) (more bool, err error)) error {

@@ -1,0 +1,44 @@
+package wal
+
+import (
+	"troupe/partitions"
+	"troupe/partitions/compaction"
+	"troupe/partitions/id"
+	"troupe/wal/internal/format"
+	"troupe/wal/internal/fsys"
+	"troupe/wal/internal/offline"
+)
+
+// OpenOffline locks path and lists its replicas. path is a data directory, or a replica's directory
+// inside or outside one. It returns ErrLocked while a broker is running on it, and ErrNoData if it
+// is neither.
+func OpenOffline(path, holder string) (*Offline, error) {
+	return offline.Open(fsys.Disk{}, offlineLogs{}, path, holder, false)
+}
+
+// OpenReadOnly is OpenOffline for inspection only. It writes nothing, not even the lock file, so it
+// works on a snapshot or a read-only mount. Several readers may have a directory open at once.
+func OpenReadOnly(path string) (*Offline, error) {
+	return offline.Open(fsys.Disk{}, offlineLogs{}, path, "", true)
+}
+
+// offlineLogs lets the offline tools use logs that belong to no open directory.
+type offlineLogs struct{}
+
+func (offlineLogs) Reopen(sys fsys.System, directory string, owner id.Replica) (partitions.Recovered, error) {
+	opening := &opening{sys: sys, directory: directory, owner: owner, segmentBytes: format.DefaultSegmentBytes}
+	l, err := opening.open()
+	if err != nil {
+		return partitions.Recovered{}, err
+	}
+	l.onRelease = func(error, id.Index) {}
+	return l.Recovered(), l.Close()
+}
+
+func (offlineLogs) CreateCompacted(sys fsys.System, directory string) (compaction.TempFile, error) {
+	return (&compactedStore{log: &Log{sys: sys, directory: directory}}).Create()
+}
+
+func (offlineLogs) VerifyAborted(directory string, c *partitions.Checkpoint, trimmed id.Index) (string, error) {
+	return verifyAborted(directory, c, trimmed)
+}
