@@ -81,7 +81,7 @@ func (a *abandonedLogs) expireSoon() {
 	}
 	a.seams.Pool.Run(WorkOpen, func() { // background work could wait until the disk is full
 		defer a.expiring.Store(false)
-		defer a.recoverPanic("abandoned logs", func(error) {})
+		defer a.RecoverPanic("abandoned logs", func(error) {})
 		err := a.expire()
 		if err != nil && !a.failing && !errors.Is(err, partitions.ErrClosed) {
 			a.log.Error("cannot list or delete abandoned replicas", "error", err,

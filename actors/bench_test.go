@@ -7,6 +7,8 @@ import (
 	"sync"
 	"testing"
 
+	"troupe/actors/internal/catchup"
+	"troupe/actors/internal/env"
 	"troupe/partitions"
 	"troupe/partitions/batch"
 	"troupe/partitions/catalog"
@@ -17,7 +19,7 @@ import (
 func realNode(tb testing.TB, disk Disk) *Node {
 	tb.Helper()
 	n, err := NewNode(Options{
-		Seams: Seams{Clock: RealClock{}, Disk: disk, Pool: NewPool(4)}, Cluster: 1, Node: 7, Bootstrap: true,
+		Seams: Seams{Clock: RealClock{}, Disk: disk, Pool: env.NewPool(4)}, Cluster: 1, Node: 7, Bootstrap: true,
 	})
 	if err != nil {
 		tb.Fatal(err)
@@ -201,7 +203,7 @@ func BenchmarkProduce(b *testing.B) {
 // BenchmarkIdle measures one tick of a broker with 1,000 idle partitions.
 func BenchmarkIdle(b *testing.B) {
 	w := &testWorld{disk: newMemoryDisk(), now: 1000}
-	s := &shared{seams: Seams{Clock: w}, limits: DefaultLimits, catchUp: newCatchUpQuota(DefaultLimits.CatchUpBytes), meter: unmetered{}}
+	s := &shared{seams: Seams{Clock: w}, limits: DefaultLimits, catchUp: catchup.NewFlow(nil, nil, DefaultLimits.CatchUpBytes, 0), meter: unmetered{}}
 	s.peers = newPeers(s, nil)
 	var r tableEdits
 	for i := range 1000 {

@@ -111,7 +111,7 @@ type (
 
 // Receive handles one message.
 func (c *catalogActor) Receive(ctx actor.Context) {
-	defer c.recoverPanic("catalog", c.crash)
+	defer c.RecoverPanic("catalog", c.crash)
 	switch m := ctx.Message().(type) {
 	case *actor.Started:
 		c.self = ctx.Self()
@@ -365,7 +365,7 @@ func (c *catalogActor) ready() {
 // readyTimedOut completes the start, unless partitions are opening and none is queued for a slot.
 // Requests for partitions that do not serve yet are held.
 func (c *catalogActor) readyTimedOut() {
-	if c.openings.exhausted() || c.creations.exhausted() || !c.openings.used() && !c.creations.used() {
+	if c.openings.Exhausted() || c.creations.Exhausted() || !c.openings.Used() && !c.creations.Used() {
 		c.completeStart(nil)
 	} else if c.started != nil {
 		c.sendAfter(readyTime, c.self, readyTimeout{})

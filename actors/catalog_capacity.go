@@ -6,6 +6,7 @@ import (
 	"time"
 
 	"troupe/actors/internal/capacity"
+	"troupe/actors/internal/scrub"
 	"troupe/actors/planner"
 	"troupe/partitions"
 	"troupe/partitions/catalog"
@@ -55,7 +56,7 @@ func (r *capacityReporter) diskMeasured(c *catalogActor, m diskMeasured) {
 	if r.wait == 1 {
 		for _, a := range c.routing.published.Load().addresses() {
 			if a.resized.Swap(false) {
-				c.send(a.pid, measureLog{})
+				c.send(a.pid, scrub.Measure{})
 			}
 		}
 	}

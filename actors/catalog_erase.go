@@ -2,6 +2,7 @@ package actors
 
 import (
 	"slices"
+
 	"troupe/partitions/catalog"
 	"troupe/partitions/id"
 )
@@ -41,7 +42,7 @@ func (c *catalogActor) eraseDoomed() {
 		s.seams.Pool.Run(WorkBackground, func() {
 			m := erased{replica: d.Replica}
 			defer func() { s.send(self, m) }()
-			defer s.recoverPanic("erase", func(err error) { m.err = err })
+			defer s.RecoverPanic("erase", func(err error) { m.err = err })
 			if s.seams.Disk.Registered(d.Replica) { // otherwise it was unassigned before it was created
 				m.err = s.quarantines.remove(d.Partition, d.Replica, erase)
 			}
@@ -84,7 +85,7 @@ func (c *catalogActor) forgetErased() {
 	if c.forgetting || len(c.erased) == 0 || c.halting != nil || c.broken != nil {
 		return
 	}
-	if len(c.erased) < maxForgetBatch && c.removals.exhausted() {
+	if len(c.erased) < maxForgetBatch && c.removals.Exhausted() {
 		return
 	}
 	c.forgetting = true

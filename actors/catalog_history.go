@@ -49,7 +49,7 @@ func (k *registerCompaction) noteRemoved(s *shared, state *catalog.State, remove
 	k.removed = 0
 	s.seams.Pool.Run(WorkBackground, func() {
 		defer k.running.Store(false)
-		defer s.recoverPanic("register", func(error) {})
+		defer s.RecoverPanic("register", func(error) {})
 		if err := disk.CompactRegister(firstUncreated(state, s.node, s.seams.Disk.Registered)); err != nil {
 			s.log.Warn("cannot compact the list of this broker's replicas", "error", err,
 				"next", "this is retried when more replicas are deleted; check the disk if it persists")

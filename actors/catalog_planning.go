@@ -102,7 +102,7 @@ func (p *planning) start(c *catalogActor, in *planner.Input, now time.Duration) 
 	m := plannerResult{input: in, planner: c.moves.planner}
 	s.seams.Pool.Run(WorkPlan, func() {
 		defer func() { s.send(self, m) }()
-		defer s.recoverPanic("planner", func(err error) { m.err = err })
+		defer s.RecoverPanic("planner", func(err error) { m.err = err })
 		if renew {
 			if usage := reports.Usage(in.State); !sameUsage(in.Usage, usage) {
 				in.Usage = usage

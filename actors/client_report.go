@@ -86,7 +86,7 @@ func (r *Router) reportClients(q *clientsRequest) {
 		return
 	}
 	r.shared.seams.Pool.Run(WorkPlan, func() {
-		defer r.shared.recoverPanic("client report", q.reject)
+		defer r.shared.RecoverPanic("client report", q.reject)
 		q.respond((*report)(q.query))
 	})
 }

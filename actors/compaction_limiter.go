@@ -5,13 +5,15 @@ import (
 	"sync/atomic"
 	"time"
 
+	"troupe/actors/internal/env"
+	"troupe/actors/internal/slots"
 	"troupe/partitions"
 )
 
 // compactionLimiter limits how many compaction passes a broker runs at once, and their I/O rate.
 type compactionLimiter struct {
 	// large and small are separate, so that a long pass does not hold up small partitions.
-	large, small *slots
+	large, small *slots.Slots
 
 	passes  atomic.Int64 // that are running; they share the rate limit
 	written atomic.Int64 // bytes of batches that were appended since the last tick, on any replica
@@ -34,18 +36,16 @@ const (
 	compactionMargin = 16 << 20
 )
 
-// smallCompactions returns the number of slots for small partitions, given that for large ones.
-func smallCompactions(large int) int { return (large + 3) / 4 }
-
 func (s *shared) initCompactionSlots() {
 	l := &s.compactions
-	l.large = newSlots(s.limits.Compactions, s.seams.Clock, s.send)
-	l.small = newSlots(smallCompactions(s.limits.Compactions), s.seams.Clock, s.send)
+	l.large = slots.New(s.limits.Compactions, s.seams.Clock, s.send)
+	l.small = slots.New(env.SmallCompactions(s.limits.Compactions), s.seams.Clock, s.send)
 	capacity := func() int64 {
 		free, _ := s.checkCompactionSpace(s.compactionFloor())
 		return free / concurrentSpaceFactor
 	}
-	l.large.capacity, l.small.capacity = capacity, capacity
+	l.large.SetCapacity(capacity)
+	l.small.SetCapacity(capacity)
 }
 
 func (l *compactionLimiter) tick() {

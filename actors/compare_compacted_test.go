@@ -8,6 +8,7 @@ import (
 	"testing"
 	"time"
 
+	"troupe/actors/internal/env"
 	"troupe/partitions"
 	"troupe/partitions/batch"
 	"troupe/partitions/id"
@@ -120,7 +121,7 @@ func TestRecordDigestsAreBounded(t *testing.T) {
 	c.put(0, 100, strings.Repeat("x", 9000))
 	c.put(100, 200, strings.Repeat("y", 9000))
 	c.compact(c.brokers...)
-	j, records, ranges := job{log: c.log(c.brokers[0]), canceled: new(atomic.Bool)}, int64(0), 0
+	j, records, ranges := env.NewJob(c.log(c.brokers[0]), new(atomic.Bool)), int64(0), 0
 	for from := id.Offset(0); from < 200; ranges++ {
 		d, err := digestRecords(j, &recordDigestRequest{from: from, end: 200, maxBytes: 1})
 		if err != nil || d.Next <= from || d.Bytes > digestReadBytes {

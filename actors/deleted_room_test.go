@@ -2,7 +2,6 @@ package actors
 
 import (
 	"testing"
-	"time"
 
 	"troupe/partitions/id"
 )
@@ -29,27 +28,6 @@ func TestDiskPurgesOnlyWhatHelps(t *testing.T) {
 		}
 		if got := room.need(); got != c.want {
 			t.Errorf("%s: %d bytes are purged, want %d", c.name, got, c.want)
-		}
-	}
-}
-
-func TestCopiesOfDeletedTopicsYield(t *testing.T) {
-	var p copyPrecedence
-	now, reads := time.Duration(0), 0
-	for ; now < 4*trickleEvery; now += tickTime {
-		if !p.admits(false, true, now) || p.admits(true, false, now) {
-			t.Fatal("a live topic waits, or a deleted one ignores its throttle")
-		}
-		if p.admits(true, true, now) {
-			reads++
-		}
-	}
-	if reads != 4 {
-		t.Errorf("%d reads beside a live copy, want 4", reads)
-	}
-	for range 2 {
-		if !p.admits(true, true, now+yieldTime) {
-			t.Error("a deleted topic waits for nothing")
 		}
 	}
 }

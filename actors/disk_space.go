@@ -99,7 +99,7 @@ type (
 
 // Receive handles the timer and what the pool has measured.
 func (w *diskMonitor) Receive(c actor.Context) {
-	defer w.recoverPanic("disk monitor", func(error) {})
+	defer w.RecoverPanic("disk monitor", func(error) {})
 	switch m := c.Message().(type) {
 	case *actor.Started:
 		w.self, w.cancel = c.Self(), func() {}
@@ -132,7 +132,7 @@ func (w *diskMonitor) measure() {
 	s.seams.Pool.Run(WorkWrite, func() {
 		var m measured
 		defer func() { s.send(self, m) }()
-		defer s.recoverPanic("space", func(err error) { m.err = err })
+		defer s.RecoverPanic("space", func(err error) { m.err = err })
 		m.space, m.err = s.seams.Disk.Space()
 	})
 }

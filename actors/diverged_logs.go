@@ -48,7 +48,7 @@ func (d *divergedLogs) refreshSoon() {
 	}
 	d.seams.Pool.Run(WorkOpen, func() {
 		defer d.queued.Store(false)
-		defer d.recoverPanic("diverged logs", func(error) {})
+		defer d.RecoverPanic("diverged logs", func(error) {})
 		d.listing.Lock()
 		defer d.listing.Unlock()
 		if paths, err := d.disk.Diverged(); err == nil {

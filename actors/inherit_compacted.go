@@ -3,6 +3,7 @@ package actors
 import (
 	"fmt"
 
+	"troupe/actors/internal/scrub"
 	"troupe/partitions"
 	"troupe/partitions/compaction"
 )
@@ -25,7 +26,7 @@ func (i *inheriting) copyCompacted(from partitions.Log) error {
 		return nil
 	}
 	for _, s := range m.Segments {
-		if checkSegment(store, s, true) == nil {
+		if scrub.CheckSegment(store, s, true) == nil {
 			continue
 		}
 		if err := copySegment(partitions.StoreOf(from), store, s); err != nil {
@@ -36,7 +37,7 @@ func (i *inheriting) copyCompacted(from partitions.Log) error {
 }
 
 func copySegment(from, to compaction.Files, s compaction.Segment) error {
-	if err := checkSegment(from, s, true); err != nil {
+	if err := scrub.CheckSegment(from, s, true); err != nil {
 		return survivorLost(err)
 	}
 	file, err := to.Create()

@@ -5,6 +5,7 @@ import (
 	"fmt"
 	"testing"
 
+	"troupe/actors/internal/scrub"
 	"troupe/partitions"
 	"troupe/partitions/id"
 	"troupe/wal"
@@ -94,7 +95,7 @@ func TestInheritCompactedResumes(t *testing.T) {
 		}
 		found, got := log.Recovered(), partitions.ManifestOf(log)
 		for _, s := range want.Segments {
-			err = errors.Join(err, checkSegment(partitions.StoreOf(log), s, true))
+			err = errors.Join(err, scrub.CheckSegment(partitions.StoreOf(log), s, true))
 		}
 		if err = errors.Join(err, log.Discard()); err != nil || found.Damage != nil || partitions.Unfinished(found, survivor) ||
 			found.Base.RequiredEnd != want.Through || fmt.Sprint(got) != fmt.Sprint(want) {

@@ -54,7 +54,7 @@ func (s *shared) inspect(running *address, q *describeRequest) {
 		return
 	}
 	s.seams.Pool.Run(WorkOpen, func() {
-		defer s.recoverPanic("inspect", q.reject)
+		defer s.RecoverPanic("inspect", q.reject)
 		q.respond(s.inspectRuined(q.partition, q.replica))
 	})
 }

@@ -79,12 +79,12 @@ func (s *storage) startCommit(instance uint64, log CommitLog) {
 	}
 	c.instance, c.began, c.ends = instance, s.elapsed(), s.space.writeBegins(s.seams.Clock)
 	c.open.Store(true)
-	defer s.recoverPanic("write", c.finish)
+	defer s.RecoverPanic("write", c.finish)
 	if log, ok := log.(DeferringLog); ok && log.TryCommit(s.batch, c.finish) {
 		return
 	}
 	s.seams.Pool.Run(WorkWrite, func() {
-		defer s.recoverPanic("write", c.finish)
+		defer s.RecoverPanic("write", c.finish)
 		log.Commit(s.batch, c.finish)
 	})
 }

@@ -4,6 +4,7 @@ import (
 	"reflect"
 	"time"
 
+	"troupe/actors/internal/scrub"
 	"troupe/partitions/groups"
 	"troupe/partitions/schemas"
 	"troupe/partitions/sizing"
@@ -227,7 +228,7 @@ var DefaultLimits = Limits{
 // orDefaults returns l with DefaultLimits in place of its zero fields.
 func (l Limits) orDefaults() Limits {
 	if l.ScrubBytes == -1 {
-		l.ScrubBytes, l.ScrubAuto = minAutoScrubBytes, true
+		l.ScrubBytes, l.ScrubAuto = scrub.MinAutoBytes, true
 	}
 	fields, defaults := reflect.ValueOf(&l).Elem(), reflect.ValueOf(DefaultLimits)
 	for i := range fields.NumField() {

@@ -11,6 +11,8 @@ import (
 
 	"github.com/asynkron/protoactor-go/actor"
 
+	"troupe/actors/internal/catchup"
+	"troupe/actors/internal/slots"
 	"troupe/actors/planner"
 	"troupe/membership"
 	"troupe/partitions"
@@ -139,16 +141,16 @@ func NewNode(o Options) (*Node, error) {
 	n.shared.diverged = &divergedLogs{shared: n.shared, disk: n.shared.quarantines.disk}
 	n.shared.readmission.withAll = o.Readmission == ReadmittedWithAll
 	n.shared.readmission.active.Store(o.Readmission != NotReadmitted && o.Seams.Peers != nil)
-	n.shared.openings = newSlots(n.shared.limits.Openings, o.Seams.Clock, n.shared.send)
-	n.shared.creations = newWaves(n.shared.limits.Births, o.Seams.Clock, n.shared.send)
-	n.shared.removals = newSlots(n.shared.limits.Removals, o.Seams.Clock, n.shared.send)
+	n.shared.openings = slots.New(n.shared.limits.Openings, o.Seams.Clock, n.shared.send)
+	n.shared.creations = slots.NewWaves(n.shared.limits.Births, o.Seams.Clock, n.shared.send)
+	n.shared.removals = slots.New(n.shared.limits.Removals, o.Seams.Clock, n.shared.send)
 	n.shared.initCompactionSlots()
 	n.shared.tiers = newTierServices(n.shared)
 	n.shared.tiers.site = o.Site
 	n.shared.diskMonitor = o.System.NewLocalPID(o.Name + "/disk-monitor")
 	n.pid = o.System.NewLocalPID(o.Name)
-	n.shared.catchUp = newCatchUpQuota(n.shared.limits.CatchUpBytes)
-	n.shared.catchUpWindows = catchUpWindows{quota: n.shared.catchUp, limit: n.shared.limits.CatchUpInFlightBytes}
+	n.shared.catchUp = catchup.NewFlow(brokerHost{n.shared}, n.shared.leaders.leader,
+		n.shared.limits.CatchUpBytes, n.shared.limits.CatchUpInFlightBytes)
 	n.shared.peers = newPeers(n.shared, n.pid)
 	n.catalog = o.System.NewLocalPID(o.Name + "/catalog")
 	n.requests = &requestQueue[catalogRequest]{limit: n.shared.limits.Proposals, wake: func() { n.shared.send(n.catalog, wake{}) }}
@@ -182,7 +184,7 @@ func (h warningsOnly) WithGroup(name string) slog.Handler {
 // Requests for partitions that are not open yet are held. Start returns ErrOptions if the node was
 // started before or its name is taken.
 func (n *Node) Start(ready func(error)) error {
-	ready = n.shared.scrubState.noteStart(ready)
+	ready = n.shared.scrubState.NoteStart(ready)
 	root := &root{shared: n.shared, routing: n.routing, members: n.options.Members, problems: n.Problems, catalogActor: n.newCatalogActor(ready), catalog: n.catalog}
 	props := n.shared.props(root, actor.WithGuardian(&supervisor{n.shared.log}))
 	if _, err := n.shared.system.Root.SpawnNamed(props, n.options.Name); err != nil {
@@ -219,7 +221,7 @@ func (n *Node) ExpectClusterStop() { n.shared.clusterStops.Store(true) }
 // requests, finishes those in flight within StopWait, saves a checkpoint of each replica and closes
 // the logs. Then it calls done.
 func (n *Node) Stop(done func()) {
-	n.shared.scrubState.stopping.Store(true)
+	n.shared.scrubState.Stop()
 	n.shared.send(n.pid, halt{done: done})
 }
 
@@ -375,7 +377,7 @@ type (
 
 // Receive starts the node's actors, and the partitions that the catalog actor requests.
 func (r *root) Receive(c actor.Context) {
-	defer r.recoverPanic("node", func(error) {})
+	defer r.RecoverPanic("node", func(error) {})
 	switch m := c.Message().(type) {
 	case *actor.Started:
 		r.spawn(c, &ticker{
@@ -388,7 +390,7 @@ func (r *root) Receive(c actor.Context) {
 			r.start(c, p)
 		}
 		if r.limits.ScrubBytes > 0 {
-			r.spawn(c, &scrubber{shared: r.shared, routing: r.routing}, "scrubber")
+			r.spawn(c, r.newScrubber(), "scrubber")
 		}
 	case spawnRequest:
 		r.spawn(c, m.partition, m.partition.name)

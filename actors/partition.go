@@ -6,6 +6,7 @@ import (
 
 	"github.com/asynkron/protoactor-go/actor"
 
+	"troupe/actors/internal/slots"
 	"troupe/partitions"
 	"troupe/partitions/catalog"
 	"troupe/partitions/id"
@@ -73,7 +74,7 @@ type partition struct {
 
 	self     *actor.PID
 	storage  storage
-	slots    *slots // where this instance gets a slot to open in: openings or creations
+	slots    *slots.Slots // where this instance gets a slot to open in: openings or creations
 	phase    phase
 	instance uint64 // number of the newest instance
 	current  *replicaInstance
@@ -136,7 +137,7 @@ type (
 
 // Receive handles one message. A panic ends the current instance, not the actor.
 func (p *partition) Receive(c actor.Context) {
-	defer p.recoverPanic(p.name, p.fail)
+	defer p.RecoverPanic(p.name, p.fail)
 	switch m := c.Message().(type) {
 	case *actor.Started:
 		p.self, p.storage = c.Self(), storage{shared: p.shared, spec: p.spec, self: c.Self()}
@@ -182,8 +183,8 @@ func (p *partition) Receive(c actor.Context) {
 		if m.instance == p.instance && p.phase == phaseWaiting {
 			p.open()
 		}
-	case slotGranted:
-		p.slotGranted(m.by)
+	case slots.Granted:
+		p.slotGranted(m.By)
 	case done:
 		p.storage.finish(m)
 		p.work(m.report)
@@ -221,9 +222,9 @@ func (p *partition) open() {
 	case p.partition.Topic == catalog.TopicID: // all other partitions wait for the catalog
 		p.begin()
 	case coordinatorTopicOf(p.partition.Topic) != nil:
-		p.slots.request(p.replica, p.self, urgentPeers)
+		p.slots.Request(p.replica, p.self, slots.UrgentPeers)
 	default:
-		p.slots.request(p.replica, p.self, urgentNone)
+		p.slots.Request(p.replica, p.self, slots.UrgentNone)
 	}
 }
 
@@ -234,7 +235,7 @@ func (p *partition) begin() {
 }
 
 // slotGranted handles the grant of a slot. The partition may no longer need it.
-func (p *partition) slotGranted(by *slots) {
+func (p *partition) slotGranted(by *slots.Slots) {
 	switch {
 	case by == p.slots && p.phase == phaseQueued:
 		p.begin()
@@ -267,7 +268,7 @@ func (p *partition) opened(m opened) {
 	p.checkIndex()
 	p.ticking.Store(true)
 	if s := p.current.replica.RaftStatus(); p.slots == p.creations || s.Role != partitions.RoleLeader && s.Role != partitions.RoleCandidate {
-		p.slots.release(p.replica) // the replica now waits for others, which may need slots on their brokers
+		p.slots.Release(p.replica) // the replica now waits for others, which may need slots on their brokers
 	}
 }
 
@@ -297,7 +298,7 @@ func (p *partition) quarantined(q *partitions.Quarantine) {
 
 // settle releases the opening slot, and reports to the catalog actor whether the partition serves.
 func (p *partition) settle() {
-	p.slots.release(p.replica)
+	p.slots.Release(p.replica)
 	p.measureLog()
 	p.opens.Store(0)
 	p.send(p.catalog, settled{address: p.address, serving: p.phase == phaseServing})
@@ -319,7 +320,7 @@ func (p *partition) fail(err error) {
 	for _, f := range p.features() {
 		f.stop()
 	}
-	p.slots.release(p.replica)
+	p.slots.Release(p.replica)
 	p.ticking.Store(false)
 	p.cached.Store(0)
 	p.leads.Store(0)
@@ -351,7 +352,7 @@ func (p *partition) logClosed(m closed) {
 	switch {
 	case p.leaving() && p.removes:
 		p.phase = phaseRemoving
-		p.removals.request(p.replica, p.self, urgentNone)
+		p.removals.Request(p.replica, p.self, slots.UrgentNone)
 	case p.leaving():
 		p.end(false)
 	case isPermanent(p.failure):
@@ -384,7 +385,7 @@ func (p *partition) leaveReason() error {
 // for requests in flight.
 func (p *partition) leave(m leave) {
 	if p.leaving() {
-		if !m.remove && p.removals.withdraw(p.replica) {
+		if !m.remove && p.removals.Withdraw(p.replica) {
 			p.end(false) // the broker is stopping; its next start deletes the files
 		}
 		return
@@ -394,7 +395,7 @@ func (p *partition) leave(m leave) {
 	p.publishBounds()
 	switch p.phase {
 	case phaseQueued, phaseWaiting, phaseStopped: // nothing is open; the close request only triggers closed
-		p.slots.release(p.replica)
+		p.slots.Release(p.replica)
 		p.rejectAll(p.leaveReason())
 		p.phase = phaseEnding
 		p.close()
@@ -429,7 +430,7 @@ func (p *partition) removed(m removed) {
 
 func (p *partition) end(erased bool) {
 	p.phase = phaseGone
-	p.removals.release(p.replica)
+	p.removals.Release(p.replica)
 	p.send(p.catalog, gone{address: p.address, erased: erased})
 }
 
@@ -437,8 +438,8 @@ func (p *partition) end(erased bool) {
 // was stopped from outside.
 func (p *partition) abandon() {
 	why := fmt.Errorf("%w: the partition's replica on this broker was stopped", partitions.ErrUnavailable)
-	p.slots.release(p.replica)
-	p.removals.release(p.replica)
+	p.slots.Release(p.replica)
+	p.removals.Release(p.replica)
 	p.compaction.releaseSlot()
 	p.tier.stop()
 	if p.phase != phaseGone {

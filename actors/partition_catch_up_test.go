@@ -121,8 +121,7 @@ func (c *backlogCluster) awaitCatchUp() {
 		c.until("caught up", func() bool { return c.slowest(p) > backlogBatches })
 	}
 	for _, b := range c.brokers {
-		w := &b.node.shared.catchUpWindows
-		c.until("released", func() bool { return w.inFlight == 0 && len(w.windows) == 0 })
+		c.until("released", b.node.shared.catchUp.Idle)
 	}
 }
 
@@ -159,7 +158,8 @@ func TestCatchUpWaitsForTheReceiversDisk(t *testing.T) {
 	}
 	c.away.start()
 	c.pass(3 * time.Second)
-	if limit := 2 * (minCatchUpWindow + backlogBatchBytes); c.readBytes < minCatchUpRead || c.readBytes > limit {
+	const minWindow, minRead = 512 << 10, 256 << 10
+	if limit := 2 * (minWindow + backlogBatchBytes); c.readBytes < minRead || c.readBytes > limit {
 		t.Errorf("two brokers have read %d bytes for a stalled disk, want up to %d", c.readBytes, limit)
 	}
 	c.resume()
@@ -224,5 +224,29 @@ func TestElectionOutlastsSlowReads(t *testing.T) {
 	}
 	if leader, _ := leaderOf(c.away, p); leader != 3-old.id {
 		t.Errorf("broker %d leads, want %d", leader, 3-old.id)
+	}
+}
+
+func TestStatusReportsACatchUpThatCannotFinish(t *testing.T) {
+	c := newBulkCluster(t, catalog.Capacity, 100, 100<<10)
+	// run returns the leader's problems after a time with the given rates, in bytes per second.
+	run := func(seconds, written, carried int) string {
+		for range seconds {
+			c.write(written)
+			for range laggingEvery {
+				c.step(carried / laggingEvery)
+			}
+		}
+		return strings.Join(c.leader.node.Problems(), "\n")
+	}
+	stuck := "broker " + c.follower.id.String() + " cannot catch up"
+	if got := run(50, 200<<10, 100<<10); strings.Contains(got, stuck) {
+		t.Errorf("reported too early: %s", got)
+	}
+	if got := run(15, 200<<10, 100<<10); !strings.Contains(got, stuck) || !strings.Contains(got, "0.20 MB/s; the network") {
+		t.Errorf("while the link is too slow: %s", got)
+	}
+	if got := run(30, 10<<10, 100<<10); strings.Contains(got, stuck) || !strings.Contains(got, "is catching up") {
+		t.Errorf("while it gains slowly: %s", got)
 	}
 }

@@ -6,6 +6,8 @@ import (
 
 	"github.com/asynkron/protoactor-go/actor"
 
+	"troupe/actors/internal/env"
+	"troupe/actors/internal/slots"
 	"troupe/partitions"
 	"troupe/partitions/compaction"
 )
@@ -23,7 +25,7 @@ type compactionRunner struct {
 	featureBase
 	host compactionHost
 
-	slots   *slots // where a slot is held or awaited; nil otherwise
+	slots   *slots.Slots // where a slot is held or awaited; nil otherwise
 	granted bool
 	counted bool // in compactionLimiter.passes
 
@@ -73,9 +75,9 @@ func (c *compactionRunner) endTurn() (needsTicks bool) {
 }
 
 // slotGranted handles the grant of a slot, which may be for a request that was withdrawn.
-func (c *compactionRunner) slotGranted(by *slots) {
+func (c *compactionRunner) slotGranted(by *slots.Slots) {
 	if by == c.slots {
-		c.granted = by.holds(c.replica)
+		c.granted = by.Holds(c.replica)
 	}
 }
 
@@ -126,7 +128,7 @@ func (c *compactionRunner) requestSlot() {
 		weight = exclusiveWeight
 	}
 	self, _ := c.host.ref()
-	c.slots.requestWeighted(c.replica, self, urgentNone, weight)
+	c.slots.RequestWeighted(c.replica, self, slots.UrgentNone, weight)
 }
 
 func (c *compactionRunner) releaseSlot() {
@@ -135,7 +137,7 @@ func (c *compactionRunner) releaseSlot() {
 		c.compactions.passes.Add(-1)
 	}
 	if c.slots != nil {
-		c.slots.release(c.replica)
+		c.slots.Release(c.replica)
 		c.slots, c.granted = nil, false
 	}
 }
@@ -153,7 +155,7 @@ func (c *compactionRunner) stepJob() {
 	}
 	began, done := c.seams.Clock.Now().Elapsed, false
 	c.onPool = true
-	c.host.runJob(WorkCompact, "compact", func(job) (err error) {
+	c.host.runJob(WorkCompact, "compact", func(env.Job) (err error) {
 		done, err = running.Step()
 		return err
 	}, func(err error) {
@@ -218,7 +220,7 @@ func (c *compactionRunner) abortJob(cause error) {
 		return
 	}
 	c.onPool = true
-	c.host.runJob(WorkCompact, "abort compaction", func(job) error { return running.Abort() }, func(error) {
+	c.host.runJob(WorkCompact, "abort compaction", func(env.Job) error { return running.Abort() }, func(error) {
 		c.onPool = false
 		if !c.host.running() {
 			c.stop()
@@ -314,8 +316,8 @@ func (c *compactionRunner) describe(status *partitions.Status) {
 // prepareTrim finds the new base of a trim after a pass, so that appends need not wait for that.
 func (c *compactionRunner) prepareTrim(t *partitions.Trim) {
 	began, bytes := c.seams.Clock.Now().Elapsed, int64(0)
-	c.host.runJob(WorkCompact, "prepare trim", func(j job) (err error) {
-		bytes, err = t.Prepare(j.log)
+	c.host.runJob(WorkCompact, "prepare trim", func(j env.Job) (err error) {
+		bytes, err = t.Prepare(j.Log)
 		return err
 	}, func(err error) {
 		switch {

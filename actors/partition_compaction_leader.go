@@ -3,6 +3,7 @@ package actors
 import (
 	"errors"
 
+	"troupe/actors/internal/env"
 	"troupe/partitions"
 )
 
@@ -17,7 +18,7 @@ func (c *compactionRunner) carryOut(out *partitions.Outbox) {
 		c.pollEnd(follower)
 	}
 	if plan := out.Plan; plan != nil {
-		c.host.runJob(WorkBackground, "plan compaction", func(j job) error { return plan.Run(j.log) }, func(err error) {
+		c.host.runJob(WorkBackground, "plan compaction", func(j env.Job) error { return plan.Run(j.Log) }, func(err error) {
 			c.host.noteDamage(err)
 			c.countPlanError(err)
 			switch {

@@ -10,6 +10,7 @@ import (
 	"testing"
 	"time"
 
+	"troupe/actors/internal/env"
 	"troupe/partitions"
 	"troupe/partitions/batch"
 	"troupe/partitions/catalog"
@@ -277,7 +278,7 @@ func TestStaleSettingsCompactNothing(t *testing.T) {
 }
 
 func TestStalledCompactionBlocksNeitherReadsNorAStop(t *testing.T) {
-	queue := NewJobQueue(1)
+	queue := env.NewJobQueue(1)
 	for range 100 {
 		queue.Add(WorkCompact, func() {})
 	}
@@ -593,20 +594,20 @@ func TestTrimmingPartitionReleasesItsCompactionSlot(t *testing.T) {
 	absent.kill() // this delays the trim
 	c.put(0, 50, "first")
 	c.compact(leader)
-	slots.resize(0) // as if another partition had the slot
+	slots.Resize(0) // as if another partition had the slot
 	c.put(0, 50, "second")
 	c.force(leader)
-	c.until("the pass waits for the slot", slots.used)
+	c.until("the pass waits for the slot", slots.Used)
 	pool.stalled = true
 	absent.start()
 	c.until("the trim has begun", func() bool { return len(pool.held) > 0 })
 	c.pass(time.Second)
-	if !slots.used() {
+	if !slots.Used() {
 		t.Fatal("the partition has lost its place in the queue")
 	}
-	slots.resize(1)
+	slots.Resize(1)
 	c.pass(time.Second)
-	if slots.used() {
+	if slots.Used() {
 		t.Fatal("the partition holds the slot while it trims")
 	}
 	pool.release()

@@ -6,6 +6,7 @@ import (
 	"fmt"
 	"time"
 
+	"troupe/actors/internal/env"
 	"troupe/partitions"
 	"troupe/partitions/catalog"
 	"troupe/partitions/id"
@@ -86,14 +87,14 @@ func (p *partition) serveDigest(q *digestRequest) {
 		return
 	}
 	sum, hi := partitions.Digest{Offset: -1}, min(q.hi, known+1)
-	p.runJob(WorkBackground, "sum up entries", func(j job) (err error) {
+	p.runJob(WorkBackground, "sum up entries", func(j env.Job) (err error) {
 		for lo := q.lo; lo < hi && err == nil && (q.maxBytes == 0 || sum.Bytes < int64(q.maxBytes)); lo = sum.Through + 1 {
 			var entries []partitions.Entry
-			entries, err = j.log.Entries(lo, hi, digestReadBytes)
+			entries, err = j.Log.Entries(lo, hi, digestReadBytes)
 			for _, e := range entries {
 				sum.Add(e)
 			}
-			err = cmp.Or(err, j.err())
+			err = cmp.Or(err, j.Err())
 		}
 		return err
 	}, func(err error) {

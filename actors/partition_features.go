@@ -1,6 +1,9 @@
 package actors
 
-import "troupe/partitions"
+import (
+	"troupe/actors/internal/catchup"
+	"troupe/partitions"
+)
 
 // feature is a part of a partition's actor that has its own state and logic, such as compaction. It
 // reaches the partition only through a host interface (partition_host.go). All methods run in the
@@ -37,7 +40,7 @@ type partitionFeatures struct {
 	repair       logRepair
 	tier         tierRunner
 	lastCopy     lastCopyCheck
-	backlogs     catchUpSender
+	backlogs     catchUpFeature
 }
 
 // features lists the features in the order in which the actor calls them.
@@ -60,7 +63,7 @@ func (p *partition) connectFeatures() {
 		repair:       logRepair{featureBase: base, host: p, transfer: &p.transfer},
 		tier:         tierRunner{featureBase: base, host: p},
 		lastCopy:     lastCopyCheck{featureBase: base, host: p},
-		backlogs:     catchUpSender{featureBase: base, host: p},
+		backlogs:     catchUpFeature{base, catchup.NewSender(p.catchUp, p.address.partition, partitionHost{p})},
 	}
 }
 
@@ -79,3 +82,17 @@ func (*featureBase) step()                       {}
 func (*featureBase) endTurn() (needsTicks bool)  { return false }
 func (*featureBase) describe(*partitions.Status) {}
 func (*featureBase) stop()                       {}
+
+// catchUpFeature runs a catchup.Sender.
+type catchUpFeature struct {
+	featureBase
+	sender catchup.Sender
+}
+
+func (f *catchUpFeature) tick() { f.sender.Tick() }
+func (f *catchUpFeature) stop() { f.sender.Stop() }
+
+func (f *catchUpFeature) endTurn() (needsTicks bool) {
+	f.sender.EndTurn()
+	return false
+}

@@ -5,6 +5,7 @@ import (
 
 	"github.com/asynkron/protoactor-go/actor"
 
+	"troupe/actors/internal/env"
 	"troupe/partitions"
 )
 
@@ -16,7 +17,7 @@ type featureHost interface {
 	running() bool
 
 	// Working outside the current turn.
-	runJob(kind Work, name string, work func(job) error, done func(error))
+	runJob(kind Work, name string, work func(env.Job) error, done func(error))
 	after(d time.Duration, do func())
 	resumer() func(do func())
 

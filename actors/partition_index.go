@@ -4,6 +4,7 @@ import (
 	"errors"
 	"time"
 
+	"troupe/actors/internal/env"
 	"troupe/partitions"
 	"troupe/partitions/catalog"
 )
@@ -127,8 +128,8 @@ func (p *partition) buildIndex() {
 		return
 	}
 	p.jobs.indexing = true
-	p.runJob(WorkBackground, "index", func(j job) error {
-		return partitions.IndexOf(j.log).Build(indexStepBytes)
+	p.runJob(WorkBackground, "index", func(j env.Job) error {
+		return partitions.IndexOf(j.Log).Build(indexStepBytes)
 	}, func(err error) {
 		p.jobs.indexing = false
 		p.checkIndex()

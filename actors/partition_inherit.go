@@ -152,7 +152,7 @@ func (i *inheriting) copyLog() error {
 // closeCopied closes a log that was copied from or to. It ignores errors, because everything that
 // matters is already durable.
 func (s *shared) closeCopied(log partitions.Log) {
-	defer s.recoverPanic("close", func(error) {})
+	defer s.RecoverPanic("close", func(error) {})
 	_ = log.Close()
 }
 

@@ -1,14 +1,10 @@
 package actors
 
 import (
-	"fmt"
 	"sync/atomic"
 
-	"troupe/partitions"
+	"troupe/actors/internal/env"
 )
-
-// errJobCanceled is the result of a job whose instance ended before the job did.
-var errJobCanceled = fmt.Errorf("%w: the partition is closing", partitions.ErrNotReady)
 
 // jobs tracks the work of one instance on the pool. The log closes only when none is running.
 type jobs struct {
@@ -34,20 +30,6 @@ func (j *jobs) cancelFlag() *atomic.Bool {
 	return j.canceled
 }
 
-// job is what work on the pool may use. It must not touch the partition itself.
-type job struct {
-	log      partitions.Log
-	canceled *atomic.Bool
-}
-
-// err returns errJobCanceled once the instance has ended. A long job checks it between its steps.
-func (j job) err() error {
-	if j.canceled.Load() {
-		return errJobCanceled
-	}
-	return nil
-}
-
 // jobEnded returns a job's result to its partition.
 type jobEnded struct {
 	unlogged
@@ -57,15 +39,15 @@ type jobEnded struct {
 }
 
 // runJob calls work on the pool, and then done in the partition's actor, exactly once, while the log
-// is still open. done receives the error of work, its panic, or errJobCanceled if it never started.
-func (p *partition) runJob(kind Work, name string, work func(job) error, done func(error)) {
+// is still open. done receives the error of work, its panic, or ErrJobCanceled if it never started.
+func (p *partition) runJob(kind Work, name string, work func(env.Job) error, done func(error)) {
 	p.jobs.running++
 	s, self, instance := p.shared, p.self, p.instance
-	j := job{log: p.current.log, canceled: p.jobs.cancelFlag()}
+	j := env.NewJob(p.current.log, p.jobs.cancelFlag())
 	s.seams.Pool.Run(kind, func() {
-		m := jobEnded{instance: instance, done: done, err: j.err()}
+		m := jobEnded{instance: instance, done: done, err: j.Err()}
 		defer func() { s.send(self, m) }()
-		defer s.recoverPanic(name, func(err error) { m.err = err })
+		defer s.RecoverPanic(name, func(err error) { m.err = err })
 		if m.err == nil {
 			m.err = work(j)
 		}

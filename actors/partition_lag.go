@@ -6,6 +6,7 @@ import (
 	"maps"
 	"slices"
 
+	"troupe/actors/internal/catchup"
 	"troupe/partitions"
 	"troupe/partitions/id"
 )
@@ -16,7 +17,7 @@ import (
 
 // laggingEvery is the number of ticks between checks. A follower is reported after two in a row,
 // because any follower may lag briefly.
-const laggingEvery = 20
+const laggingEvery = catchup.SampleTicks
 
 // lag is a voter on another broker that is not in sync.
 type lag struct {
@@ -40,7 +41,7 @@ type lagging struct {
 	ticks int
 	last  []lag
 
-	behind behindFollowers
+	behind catchup.Followers
 }
 
 // watchFollowers is called at every tick.
@@ -50,7 +51,7 @@ func (p *partition) watchFollowers() {
 		return
 	}
 	followers := p.current.replica.Followers()
-	p.lagging.behind.sample(p, followers)
+	p.lagging.behind.Sample(&p.backlogs.sender, followers, p.progressOf)
 	var now []lag
 	for _, f := range followers {
 		if l := (lag{f.Node, !f.Active}); !f.Learner && f.Node != 0 && (l.inactive || f.State == partitions.StateBehind) {
@@ -106,4 +107,19 @@ func partitionCount(partitions int) string {
 		return "1 partition"
 	}
 	return fmt.Sprintf("%d partitions", partitions)
+}
+
+func (s *shared) progressOf(n id.Node) *catchup.Progress { return &s.peers.to(n).progress }
+
+// catchUpProblems returns messages for operators about the brokers that cannot catch up.
+func (s *shared) catchUpProblems() (all []string) {
+	for _, p := range s.peers.all() {
+		link := func() catchup.Link {
+			return catchup.Link{Node: p.node, RoundTrip: s.roundTrip(p.node), Full: s.full(p.node), Level: s.level()}
+		}
+		if problem := p.progress.Problem(s.seams.Clock.Now().Elapsed, link); problem != "" {
+			all = append(all, problem)
+		}
+	}
+	return all
 }

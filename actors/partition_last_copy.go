@@ -4,6 +4,8 @@ import (
 	"errors"
 	"slices"
 
+	"troupe/actors/internal/env"
+	"troupe/actors/internal/scrub"
 	"troupe/partitions"
 	"troupe/partitions/id"
 )
@@ -49,8 +51,8 @@ func (c *lastCopyCheck) advance(version id.Offset, scan *logScan) {
 	}
 	first := replica.RaftStatus().First
 	var bytes int64
-	c.host.runJob(WorkBackground, "verify the last copy", func(j job) (err error) {
-		bytes, err = scan.step(j.log, first)
+	c.host.runJob(WorkBackground, "verify the last copy", func(j env.Job) (err error) {
+		bytes, err = scan.step(j.Log, first)
 		return err
 	}, func(err error) {
 		switch {
@@ -91,7 +93,7 @@ func (s *logScan) step(log partitions.Log, first id.Index) (bytes int64, err err
 	manifest := partitions.ManifestOf(log)
 	if i := manifest.Find(s.offset); s.next == 0 && i < len(manifest.Segments) {
 		segment := manifest.Segments[i]
-		if err = checkSegment(partitions.StoreOf(log), segment, true); err == nil {
+		if err = scrub.CheckSegment(partitions.StoreOf(log), segment, true); err == nil {
 			s.offset = segment.Next
 		}
 		return segment.Size, err

@@ -5,6 +5,8 @@ import (
 	"errors"
 	"fmt"
 
+	"troupe/actors/internal/env"
+	"troupe/actors/internal/scrub"
 	"troupe/partitions"
 	"troupe/partitions/catalog"
 )
@@ -30,9 +32,9 @@ func (p *partition) work(message any) {
 		}
 	case deletionChanged:
 		p.deletionChanged()
-	case scrub:
-		p.scrub(m)
-	case measureLog:
+	case scrub.Request:
+		m.Serve(brokerHost{p.shared}, partitionHost{p}, p.scrubbed)
+	case scrub.Measure:
 		p.measureLog()
 	case buildIndex:
 		p.buildIndex()
@@ -205,7 +207,7 @@ func (p *partition) carryOutReplica() {
 		p.read(r)
 	}
 	for _, r := range out.PointReads {
-		p.backlogs.readPoint(r)
+		p.backlogs.sender.ReadPoint(r)
 	}
 	p.queues.carryOut(&out)
 	for _, s := range out.Searches {
@@ -233,7 +235,7 @@ func (p *partition) count() {
 		p.counted = now
 		p.meter.Counted(added)
 		if p.partition.Topic != catalog.TopicID { // catalog writes come from brokers, not producers
-			p.catchUp.written(added.Bytes)
+			p.catchUp.Written(added.Bytes)
 		}
 	}
 }
@@ -287,8 +289,8 @@ func (p *partition) serveDescribe(q *describeRequest) {
 		q.respond(s)
 		return
 	}
-	p.runJob(WorkRead, "find the offsets of followers", func(j job) error {
-		complete(j.log)
+	p.runJob(WorkRead, "find the offsets of followers", func(j env.Job) error {
+		complete(j.Log)
 		return nil
 	}, func(error) { q.respond(s) })
 }

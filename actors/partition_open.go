@@ -90,7 +90,7 @@ func (p *replicaSpec) start(s *shared, log partitions.Log, o openRequest) (*repl
 	}
 	l.replica, err = partitions.New(partitions.Options{
 		Partition: p.address.partition, Replica: p.address.replica, Node: s.node,
-		Log: log, Fold: p.newStateMachine, Settings: p.settings, Limits: p.limits, CatchUp: partitionQuota{s, p.address.partition}, Full: s.fullRecently,
+		Log: log, Fold: p.newStateMachine, Settings: p.settings, Limits: p.limits, CatchUp: s.catchUp.QuotaOf(p.address.partition), Full: s.fullRecently,
 		Prove: o.afterFailure, Congested: s.congested, Buffers: s.entryBuffers(), SerialWrites: true, Queues: s.queueConfig,
 		ExtendCheckpoints: func() bool { return s.level() >= catalog.GapCounts }, FollowerReads: s.followerReads,
 		Demoted: s.demoted, MayCheckpoint: s.checkpoints.allow, RoundTrip: s.roundTrip, WriteTime: s.peerWriteTime,

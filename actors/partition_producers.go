@@ -5,6 +5,7 @@ import (
 	"fmt"
 	"time"
 
+	"troupe/actors/internal/env"
 	"troupe/partitions"
 	"troupe/partitions/catalog"
 	"troupe/partitions/id"
@@ -149,8 +150,8 @@ func (p *partition) scanProducers(q *producersRequest) {
 		return
 	}
 	var producers []partitions.ActiveProducer
-	p.runJob(WorkBackground, "list producers", func(j job) error {
-		producers = scan.Run(j.log)
+	p.runJob(WorkBackground, "list producers", func(j env.Job) error {
+		producers = scan.Run(j.Log)
 		return nil
 	}, func(err error) {
 		if p.finish(q.request) != nil {

@@ -6,6 +6,7 @@ import (
 	"strings"
 	"time"
 
+	"troupe/actors/internal/env"
 	"troupe/partitions"
 	"troupe/partitions/compaction"
 )
@@ -135,8 +136,8 @@ func (t *segmentTransfer) pullAttempted(u *pull, err error) {
 
 // sweepPulled removes the segments that were copied but not installed, and then calls next.
 func (t *segmentTransfer) sweepPulled(next func()) {
-	t.host.runJob(WorkBackground, "remove copied segments", func(j job) error {
-		return partitions.StoreOf(j.log).Sweep()
+	t.host.runJob(WorkBackground, "remove copied segments", func(j env.Job) error {
+		return partitions.StoreOf(j.Log).Sweep()
 	}, func(error) { // a later sweep or the next opening removes what is left
 		if t.host.running() {
 			next()

@@ -143,7 +143,7 @@ func TestThrottledMoveOfCompactedData(t *testing.T) {
 	take := func(_ *catalog.Topic, err error) { done.take(err) }
 	router.AlterSettings(catalog.AlterSettings{Scope: catalog.ScopeCluster, Set: map[string]string{catalog.LeaderThrottledRate: "50"}}, done.take)
 	router.AlterTopic(catalog.AlterTopic{Topic: c.p.Topic, Set: map[string]string{
-		leaderThrottledReplicas: "*", "segment.ms": "100", "min.cleanable.dirty.ratio": "0.01",
+		"leader.replication.throttled.replicas": "*", "segment.ms": "100", "min.cleanable.dirty.ratio": "0.01",
 	}}, take)
 	router.Assign(catalog.Assign{Partition: c.p, Nodes: []id.Node{leader.id, c.followers()[0].id, target.id}, If: catalog.AnyVersion, Pinned: true}, take)
 	c.until("assigned", func() bool { return len(done.all) == 3 })

@@ -1,6 +1,7 @@
 package actors
 
 import (
+	"troupe/actors/internal/slots"
 	"troupe/partitions"
 	"troupe/partitions/batch"
 	"troupe/partitions/id"
@@ -75,7 +76,7 @@ func (p *partition) stepReplica() {
 		p.inboxBytes.Add(-m.bytes)
 	}
 	if len(p.messages) > 0 && p.phase == phaseQueued {
-		p.slots.prioritize(p.replica, urgentPeers)
+		p.slots.Prioritize(p.replica, slots.UrgentPeers)
 	}
 	for _, m := range p.messages {
 		if p.running() {
@@ -91,7 +92,7 @@ func (p *partition) postMessages(all []partitions.Message) {
 		if m.Node == 0 || m.Node == p.shared.node {
 			continue
 		}
-		p.lagging.behind.sending(m)
+		p.lagging.behind.Sending(m)
 		if !p.peers.to(m.Node).post(&replicaMessage{address: p.address, carriedMessage: carriedMessage{p.partition, m}}) {
 			p.send(p.self, unreachable{replica: m.To})
 		}

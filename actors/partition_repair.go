@@ -6,6 +6,7 @@ import (
 
 	"github.com/asynkron/protoactor-go/actor"
 
+	"troupe/actors/internal/env"
 	"troupe/partitions"
 	"troupe/partitions/id"
 )
@@ -152,8 +153,8 @@ func (r *logRepair) stalled() bool {
 // findHoles scans the whole log for missing entries.
 func (r *logRepair) findHoles() {
 	var holes []partitions.Hole
-	r.host.runJob(WorkBackground, "look for holes", func(j job) (err error) {
-		holes, err = j.log.Holes()
+	r.host.runJob(WorkBackground, "look for holes", func(j env.Job) (err error) {
+		holes, err = j.Log.Holes()
 		return err
 	}, func(err error) { r.holesFound(holes, err) })
 }
@@ -264,8 +265,8 @@ func (r *logRepair) supplyEntries(q *entriesRequest) {
 		return
 	}
 	var entries []partitions.Entry
-	r.host.runJob(WorkBackground, "read entries for a peer", func(j job) (err error) {
-		entries, err = j.log.Entries(q.lo, min(q.hi, known+1), maxEntriesBytes)
+	r.host.runJob(WorkBackground, "read entries for a peer", func(j env.Job) (err error) {
+		entries, err = j.Log.Entries(q.lo, min(q.hi, known+1), maxEntriesBytes)
 		return err
 	}, func(err error) { q.respond(entries, err) })
 }

@@ -4,6 +4,7 @@ import (
 	"fmt"
 	"slices"
 
+	"troupe/actors/internal/slots"
 	"troupe/partitions"
 	"troupe/partitions/catalog"
 )
@@ -64,7 +65,7 @@ func (p *partition) handle(q request, now partitions.Moment) {
 		return
 	}
 	if p.phase == phaseQueued {
-		p.slots.prioritize(p.replica, urgentClients)
+		p.slots.Prioritize(p.replica, slots.UrgentClients)
 	}
 	switch {
 	case p.phase == phaseServing:

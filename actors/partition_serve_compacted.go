@@ -5,6 +5,8 @@ import (
 	"fmt"
 	"io"
 
+	"troupe/actors/internal/env"
+	"troupe/actors/internal/scrub"
 	"troupe/partitions"
 	"troupe/partitions/batch"
 	"troupe/partitions/compaction"
@@ -63,12 +65,12 @@ func (t *segmentTransfer) serveChunk(q *chunkRequest) {
 		}
 	}
 	var data []byte
-	t.host.runJob(WorkBackground, "read a compacted segment for a peer", func(j job) (err error) {
+	t.host.runJob(WorkBackground, "read a compacted segment for a peer", func(j env.Job) (err error) {
 		if q.length == 0 {
-			return checkSegment(partitions.StoreOf(j.log), q.segment, true)
+			return scrub.CheckSegment(partitions.StoreOf(j.Log), q.segment, true)
 		}
 		data = make([]byte, q.length)
-		return readChunk(partitions.StoreOf(j.log), q.segment, data, q.position)
+		return readChunk(partitions.StoreOf(j.Log), q.segment, data, q.position)
 	}, func(err error) {
 		if errors.Is(err, compaction.ErrReplaced) {
 			err = fmt.Errorf("%s does not have that segment: %w", t.name, partitions.ErrOffsetOutOfRange)
@@ -102,7 +104,7 @@ func (t *segmentTransfer) serveRecordDigest(q *recordDigestRequest) {
 		t.host.active().replica.HoldCompactionToCompare()
 	}
 	var d partitions.RecordDigest
-	t.host.runJob(WorkBackground, "compute a digest of compacted records", func(j job) (err error) {
+	t.host.runJob(WorkBackground, "compute a digest of compacted records", func(j env.Job) (err error) {
 		d, err = digestRecords(j, q)
 		return err
 	}, func(err error) {
@@ -112,17 +114,17 @@ func (t *segmentTransfer) serveRecordDigest(q *recordDigestRequest) {
 }
 
 // digestRecords returns ErrOffsetOutOfRange if the range is not, or no longer, in the manifest.
-func digestRecords(j job, q *recordDigestRequest) (partitions.RecordDigest, error) {
-	m := partitions.ManifestOf(j.log)
+func digestRecords(j env.Job, q *recordDigestRequest) (partitions.RecordDigest, error) {
+	m := partitions.ManifestOf(j.Log)
 	d := partitions.RecordDigest{Start: m.Start, Through: m.Through, Purged: m.Purged, Next: q.from}
 	end := min(q.end, m.Through)
 	var decompressor batch.Decompressor
 	for d.Next < end && (q.maxBytes == 0 || d.Bytes < int64(q.maxBytes)) {
-		if err := j.err(); err != nil {
+		if err := j.Err(); err != nil {
 			return d, err
 		}
-		batches, err := j.log.ReadBatches(d.Next, m.Through, digestReadBytes)
-		if d.Next < m.Start || partitions.ManifestOf(j.log) != m {
+		batches, err := j.Log.ReadBatches(d.Next, m.Through, digestReadBytes)
+		if d.Next < m.Start || partitions.ManifestOf(j.Log) != m {
 			return d, fmt.Errorf("the compacted data has changed: %w", partitions.ErrOffsetOutOfRange)
 		}
 		if err != nil {

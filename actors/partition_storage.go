@@ -4,6 +4,7 @@ import (
 	"errors"
 	"strings"
 
+	"troupe/actors/internal/env"
 	"troupe/partitions"
 	"troupe/partitions/id"
 )
@@ -103,9 +104,9 @@ func (p *partition) persisted(m persisted) {
 
 // saveSummaries stores the summaries of segments. Nothing waits for that.
 func (p *partition) saveSummaries(all []partitions.Summary) {
-	p.runJob(WorkBackground, "save summaries", func(j job) error {
+	p.runJob(WorkBackground, "save summaries", func(j env.Job) error {
 		for _, s := range all {
-			partitions.SummariesOf(j.log).Save(s)
+			partitions.SummariesOf(j.Log).Save(s)
 		}
 		return nil
 	}, func(error) {})
@@ -114,8 +115,8 @@ func (p *partition) saveSummaries(all []partitions.Summary) {
 // prepareTrim finds the new base of a trim, so that appends need not wait for that. After an error,
 // storage tries again and reports it.
 func (p *partition) prepareTrim(t *partitions.Trim) {
-	p.runJob(WorkCompact, "prepare trim", func(j job) error {
-		_, err := t.Prepare(j.log)
+	p.runJob(WorkCompact, "prepare trim", func(j env.Job) error {
+		_, err := t.Prepare(j.Log)
 		return err
 	}, func(error) {
 		if p.running() {

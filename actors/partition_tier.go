@@ -6,6 +6,7 @@ import (
 
 	"github.com/asynkron/protoactor-go/actor"
 
+	"troupe/actors/internal/env"
 	"troupe/partitions"
 	"troupe/partitions/id"
 )
@@ -48,7 +49,7 @@ type tierHost interface {
 func (r *tierRunner) reset() { *r = tierRunner{featureBase: r.featureBase, host: r.host} }
 
 func (r *tierRunner) stop() {
-	r.tiers.uploads.release(r.replica)
+	r.tiers.uploads.Release(r.replica)
 	r.task, r.term = nil, 0
 	r.tierStall.Store(nil)
 }
@@ -103,7 +104,7 @@ func (r *tierRunner) plan(now partitions.Moment) {
 	if plan == nil {
 		return
 	}
-	r.host.runJob(WorkBackground, "plan upload", func(j job) error { return plan.Run(j.log) }, func(err error) {
+	r.host.runJob(WorkBackground, "plan upload", func(j env.Job) error { return plan.Run(j.Log) }, func(err error) {
 		r.host.noteDamage(err)
 		if r.host.running() {
 			r.tiering().Planned(plan, err, r.seams.Clock.Now())
@@ -158,7 +159,7 @@ var errTaskObsolete = errors.New("the task is no longer needed")
 func (r *tierRunner) endTask(err error) {
 	t, now := r.task, r.seams.Clock.Now()
 	r.task = nil
-	r.tiers.uploads.release(r.replica)
+	r.tiers.uploads.Release(r.replica)
 	switch {
 	case t.term != r.term || !r.leadsIn(t.term):
 	case err == nil:

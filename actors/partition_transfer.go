@@ -5,6 +5,8 @@ import (
 	"fmt"
 	"time"
 
+	"troupe/actors/internal/env"
+	"troupe/actors/internal/scrub"
 	"troupe/partitions"
 	"troupe/partitions/compaction"
 	"troupe/partitions/id"
@@ -39,7 +41,7 @@ func (t *segmentTransfer) reset() { t.pull, t.download = nil, nil }
 
 func (t *segmentTransfer) stop() {
 	t.pull = nil
-	t.download.end(errJobCanceled)
+	t.download.end(env.ErrJobCanceled)
 }
 
 // maxTransferDelay is the longest time between two attempts. It is longer than the hold that an attempt
@@ -54,21 +56,6 @@ func transferDelay(l Limits, failures int) time.Duration {
 // requestManifest requests a peer's manifest. done runs in the actor, unless the instance has ended.
 func (t *segmentTransfer) requestManifest(node id.Node, done func(manifestResponse, error)) {
 	t.peers.to(node).request(t.partition, &manifestRequest{done: inActor(t.host, done)})
-}
-
-// checkSegment opens a segment and checks its footer, or with full set all its checksums.
-func checkSegment(files compaction.Files, s compaction.Segment, full bool) error {
-	file, err := files.Open(s)
-	if err != nil {
-		return partitions.AsDamage(err)
-	}
-	defer file.Close()
-	if full {
-		err = compaction.Verify(file, s)
-	} else {
-		_, err = compaction.ReadIndex(file, s)
-	}
-	return partitions.AsDamage(err)
 }
 
 // findMissing calls done with the segments of which this replica has no usable file. With a nil
@@ -88,8 +75,8 @@ func (t *segmentTransfer) findMissing(segments []compaction.Segment, intact map[
 		}
 		s := segments[0]
 		segments = segments[1:]
-		t.host.runJob(WorkBackground, "check a compacted segment", func(j job) error {
-			return checkSegment(partitions.StoreOf(j.log), s, intact != nil)
+		t.host.runJob(WorkBackground, "check a compacted segment", func(j env.Job) error {
+			return scrub.CheckSegment(partitions.StoreOf(j.Log), s, intact != nil)
 		}, func(err error) {
 			switch {
 			case !t.host.logOpen():
@@ -132,8 +119,8 @@ func (t *segmentTransfer) adopt(node id.Node, m *compaction.Manifest, missing []
 func (t *segmentTransfer) installManifest(m *compaction.Manifest, done func(error)) {
 	own := *m
 	own.Partition = t.partition // an empty manifest has none
-	t.host.runJob(WorkWrite, "install a manifest", func(j job) error {
-		store := partitions.StoreOf(j.log)
+	t.host.runJob(WorkWrite, "install a manifest", func(j env.Job) error {
+		store := partitions.StoreOf(j.Log)
 		return store.Install(store.Manifest(), &own)
 	}, func(err error) {
 		switch {

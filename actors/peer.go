@@ -11,6 +11,7 @@ import (
 
 	"github.com/asynkron/protoactor-go/actor"
 
+	"troupe/actors/internal/catchup"
 	"troupe/partitions"
 	"troupe/partitions/id"
 )
@@ -46,7 +47,7 @@ type peer struct {
 	link     linkState
 
 	bulkChunks chunkAssembly
-	progress   catchUpProgress
+	progress   catchup.Progress
 }
 
 func (p *peer) name() string { return fmt.Sprintf("peer-%v", p.node) }

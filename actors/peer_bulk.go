@@ -283,7 +283,7 @@ func (b *bulkSender) resume() {
 
 // tick repeats barriers, which may be lost, and forgets the streams that have caught up.
 func (b *bulkSender) tick() {
-	b.c.progress.tickInTransit(int64(b.inTransit()) + b.bytes)
+	b.c.progress.TickInTransit(int64(b.inTransit()) + b.bytes)
 	b.resume()
 	b.endTurn()
 	if b.c.ticks%barrierTicks != 0 {

@@ -108,7 +108,7 @@ func (m *peerMonitor) observePeers(state *catalog.State, view *membership.View) 
 		if member, _ := view.Member(p.node); !member.Alive || !connected(report, m.heard, seen.Starting) {
 			cause = max(cause, partitions.DemotedUnsteady)
 		}
-		if seen.Behind && report != nil && report.Uptime < maxCatchUpHold && m.catchUpWindows.copiesTo(p.node) {
+		if seen.Behind && report != nil && report.Uptime < maxCatchUpHold && m.catchUp.CopiesTo(p.node) {
 			cause = max(cause, partitions.DemotedUnsteady)
 		}
 		if report != nil { // it would not keep a leadership, even if its catalog is only behind

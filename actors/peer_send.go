@@ -58,7 +58,7 @@ type flush struct{ unlogged }
 
 // Receive handles one message.
 func (c *peerSender) Receive(ctx actor.Context) {
-	defer c.recoverPanic("sender to "+c.peer.node.String(), c.skip)
+	defer c.RecoverPanic("sender to "+c.peer.node.String(), c.skip)
 	switch ctx.Message().(type) {
 	case *actor.Started, wake:
 		c.serve()

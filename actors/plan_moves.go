@@ -91,7 +91,7 @@ func (p *previews) start(c *catalogActor) {
 	}
 	s.seams.Pool.Run(WorkPlan, func() {
 		defer func() { s.send(self, m) }()
-		defer s.recoverPanic("plan preview", func(err error) { m.err = err })
+		defer s.RecoverPanic("plan preview", func(err error) { m.err = err })
 		in.Usage = reports.Usage(in.State)
 		m.plan = settings.Preview(in)
 		m.plan.SecondsLeft, m.filling = reports.SecondsLeft(m.plan, in.Usage), fillingDisks(m.plan, in.Usage.Disks)

@@ -174,7 +174,7 @@ func (n *nextRead) finish() {
 	n.once.Do(func() {
 		s := n.shared
 		defer n.done.Store(true)
-		defer s.recoverPanic("read ahead", func(error) { n.read.Answer.Batches = nil })
+		defer s.RecoverPanic("read ahead", func(error) { n.read.Answer.Batches = nil })
 		if n.position.instance.Load() {
 			return
 		}

@@ -194,7 +194,7 @@ func (r *rejoining) round(c *catalogActor) {
 	s := c.shared
 	s.seams.Pool.Run(WorkOpen, func() {
 		defer r.finishing.Store(false)
-		defer s.recoverPanic("rejoin", func(error) {})
+		defer s.RecoverPanic("rejoin", func(error) {})
 		for _, replica := range slices.Sorted(maps.Keys(strays)) {
 			if err := s.diverged.keep(strays[replica], replica); err != nil {
 				s.log.Warn("cannot set aside a replica that the catalog does not list", "replica", uint64(replica),

@@ -9,6 +9,7 @@ import (
 	"testing"
 	"time"
 
+	"troupe/actors/internal/env"
 	"troupe/membership"
 	"troupe/partitions"
 	"troupe/partitions/catalog"
@@ -72,7 +73,7 @@ func realCluster(tb testing.TB, disks ...Disk) []*Node {
 	for i, disk := range disks {
 		node := id.Node(i + 1)
 		n, err := NewNode(Options{
-			Seams:   Seams{Clock: RealClock{}, Disk: disk, Pool: NewPool(4), Peers: pipe{p, node}},
+			Seams:   Seams{Clock: RealClock{}, Disk: disk, Pool: env.NewPool(4), Peers: pipe{p, node}},
 			Cluster: 1, Node: node, Incarnation: 1, Members: p, Bootstrap: i == 0,
 		})
 		if err != nil {

@@ -10,7 +10,7 @@ import (
 	"troupe/partitions/id"
 )
 
-// progressDisk is a memoryDisk that implements scrubDisk.
+// progressDisk is a memoryDisk that implements Disk.
 type progressDisk struct {
 	*memoryDisk
 	progress  partitions.ScrubProgress
@@ -116,7 +116,7 @@ func TestScrubWaitsForAnOpeningPartition(t *testing.T) {
 	if w.pass(time.Minute); w.completed() {
 		t.Fatal("the pass did not wait")
 	}
-	if w.pass(scrubOpenWait); !w.completed() {
+	if w.pass(10 * time.Minute); !w.completed() {
 		t.Fatal("the pass waits without a limit")
 	}
 }
@@ -184,17 +184,6 @@ func TestScrubYieldsToABusyDisk(t *testing.T) {
 		}
 		if w.pass(DefaultLimits.RestAfter + observed); len(log.scrubs) != want {
 			t.Errorf("congested: %t: %d reads, want %d", congested, len(log.scrubs), want)
-		}
-	}
-}
-
-func TestScrubRate(t *testing.T) {
-	const tb = 1e12
-	for _, c := range []struct{ left, hours, megabytes int64 }{
-		{4 * tb, 0, 57}, {tb, 1, 57}, {4 * tb, 6, 84}, {4 * tb, 19, 115}, {0, 100, 115},
-	} {
-		if got := scrubRate(4*tb, c.left, time.Duration(c.hours)*time.Hour, 24*time.Hour); got/1e6 != c.megabytes {
-			t.Errorf("%+v: got %d bytes per second", c, got)
 		}
 	}
 }

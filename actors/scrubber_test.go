@@ -115,7 +115,7 @@ func TestScrubberOutlivesPartitions(t *testing.T) {
 		logs = append(logs, w.memory(topic, 0))
 	}
 	w.holding = true // the disk hangs
-	w.pass(w.node.shared.limits.RestAfter + 3*(w.node.shared.limits.ScrubPatience+minScrubPause))
+	w.pass(w.node.shared.limits.RestAfter + 3*(w.node.shared.limits.ScrubPatience+time.Millisecond))
 	w.holding = false
 	w.run()
 	for _, m := range logs {
@@ -170,10 +170,10 @@ func TestScrubberPausesBetweenEmptyLogs(t *testing.T) {
 	topic := w.create("empty", 2)
 	first, second := w.memory(topic, 0), w.memory(topic, 1)
 	for i := 0; i < 60_000 && len(first.scrubs) == 0; i++ {
-		w.pass(minScrubPause)
+		w.pass(time.Millisecond)
 	}
 	before := len(second.scrubs)
-	w.pass(minScrubPause)
+	w.pass(time.Millisecond)
 	if after := len(second.scrubs); before != 0 || after != 1 {
 		t.Errorf("the second log was asked %d times together with the first, and %d after a pause; want 0 and 1", before, after)
 	}

@@ -3,10 +3,10 @@ package actors
 import (
 	"time"
 
+	"github.com/asynkron/protoactor-go/actor"
+
 	"troupe/partitions"
 	"troupe/partitions/id"
-
-	"github.com/asynkron/protoactor-go/actor"
 )
 
 // Seams are the dependencies that a simulation replaces. Nothing else in this package reads a
@@ -30,38 +30,6 @@ type Seams struct {
 	Dispatcher actor.Dispatcher
 	Mailbox    actor.MailboxProducer
 }
-
-// Clock is the broker's only source of time.
-type Clock interface {
-	// Now reads the wall clock and the monotonic clock. Measure durations with Moment.Elapsed,
-	// never with Moment.Time, which can jump.
-	Now() partitions.Moment
-	// After calls f once, after d, on any goroutine; f must only send a message. The returned function cancels it.
-	After(d time.Duration, f func()) (cancel func())
-}
-
-// Pool bounds how much blocking work runs at once.
-type Pool interface {
-	// Run schedules job on some goroutine, and returns at once. Jobs of one kind start in the order
-	// of Run. JobQueue defines how many of each kind run at once.
-	Run(kind Work, job func())
-}
-
-// Work is the kind of a job, which determines its priority.
-type Work int
-
-// The kinds of jobs, most urgent first.
-const (
-	WorkWrite      Work = iota // writes of an open partition: entries, votes, checkpoints, and whatever blocks its next write
-	WorkRead                   // reads of records for clients
-	WorkOpen                   // creating, opening and closing logs
-	WorkBackground             // scrubs, digests, removals and other work that is not latency-sensitive
-	WorkCompact                // steps of compaction passes, of copies of their output, and of uploads
-	WorkCatchUp                // reads for followers that lag
-	WorkPlan                   // runs of the planner and lists of clients, which need no disk
-
-	workKinds = iota
-)
 
 // Peers carries frames to other brokers: each at most once, and in order within one link. Frames
 // may be lost silently when a link ends. The implementation passes incoming frames to Node.Receive,

@@ -5,6 +5,7 @@ import (
 	"fmt"
 	"slices"
 
+	"troupe/actors/internal/env"
 	"troupe/partitions"
 	"troupe/partitions/compaction"
 	"troupe/partitions/id"
@@ -147,8 +148,8 @@ func (d *download) write() {
 	}
 	chunks, s := slices.Clone(d.chunks[:n]), d.t.shared
 	d.writing = true
-	d.t.host.runJob(WorkBackground, "write a compacted segment", func(j job) error {
-		return d.appendChunks(s, partitions.StoreOf(j.log), chunks)
+	d.t.host.runJob(WorkBackground, "write a compacted segment", func(j env.Job) error {
+		return d.appendChunks(s, partitions.StoreOf(j.Log), chunks)
 	}, func(err error) {
 		d.writing = false
 		d.dropChunks(n)

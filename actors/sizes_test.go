@@ -11,22 +11,6 @@ import (
 
 var sixteenCores = sizing.For(sizing.Machine{Cores: 16, MemoryBytes: 32 << 30, Files: 1 << 17})
 
-func TestLanesFollowTheSizes(t *testing.T) {
-	small, large := NewJobQueue(8), NewJobQueue(8)
-	if small.SetSizes(sizing.For(sizing.Machine{})); small.lanes != large.lanes {
-		t.Errorf("a small machine has the lanes %v, want %v", small.lanes, large.lanes)
-	}
-	large.SetSizes(sixteenCores)
-	for kind, want := range map[Work]int{WorkRead: 64, WorkCompact: sixteenCores.Compactions + sixteenCores.Uploads + 1} {
-		for i := range want {
-			large.Add(kind, func() {})
-			if _, job := large.Next(); job == nil {
-				t.Fatalf("%d jobs of kind %d run at once, want %d", i, kind, want)
-			}
-		}
-	}
-}
-
 // slowUploads takes 2 s for each segment.
 type slowUploads struct {
 	Store

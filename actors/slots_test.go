@@ -7,55 +7,9 @@ import (
 
 	"github.com/asynkron/protoactor-go/actor"
 
+	"troupe/actors/internal/slots"
 	"troupe/partitions/id"
 )
-
-// TestPlacesGoToTheMostUrgent checks that a prioritized partition goes first, and that each slot is
-// released once.
-func TestPlacesGoToTheMostUrgent(t *testing.T) {
-	var given []string
-	p := newSlots(1, nil, func(to *actor.PID, _ any) { given = append(given, to.Id) })
-	names := []string{"0", "first", "second", "peers ask", "client asks", "leaves"}
-	for r := 1; r < len(names); r++ {
-		p.request(id.Replica(r), actor.NewPID("", names[r]), urgentNone)
-	}
-	p.prioritize(3, urgentPeers)
-	p.prioritize(4, urgentPeers)
-	p.prioritize(4, urgentClients)
-	p.prioritize(4, urgentNone)
-	p.release(5)
-	for _, r := range []id.Replica{1, 1, 4, 3, 2} {
-		p.release(r)
-		p.release(r)
-	}
-	if want := []string{"first", "client asks", "peers ask", "second"}; !slices.Equal(given, want) {
-		t.Errorf("places went to %q, want %q", given, want)
-	}
-	if p.free != 1 || len(p.known) != 0 || p.exhausted() {
-		t.Errorf("at the end %d places are free, and %d partitions known", p.free, len(p.known))
-	}
-}
-
-// TestFewerPlaces checks that shrinking revokes no slot, and that none is granted until enough are
-// released.
-func TestFewerPlaces(t *testing.T) {
-	given := 0
-	p := newSlots(3, nil, func(*actor.PID, any) { given++ })
-	for r := range id.Replica(8) {
-		p.request(r, actor.NewPID("", "one"), urgentNone)
-	}
-	p.resize(1)
-	for r, want := range []int{3, 3, 4, 5} {
-		p.release(id.Replica(r))
-		if given != want {
-			t.Errorf("%d had places after %d gave theirs back, want %d", given, r+1, want)
-		}
-	}
-	p.resize(2)
-	if given != 6 || p.free != 0 || !p.exhausted() {
-		t.Errorf("%d had places and %d are free when there is one more, want 6 and 0", given, p.free)
-	}
-}
 
 // TestFewOpenBesideWriters checks that few partitions open at once from a client's first write
 // until some seconds after the last. Brokers' writes to the catalog do not count.
@@ -64,7 +18,7 @@ func TestFewOpenBesideWriters(t *testing.T) {
 	places := func(when string, want int) {
 		t.Helper()
 		w.pass(tickTime)
-		if got := w.node.shared.openings.limit; got != want {
+		if got := w.node.shared.openings.Size(); got != want {
 			t.Errorf("%s: %d partitions open at one time, want %d", when, got, want)
 		}
 	}
@@ -120,8 +74,8 @@ func TestAskedPartitionOpensFirst(t *testing.T) {
 	if a := resp.only(t); a.Err != nil {
 		t.Errorf("the record that waited: %v", a.Err)
 	}
-	if left, _ := n.Opening(); left != 0 || n.shared.openings.free != 2 {
-		t.Errorf("at the end %d partitions open, and %d of 2 places are free", left, n.shared.openings.free)
+	if left, _ := n.Opening(); left != 0 || n.shared.openings.Used() || n.shared.openings.Size() != 2 {
+		t.Errorf("at the end %d partitions open, or not both slots are free", left)
 	}
 }
 
@@ -137,7 +91,7 @@ func TestReplicasDoNotWaitForEachOthersPlaces(t *testing.T) {
 		b.disk.onOpen = func(r id.Replica) error {
 			if b.disk.replicas[r].partition.Topic == topic.ID { // all are queued, so each broker can prefer a different one
 				for _, at := range topic.Partitions[i+2].Replicas {
-					b.node.shared.openings.prioritize(at.Replica, urgentClients) // replicas on other brokers are ignored
+					b.node.shared.openings.Prioritize(at.Replica, slots.UrgentClients) // replicas on other brokers are ignored
 				}
 			}
 			return nil
@@ -150,7 +104,7 @@ func TestReplicasDoNotWaitForEachOthersPlaces(t *testing.T) {
 	c.until("every replica opened", func() bool {
 		return !slices.ContainsFunc(c.brokers, func(b *testBroker) bool {
 			left, _ := b.node.Opening()
-			return left != 0 || b.node.shared.openings.free != 1
+			return left != 0 || b.node.shared.openings.Used()
 		})
 	})
 }
@@ -243,7 +197,7 @@ func TestReadyWithoutQuorum(t *testing.T) {
 func TestBirthsComeInWaves(t *testing.T) {
 	given := 0
 	w := newWorld(t)
-	p := newWaves(3, w, func(*actor.PID, any) { given++ })
+	p := slots.NewWaves(3, w, func(*actor.PID, any) { given++ })
 	has := func(when string, want int) {
 		t.Helper()
 		if given != want {
@@ -251,30 +205,30 @@ func TestBirthsComeInWaves(t *testing.T) {
 		}
 	}
 	for r := range id.Replica(9) {
-		p.request(r, actor.NewPID("", "one"), urgentNone)
+		p.Request(r, actor.NewPID("", "one"), slots.UrgentNone)
 	}
 	has("at first", 1)
-	p.release(0)
+	p.Release(0)
 	has("after the first", 4)
-	p.release(1)
-	p.release(2)
+	p.Release(1)
+	p.Release(2)
 	has("while one is left", 4)
-	p.release(3)
+	p.Release(3)
 	has("after the last", 7)
-	p.pace(1)
+	p.Pace(1)
 	for r := range id.Replica(3) {
-		p.release(4 + r)
+		p.Release(4 + r)
 	}
 	has("beside a writer", 8)
-	p.release(7)
+	p.Release(7)
 	has("in the same second", 8)
-	p.prioritize(8, urgentClients)
-	p.request(20, actor.NewPID("", "asked for"), urgentClients)
+	p.Prioritize(8, slots.UrgentClients)
+	p.Request(20, actor.NewPID("", "asked for"), slots.UrgentClients)
 	has("when a client waits", 9)
-	p.release(8)
+	p.Release(8)
 	has("when that is done", 10)
-	p.release(20)
-	p.request(21, actor.NewPID("", "late"), urgentNone)
+	p.Release(20)
+	p.Request(21, actor.NewPID("", "late"), slots.UrgentNone)
 	has("as long as nobody asks", 10)
 	w.pass(time.Second)
 	has("a second later", 11)
@@ -289,10 +243,10 @@ func TestPacedWavesAreAsSmallAsTheDiskAllows(t *testing.T) {
 	}{{5 * time.Millisecond, 1}, {40 * time.Millisecond, 8}, {time.Second, 11}} {
 		w := newWorld(t)
 		var given, done id.Replica
-		p := newWaves(64, w, func(*actor.PID, any) { given++ })
-		p.pace(200)
+		p := slots.NewWaves(64, w, func(*actor.PID, any) { given++ })
+		p.Pace(200)
 		for r := range id.Replica(200) {
-			p.request(r, actor.NewPID("", "one"), urgentNone)
+			p.Request(r, actor.NewPID("", "one"), slots.UrgentNone)
 		}
 		for wave := range 10 {
 			if size := int(given - done); wave > 1 && size != c.size {
@@ -300,7 +254,7 @@ func TestPacedWavesAreAsSmallAsTheDiskAllows(t *testing.T) {
 			}
 			w.pass(c.takes)
 			for end := given; done < end; done++ {
-				p.release(done)
+				p.Release(done)
 			}
 		}
 	}

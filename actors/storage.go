@@ -180,7 +180,7 @@ func (s *storage) write(instance uint64) {
 	ends := s.space.writeBegins(s.seams.Clock) // with the wait for the pool, as in startCommit
 	s.run(WorkWrite, n, func() (d done) {
 		defer ends()
-		defer s.recoverPanic("write", func(err error) { d = s.failure(instance, "write", err) })
+		defer s.RecoverPanic("write", func(err error) { d = s.failure(instance, "write", err) })
 		if err := s.appendAndSync(log, writes); err != nil {
 			return s.failure(instance, "write", err)
 		}
@@ -235,7 +235,7 @@ func (s *storage) save(o saveRequest) {
 	}
 	log := s.log
 	s.run(WorkWrite, 1, func() (d done) {
-		defer s.recoverPanic("checkpoint", func(err error) { d = s.failure(o.instance, "checkpoint", err) })
+		defer s.RecoverPanic("checkpoint", func(err error) { d = s.failure(o.instance, "checkpoint", err) })
 		if err := log.SaveCheckpoint(o.checkpoint); err != nil {
 			if outOfSpace(log, err) {
 				return done{report: postponed{instance: o.instance, request: o}}
@@ -261,7 +261,7 @@ func (s *storage) trim(o trimRequest) {
 	}
 	log := s.log
 	s.run(WorkWrite, 1, func() (d done) {
-		defer s.recoverPanic("trim", func(err error) { d = s.failure(o.instance, "trim", err) })
+		defer s.RecoverPanic("trim", func(err error) { d = s.failure(o.instance, "trim", err) })
 		if s.check {
 			o.trim.Check(log)
 		}
@@ -286,7 +286,7 @@ func (s *storage) fill(o fillRequest) {
 	log := s.log
 	s.run(WorkWrite, 1, func() (d done) {
 		report := filled{instance: o.instance, through: o.entries[len(o.entries)-1].Index}
-		defer s.recoverPanic("fill", func(err error) {
+		defer s.RecoverPanic("fill", func(err error) {
 			report.err = err
 			d = done{report: report}
 		})
@@ -326,7 +326,7 @@ func (s *storage) rest(o restRequest) {
 	}
 	log := s.log
 	s.run(WorkBackground, 1, func() (d done) {
-		defer s.recoverPanic("rest", func(err error) { d = s.failure(o.instance, "rest", err) })
+		defer s.RecoverPanic("rest", func(err error) { d = s.failure(o.instance, "rest", err) })
 		if err := log.Rest(); err != nil {
 			return s.failure(o.instance, "rest", err)
 		}
@@ -344,7 +344,7 @@ func (s *storage) open(o openRequest) (d done) {
 	failed := func(err error) done {
 		return done{report: opened{instance: o.instance, err: fmt.Errorf("open: %w", err)}}
 	}
-	defer s.recoverPanic("open", func(err error) {
+	defer s.RecoverPanic("open", func(err error) {
 		if d.log != nil {
 			s.release(d.log.Close)
 		}
@@ -382,14 +382,14 @@ func (s *storage) close(o closeRequest) done {
 
 // saveQuarantine stores the replica's quarantine, if it has a new one. After an error, the next open tries again.
 func (s *storage) saveQuarantine() {
-	defer s.recoverPanic("quarantine", func(error) {})
+	defer s.RecoverPanic("quarantine", func(error) {})
 	_ = s.quarantines.save(s.spec.address.partition, s.spec.address.replica)
 }
 
 // release closes a log. An error is harmless: acknowledged writes are already durable, and the next
 // open recovers the log.
 func (s *storage) release(closeLog func() error) {
-	defer s.recoverPanic("close", func(error) {})
+	defer s.RecoverPanic("close", func(error) {})
 	if err := closeLog(); err != nil {
 		s.shared.log.Warn("cannot close log; it will be repaired when it is next opened",
 			"partition", s.title(s.spec.address.partition), "error", err)
@@ -397,7 +397,7 @@ func (s *storage) release(closeLog func() error) {
 }
 
 func (s *storage) remove() (d done) {
-	defer s.recoverPanic("remove", func(err error) { d = done{report: removed{err: err}} })
+	defer s.RecoverPanic("remove", func(err error) { d = done{report: removed{err: err}} })
 	a := s.spec.address
 	return done{report: removed{err: s.quarantines.remove(a.partition, a.replica, s.seams.Disk.Remove)}}
 }

@@ -10,7 +10,11 @@ import (
 
 	"github.com/asynkron/protoactor-go/actor"
 
+	"troupe/actors/internal/catchup"
 	"troupe/actors/internal/demotion"
+	"troupe/actors/internal/env"
+	"troupe/actors/internal/scrub"
+	"troupe/actors/internal/slots"
 	"troupe/partitions"
 	"troupe/partitions/catalog"
 	"troupe/partitions/id"
@@ -36,21 +40,20 @@ type shared struct {
 	diverged    *divergedLogs
 	readmission readmissionState
 	abandoned   *abandonedLogs
-	catchUp     *catchUpQuota
+	catchUp     *catchup.Flow
 	compactions compactionLimiter
 	checkpoints checkpointLimiter
 	router      *Router
-	throttle    moveThrottle
 	clocks      clocks
 	fence       fence
-	scrubState  scrubState
+	scrubState  scrub.State
 	inflate     inflater
 	excerpts    excerpts
 	ahead       readAhead
 	tiers       *tierServices
 	diskMonitor *actor.PID
 	// These slots limit how many partitions open, create and delete their logs at once.
-	openings, creations, removals *slots
+	openings, creations, removals *slots.Slots
 	check                         bool // call Replica.Check after every turn
 	watch                         func(*partitions.Replica)
 	newest                        *atomic.Pointer[catalog.State] // the newest catalog state known here; points into the routing table
@@ -59,13 +62,12 @@ type shared struct {
 	ownReport  atomic.Pointer[demotion.Report]         // the last that the peerMonitor sent, or nil
 	readiness  atomic.Uint32                           // see Node.SetReadiness
 
-	catchUpWindows catchUpWindows
-	downloading    atomic.Int64 // bytes in the chunks of all downloads
-	clusterStops   atomic.Bool  // see Node.ExpectClusterStop
+	downloading  atomic.Int64 // bytes in the chunks of all downloads
+	clusterStops atomic.Bool  // see Node.ExpectClusterStop
 }
 
 // supervisor is the supervision strategy of every actor. Actors handle their own panics (see
-// recoverPanic), because protoactor's restart would lose the failing message and the actor's state,
+// RecoverPanic), because protoactor's restart would lose the failing message and the actor's state,
 // and counts restarts on the wall clock. A failure that reaches the supervisor is therefore a bug
 // outside any handler: the actor stops, and its Stopped handler rejects its pending requests.
 type supervisor struct{ log *slog.Logger }
@@ -81,7 +83,7 @@ func (s *supervisor) HandleFailure(_ *actor.ActorSystem, parent actor.Supervisor
 // props returns the properties for spawning an actor, with the dispatcher and mailbox of Seams if
 // they are set.
 func (s *shared) props(a actor.Actor, more ...actor.PropsOption) *actor.Props {
-	options := append([]actor.PropsOption{actor.WithSupervisor(&supervisor{s.log}), actor.WithMailbox(newMailbox)}, more...)
+	options := append([]actor.PropsOption{actor.WithSupervisor(&supervisor{s.log}), actor.WithMailbox(env.NewMailbox)}, more...)
 	if s.seams.Dispatcher != nil {
 		options = append(options, actor.WithDispatcher(s.seams.Dispatcher))
 	}
@@ -91,12 +93,10 @@ func (s *shared) props(a actor.Actor, more ...actor.PropsOption) *actor.Props {
 	return actor.PropsFromProducer(func() actor.Actor { return a }, options...)
 }
 
-// unlogged is embedded in every message between the actors of one broker. Such messages routinely
-// become protoactor dead letters, which are not worth logging.
-type unlogged struct{}
+// unlogged and tickTime are short names for what nearly every file uses.
+type unlogged = env.Unlogged
 
-// IgnoreDeadLetterLogging keeps protoactor from logging (and from starting a timer to throttle the logging).
-func (unlogged) IgnoreDeadLetterLogging() {}
+const tickTime = env.TickTime
 
 // spawn starts a child. The name must never have been used before.
 func (s *shared) spawn(c actor.Context, a actor.Actor, name string) *actor.PID {
@@ -122,8 +122,8 @@ func (s *shared) sendAfter(d time.Duration, to *actor.PID, message any) (cancel 
 	return s.seams.Clock.After(d, func() { s.send(to, message) })
 }
 
-// recoverPanic, when deferred, logs a panic and passes it to failed as an error.
-func (s *shared) recoverPanic(actor string, failed func(error)) {
+// RecoverPanic, when deferred, logs a panic and passes it to failed as an error.
+func (s *shared) RecoverPanic(actor string, failed func(error)) {
 	reason := recover()
 	if reason == nil {
 		return
@@ -136,7 +136,7 @@ func (s *shared) recoverPanic(actor string, failed func(error)) {
 // safely runs a completion, which is another package's code. A panic in it must not keep other
 // requests from completing.
 func (s *shared) safely(complete func()) {
-	defer s.recoverPanic("completion", func(error) {})
+	defer s.RecoverPanic("completion", func(error) {})
 	complete()
 }
 

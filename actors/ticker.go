@@ -8,8 +8,6 @@ import (
 	"troupe/partitions"
 )
 
-const tickTime = partitions.TickMillis * time.Millisecond
-
 // IsTick reports whether a message is a replica's tick. Simulations use it to inject failures into
 // ticks.
 func IsTick(message any) bool {
@@ -40,7 +38,7 @@ type nextTick struct{ unlogged }
 
 // Receive handles the timer.
 func (t *ticker) Receive(c actor.Context) {
-	defer t.recoverPanic("ticker", func(error) {})
+	defer t.RecoverPanic("ticker", func(error) {})
 	switch c.Message().(type) {
 	case *actor.Started:
 		t.cancel = t.sendAfter(tickTime, c.Self(), nextTick{})
@@ -66,26 +64,25 @@ func (t *ticker) replicaTicks() int {
 
 // tick runs the broker's periodic work, and ticks every replica and sender that needs it.
 func (t *ticker) tick() {
-	if read, withheld := t.catchUp.tick(); read > 0 || withheld > 0 {
+	if read, withheld := t.catchUp.Tick(t.roundTrip); read > 0 || withheld > 0 {
 		t.meter.CaughtUp(read, withheld)
 	}
-	t.catchUpWindows.tick(t.roundTrip)
 	t.compactions.tick()
 	t.checkpoints.tick(t.compactions.recent.Load() > 0)
 	t.sinceJournal = (t.sinceJournal + 1) % journalTicks
 	if t.sinceJournal == 0 {
 		t.tickJournal()
 	}
-	if t.catchUp.hasWrites() {
-		t.openings.resize(t.limits.OpeningsBeside)
-		t.openings.pace(t.limits.OpeningsASecond)
-		t.creations.pace(t.limits.BirthsASecond)
-		t.removals.pace(t.limits.RemovalsASecond)
+	if t.catchUp.HasWrites() {
+		t.openings.Resize(t.limits.OpeningsBeside)
+		t.openings.Pace(t.limits.OpeningsASecond)
+		t.creations.Pace(t.limits.BirthsASecond)
+		t.removals.Pace(t.limits.RemovalsASecond)
 	} else {
-		t.openings.resize(t.limits.Openings)
-		t.openings.pace(0)
-		t.creations.pace(0)
-		t.removals.pace(0)
+		t.openings.Resize(t.limits.Openings)
+		t.openings.Pace(0)
+		t.creations.Pace(0)
+		t.removals.Pace(0)
 	}
 	t.sinceRetained = (t.sinceRetained + 1) % t.limits.RetainEvery
 	if t.sinceRetained == 0 || t.clocks.verdict.Load() == nil {

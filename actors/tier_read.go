@@ -6,6 +6,7 @@ import (
 	"io/fs"
 	"time"
 
+	"troupe/actors/internal/env"
 	"troupe/partitions"
 	"troupe/partitions/batch"
 	"troupe/partitions/tier"
@@ -107,11 +108,11 @@ func (r *tierRunner) read(q *tierRead) {
 		view.Cache = pinnedParts{view.Cache, q.pinned}
 	}
 	log := partitions.WithTier(r.host.active().log, view)
-	r.host.runJob(q.kind, q.name, func(job) error { return q.work(log) }, func(err error) {
+	r.host.runJob(q.kind, q.name, func(env.Job) error { return q.work(log) }, func(err error) {
 		miss, missed := errors.AsType[*tier.Miss](err)
 		switch {
 		case !r.host.logOpen():
-			q.end(errJobCanceled) // the instance has rejected its requests
+			q.end(env.ErrJobCanceled) // the instance has rejected its requests
 		case r.state().End != end && (q.search || errors.Is(err, partitions.ErrOffsetOutOfRange)):
 			r.read(q)
 		case missed && (topic == nil || !topic.Tiered):

@@ -5,6 +5,7 @@ import (
 	"slices"
 	"time"
 
+	"troupe/actors/internal/env"
 	"troupe/partitions"
 	"troupe/partitions/id"
 	"troupe/partitions/tier"
@@ -70,7 +71,7 @@ func (t *tierTask) list(next func()) {
 
 // compute runs work on the pool, and then calls next.
 func (t *tierTask) compute(name string, work, next func()) {
-	t.r.host.runJob(WorkBackground, name, func(job) error {
+	t.r.host.runJob(WorkBackground, name, func(env.Job) error {
 		work()
 		return nil
 	}, func(err error) { t.resume(err, next) })

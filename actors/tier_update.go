@@ -7,6 +7,8 @@ import (
 	"slices"
 	"time"
 
+	"troupe/actors/internal/env"
+	"troupe/actors/internal/slots"
 	"troupe/partitions"
 	"troupe/partitions/id"
 	"troupe/partitions/tier"
@@ -80,7 +82,7 @@ func (t *tierTask) poll() {
 	case !t.awaitsSlot && t.proposed == 0:
 	case !r.leadsIn(t.term):
 		t.fail(errTaskObsolete)
-	case t.awaitsSlot && r.tiers.uploads.holds(r.replica):
+	case t.awaitsSlot && r.tiers.uploads.Holds(r.replica):
 		t.awaitsSlot = false
 		t.startPacking()
 	case t.proposed != 0 && r.host.active().replica.RaftStatus().Applied >= t.proposed:
@@ -127,7 +129,7 @@ func (t *tierTask) update() {
 	case t.upload:
 		self, _ := r.host.ref()
 		t.awaitsSlot = true
-		r.tiers.uploads.request(r.replica, self, urgentNone)
+		r.tiers.uploads.Request(r.replica, self, slots.UrgentNone)
 	default:
 		t.putManifest()
 	}
@@ -144,8 +146,8 @@ func (t *tierTask) startPacking() {
 // pack runs the next step of an upload on the pool.
 func (t *tierTask) pack(u *partitions.TierUpload) {
 	r, done := t.r, false
-	r.host.runJob(WorkCompact, "pack segment", func(j job) (err error) {
-		done, err = u.Step(j.log)
+	r.host.runJob(WorkCompact, "pack segment", func(j env.Job) (err error) {
+		done, err = u.Step(j.Log)
 		return err
 	}, func(err error) {
 		r.host.noteDamage(err)
@@ -174,7 +176,7 @@ func (t *tierTask) putSegment(u *partitions.TierUpload) {
 	}
 	t.added = &tier.Segment{Upload: t.name, Segment: segment}
 	t.put(tierKey{name: t.name}, data, func() {
-		t.r.tiers.uploads.release(t.r.replica)
+		t.r.tiers.uploads.Release(t.r.replica)
 		t.putManifest()
 	})
 }
@@ -197,7 +199,7 @@ func (t *tierTask) putManifest() {
 	var data []byte
 	var state tier.State
 	logStart := t.logStart()
-	t.r.host.runJob(WorkCompact, "encode manifest", func(job) error {
+	t.r.host.runJob(WorkCompact, "encode manifest", func(env.Job) error {
 		t.next = t.manifest.Next(t.name, logStart, t.added)
 		data, state = t.next.Encode()
 		return nil

@@ -14,6 +14,7 @@ import (
 
 	"github.com/google/go-cmp/cmp"
 
+	"troupe/actors/internal/scrub"
 	"troupe/partitions"
 	"troupe/partitions/batch"
 	"troupe/partitions/catalog"
@@ -282,7 +283,7 @@ func (c *walCluster) intact(b *testBroker) bool {
 	s := c.local(b)
 	return (s.Role == partitions.RoleFollower || s.Role == partitions.RoleLeader) && s.Problem == "" && s.Compaction.End > 0 &&
 		!slices.ContainsFunc(c.manifest(b).Segments, func(s compaction.Segment) bool {
-			return checkSegment(partitions.StoreOf(c.log(b)), s, true) != nil
+			return scrub.CheckSegment(partitions.StoreOf(c.log(b)), s, true) != nil
 		})
 }
 

@@ -1,8 +1,10 @@
-package actors
+package env
 
 import (
 	"slices"
 	"testing"
+
+	"troupe/partitions/sizing"
 )
 
 // runNext runs the next job to completion, and reports whether there was one.
@@ -67,5 +69,22 @@ func TestJobQueueBoundsWhatRuns(t *testing.T) {
 	q.Ended(WorkWrite)
 	if kind, job := q.Next(); job == nil || kind != WorkWrite {
 		t.Errorf("a write ended, and a job of kind %d begins", kind)
+	}
+}
+
+func TestLanesFollowTheSizes(t *testing.T) {
+	sixteenCores := sizing.For(sizing.Machine{Cores: 16, MemoryBytes: 32 << 30, Files: 1 << 17})
+	small, large := NewJobQueue(8), NewJobQueue(8)
+	if small.SetSizes(sizing.For(sizing.Machine{})); small.lanes != large.lanes {
+		t.Errorf("a small machine has the lanes %v, want %v", small.lanes, large.lanes)
+	}
+	large.SetSizes(sixteenCores)
+	for kind, want := range map[Work]int{WorkRead: 64, WorkCompact: sixteenCores.Compactions + sixteenCores.Uploads + 1} {
+		for i := range want {
+			large.Add(kind, func() {})
+			if _, job := large.Next(); job == nil {
+				t.Fatalf("%d jobs of kind %d run at once, want %d", i, kind, want)
+			}
+		}
 	}
 }

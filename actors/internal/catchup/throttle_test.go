@@ -1,10 +1,11 @@
-package actors
+package catchup
 
 import (
 	"maps"
 	"testing"
 	"time"
 
+	"troupe/actors/internal/env"
 	"troupe/partitions/catalog"
 	"troupe/partitions/id"
 )
@@ -34,10 +35,7 @@ func throttledCatalog(t *testing.T, sending, receiving string) *catalog.State {
 }
 
 func TestMoveThrottleRates(t *testing.T) {
-	leaders := newLeaders()
-	for n, node := range []id.Node{1, 2, 1, 1} {
-		leaders.learn(id.Partition{Topic: catalog.FirstUserTopic, Number: int32(n)}, 2, node)
-	}
+	leaders := func(p id.Partition) (id.Node, id.Term) { return []id.Node{1, 2, 1, 1}[p.Number], 2 }
 	for _, c := range []struct {
 		sending, receiving string
 		want               map[int32]float64 // the lowest rate of each limited partition of node 1
@@ -67,8 +65,8 @@ func TestMoveThrottleKeepsItsRate(t *testing.T) {
 	var throttle moveThrottle
 	const entry = 2500
 	sent := 0
-	for now := time.Hour; now < time.Hour+100*time.Second; now += tickTime {
-		throttle.derive(state, 1, newLeaders(), now)
+	for now := time.Hour; now < time.Hour+100*time.Second; now += env.TickTime {
+		throttle.derive(state, 1, nil, now)
 		if b := throttle.limits[p][0]; b.tokens >= 1 {
 			b.tokens -= entry
 			sent += entry
@@ -76,5 +74,26 @@ func TestMoveThrottleKeepsItsRate(t *testing.T) {
 	}
 	if sent < 100_000-entry || sent > 100_000+entry {
 		t.Errorf("%d bytes in 100 s at 1000 bytes per second", sent)
+	}
+}
+
+func TestCopiesOfDeletedTopicsYield(t *testing.T) {
+	var p copyPrecedence
+	now, reads := time.Duration(0), 0
+	for ; now < 4*trickleEvery; now += tickTime {
+		if !p.admits(false, true, now) || p.admits(true, false, now) {
+			t.Fatal("a live topic waits, or a deleted one ignores its throttle")
+		}
+		if p.admits(true, true, now) {
+			reads++
+		}
+	}
+	if reads != 4 {
+		t.Errorf("%d reads beside a live copy, want 4", reads)
+	}
+	for range 2 {
+		if !p.admits(true, true, now+yieldTime) {
+			t.Error("a deleted topic waits for nothing")
+		}
 	}
 }

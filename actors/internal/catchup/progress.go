@@ -1,4 +1,4 @@
-package actors
+package catchup
 
 import (
 	"fmt"
@@ -6,6 +6,7 @@ import (
 	"sync"
 	"time"
 
+	"troupe/actors/internal/env"
 	"troupe/partitions"
 	"troupe/partitions/catalog"
 	"troupe/partitions/id"
@@ -17,8 +18,9 @@ const (
 	// A broker is reported after stuckPeriods in a row without gaining ground.
 	progressPeriod = 30 * time.Second
 	stuckPeriods   = 2
-	// sampleTime is the time between two samples of a partition. progressGap without one ends a catch-up.
-	sampleTime  = laggingEvery * tickTime
+	SampleTicks    = 20 // between two samples of a partition
+	// sampleTime is the same as a time. progressGap without one ends a catch-up.
+	sampleTime  = SampleTicks * env.TickTime
 	progressGap = 3 * sampleTime
 )
 
@@ -41,15 +43,15 @@ func (s *progressSample) add(o progressSample) {
 
 func (s *progressSample) gains() bool { return s.acked > s.written || s.written == 0 && s.advanced }
 
-// catchUpProgress sums the samples for one other broker. It is safe for concurrent use.
-type catchUpProgress struct {
+// Progress sums the samples for one other broker. It is safe for concurrent use.
+type Progress struct {
 	mu             sync.Mutex
 	began, sampled time.Duration // the start of the current period, and the last sample
 	current, last  progressSample
 	losing         int // periods in a row without a gain, up to last
 }
 
-func (c *catchUpProgress) add(s progressSample, now time.Duration) {
+func (c *Progress) add(s progressSample, now time.Duration) {
 	c.mu.Lock()
 	defer c.mu.Unlock()
 	switch {
@@ -65,41 +67,49 @@ func (c *catchUpProgress) add(s progressSample, now time.Duration) {
 	c.current.add(s)
 }
 
-// tickInTransit counts the bytes that are in transit during one tick.
-func (c *catchUpProgress) tickInTransit(bytes int64) {
+// TickInTransit counts the bytes that are in transit during one tick.
+func (c *Progress) TickInTransit(bytes int64) {
 	c.mu.Lock()
 	defer c.mu.Unlock()
-	c.current.inTransit += bytes / laggingEvery
+	c.current.inTransit += bytes / SampleTicks
 }
 
 // stuck returns the last period, and whether to report it. Followers that each fall behind briefly are not.
-func (c *catchUpProgress) stuck(now time.Duration) (progressSample, bool) {
+func (c *Progress) stuck(now time.Duration) (progressSample, bool) {
 	c.mu.Lock()
 	defer c.mu.Unlock()
 	return c.last, now-c.sampled <= progressGap && c.losing >= stuckPeriods && c.last.behindFor > progressPeriod
 }
 
-// catchUpProblems returns messages for operators about the brokers that cannot catch up.
-func (s *shared) catchUpProblems() (all []string) {
-	perSecond := func(bytes int64) float64 { return float64(bytes) / 1e6 / progressPeriod.Seconds() }
-	for _, p := range s.peers.all() {
-		if last, stuck := p.progress.stuck(s.seams.Clock.Now().Elapsed); stuck {
-			all = append(all, fmt.Sprintf("broker %v cannot catch up on partitions that this broker leads: it copies "+
-				"%.2f MB/s while producers add %.2f MB/s; %s",
-				p.node, perSecond(last.acked), perSecond(last.written), p.bottleneck(last)))
-		}
+// Link is what else is known about the other broker.
+type Link struct {
+	Node      id.Node
+	RoundTrip time.Duration
+	Full      bool     // its disk
+	Level     id.Level // the cluster's
+}
+
+// Problem returns a message for operators if the other broker cannot catch up, and otherwise "".
+func (c *Progress) Problem(now time.Duration, link func() Link) string {
+	last, stuck := c.stuck(now)
+	if !stuck {
+		return ""
 	}
-	return all
+	l := link()
+	perSecond := func(bytes int64) float64 { return float64(bytes) / 1e6 / progressPeriod.Seconds() }
+	return fmt.Sprintf("broker %v cannot catch up on partitions that this broker leads: it copies "+
+		"%.2f MB/s while producers add %.2f MB/s; %s",
+		l.Node, perSecond(last.acked), perSecond(last.written), l.bottleneck(last))
 }
 
 // bottleneck names what limits a catch-up, and the remedy. Bytes pile up in front of the slowest stage.
-func (p *peer) bottleneck(s progressSample) string {
+func (l Link) bottleneck(s progressSample) string {
 	const remedy = "; reduce the write rate, or "
 	// By Little's law, this much is unacknowledged although neither the network nor the follower has a queue.
-	unqueued := float64(s.acked) * float64(tickTime+p.shared.roundTrip(p.node)) / float64(sampleTime)
+	unqueued := float64(s.acked) * float64(env.TickTime+l.RoundTrip) / float64(sampleTime)
 	starved := float64(s.unacked) <= unqueued
-	switch h := p.lastHealth.Load(); {
-	case h != nil && h.full:
+	switch {
+	case l.Full:
 		return "its disk is full; free or add space there"
 	case starved && s.throttled:
 		return "the replication throttle is too low; raise or remove " + catalog.LeaderThrottledRate + " and " +
@@ -108,7 +118,7 @@ func (p *peer) bottleneck(s progressSample) string {
 		return "it responds, but takes no entries; check the problems and logs of both brokers"
 	case starved:
 		return "this broker reads its logs too slowly" + remedy + "give this broker a faster disk"
-	case p.shared.level() < catalog.Capacity:
+	case l.Level < catalog.Capacity:
 		return "its disk or the network is too slow" + remedy + "add capacity"
 	case 2*s.inTransit > s.unacked:
 		return "the network between the two is too slow" + remedy + "add bandwidth"
@@ -116,8 +126,8 @@ func (p *peer) bottleneck(s progressSample) string {
 	return "its disk is too slow" + remedy + "give it a faster disk or fewer replicas"
 }
 
-// behindFollowers samples the followers of one partition that are behind, including learners.
-type behindFollowers struct {
+// Followers samples the followers of one partition that are behind, including learners.
+type Followers struct {
 	all     []*behindFollower
 	written int64 // the replica's Counts.Bytes at the last sample
 }
@@ -134,15 +144,15 @@ type sentAppend struct {
 	bytes int64
 }
 
-func (b *behindFollowers) find(r id.Replica) *behindFollower {
+func (b *Followers) find(r id.Replica) *behindFollower {
 	if i := slices.IndexFunc(b.all, func(f *behindFollower) bool { return f.replica == r }); i >= 0 {
 		return b.all[i]
 	}
 	return nil
 }
 
-// sending notes a message of the leader. An append replaces those whose entries it sends again.
-func (b *behindFollowers) sending(m partitions.Message) {
+// Sending notes a message of the leader. An append replaces those whose entries it sends again.
+func (b *Followers) Sending(m partitions.Message) {
 	f, first := b.find(m.To), m.FirstEntry()
 	if f == nil || first == 0 {
 		return
@@ -169,15 +179,16 @@ func (f *behindFollower) sample(match id.Index) progressSample {
 	return s
 }
 
-// sample is called every sampleTime. It leaves out followers that do not respond, and those that may
+// Sample is called every sampleTime. It leaves out followers that do not respond, and those that may
 // be copying compacted segments: both are reported elsewhere.
-func (b *behindFollowers) sample(p *partition, followers []partitions.PeerStatus) {
-	written := p.current.replica.Counts().Bytes
+func (b *Followers) Sample(s *Sender, followers []partitions.PeerStatus, progress func(id.Node) *Progress) {
+	p := s.host
+	written := p.Replica().Counts().Bytes
 	var behind []*behindFollower
 	for _, status := range followers {
-		trimmed := status.Match+1 < p.current.replica.RaftStatus().First
+		trimmed := status.Match+1 < p.Replica().RaftStatus().First
 		if !status.Active || status.Node == 0 || !trimmed && status.State != partitions.StateBehind ||
-			trimmed && partitions.ManifestOf(p.current.log).Through > 0 {
+			trimmed && partitions.ManifestOf(p.Log()).Through > 0 {
 			continue
 		}
 		f := b.find(status.Replica)
@@ -185,9 +196,9 @@ func (b *behindFollowers) sample(p *partition, followers []partitions.PeerStatus
 			behind = append(behind, &behindFollower{replica: status.Replica, match: status.Match})
 			continue
 		}
-		s := f.sample(status.Match)
-		s.written, s.throttled = max(written-b.written, 0), partitionQuota{p.shared, p.partition}.Throttled()
-		p.peers.to(status.Node).progress.add(s, p.seams.Clock.Now().Elapsed)
+		sample := f.sample(status.Match)
+		sample.written, sample.throttled = max(written-b.written, 0), s.quota.Throttled()
+		progress(status.Node).add(sample, s.quota.flow.broker.Now().Elapsed)
 		behind = append(behind, f)
 	}
 	b.all, b.written = behind, written

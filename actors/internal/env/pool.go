@@ -1,4 +1,4 @@
-package actors
+package env
 
 import "sync"
 
@@ -17,12 +17,18 @@ type poolJob struct {
 	run  func()
 }
 
-// idleWorkers is how many goroutines the pool of RealSeams keeps while there is no work.
+// idleWorkers is how many goroutines a reusing pool keeps while there is no work.
 const idleWorkers = 64
 
 // NewPool creates a pool for a disk that runs n fsyncs, and n cold reads, at once. Its goroutines
 // exit when there are no jobs.
 func NewPool(n int) *RealPool { return &RealPool{queue: NewJobQueue(n)} }
+
+// NewReusingPool creates a pool that keeps idle goroutines until stop is called.
+func NewReusingPool(queue JobQueue) (pool *RealPool, stop func()) {
+	pool = &RealPool{queue: queue, maxIdle: idleWorkers}
+	return pool, pool.stop
+}
 
 // Run queues a job, and starts it unless its lane is full. The queue needs no limit of its own:
 // each partition has one job for its storage and one per read, and the broker limits the requests
@@ -70,3 +76,26 @@ func (p *RealPool) stop() {
 	}
 	p.idle, p.maxIdle = nil, 0
 }
+
+// Pool bounds how much blocking work runs at once.
+type Pool interface {
+	// Run schedules job on some goroutine, and returns at once. Jobs of one kind start in the order
+	// of Run. JobQueue defines how many of each kind run at once.
+	Run(kind Work, job func())
+}
+
+// Work is the kind of a job, which determines its priority.
+type Work int
+
+// The kinds of jobs, most urgent first.
+const (
+	WorkWrite      Work = iota // writes of an open partition: entries, votes, checkpoints, and whatever blocks its next write
+	WorkRead                   // reads of records for clients
+	WorkOpen                   // creating, opening and closing logs
+	WorkBackground             // scrubs, digests, removals and other work that is not latency-sensitive
+	WorkCompact                // steps of compaction passes, of copies of their output, and of uploads
+	WorkCatchUp                // reads for followers that lag
+	WorkPlan                   // runs of the planner and lists of clients, which need no disk
+
+	workKinds = iota
+)

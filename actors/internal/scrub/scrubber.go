@@ -1,4 +1,4 @@
-package actors
+package scrub
 
 import (
 	"slices"
@@ -6,6 +6,7 @@ import (
 
 	"github.com/asynkron/protoactor-go/actor"
 
+	"troupe/actors/internal/env"
 	"troupe/partitions"
 	"troupe/partitions/catalog"
 	"troupe/partitions/id"
@@ -20,12 +21,37 @@ const (
 	scrubOpenWait = 10 * time.Minute
 )
 
-// scrubDisk is implemented by a Disk that stores the scrub's progress and knows its own load. See
+// Disk is implemented by a Disk that stores the scrub's progress and knows its own load. See
 // wal.Directory for the methods.
-type scrubDisk interface {
+type Disk interface {
 	LoadScrubProgress() partitions.ScrubProgress
 	SaveScrubProgress(partitions.ScrubProgress) error
 	Congested() bool
+}
+
+// Limits configure a scrubber. [troupe/actors.Limits] describes them.
+type Limits struct {
+	Bytes           int64
+	Auto            bool
+	Every, Patience time.Duration
+	// Delay is the min pause before a pass.
+	Delay time.Duration
+}
+
+// Replica is a partition that the broker hosts.
+type Replica interface {
+	Partition() id.Partition
+	// Actor receives Request and Measure.
+	Actor() *actor.PID
+	// Opening reports whether it has neither opened nor reported a problem yet.
+	Opening() bool
+	// LogBytes returns the size of its log at the last Measure.
+	LogBytes() int64
+}
+
+// New returns the scrubber's actor. replicas must ascend by partition, and disk may be nil.
+func New[R Replica](b env.Broker, l Limits, state *State, disk Disk, replicas func() []R) actor.Actor {
+	return &scrubber[R]{broker: b, limits: l, state: state, disk: disk, replicas: replicas}
 }
 
 // scrubber is the actor that verifies old segments, one at a time across all partitions, at a
@@ -35,10 +61,12 @@ type scrubDisk interface {
 //
 // Invariant: at most one scrub of the pass is in flight, and its number is turn. Results with another
 // number do not advance the pass.
-type scrubber struct {
-	*shared
-	routing   *routingTable
-	disk      scrubDisk // nil if the disk does not implement it
+type scrubber[R Replica] struct {
+	broker    env.Broker
+	limits    Limits
+	state     *State
+	replicas  func() []R // ascending by partition
+	disk      Disk       // nil if the disk does not implement it
 	self      *actor.PID
 	cancel    func()
 	progress  partitions.ScrubProgress
@@ -57,22 +85,22 @@ type scrubber struct {
 // Messages to the scrubber.
 type (
 	// scrubStart loads the progress, once the broker has started.
-	scrubStart struct{ unlogged }
+	scrubStart struct{ env.Unlogged }
 	// scrubPass begins the next pass over all logs.
-	scrubPass struct{ unlogged }
+	scrubPass struct{ env.Unlogged }
 	// scrubLoaded carries the progress of the previous run.
 	scrubLoaded struct {
-		unlogged
+		env.Unlogged
 		from partitions.ScrubProgress
 	}
 	// scrubStep signals that the next segment may be read.
 	scrubStep struct {
-		unlogged
+		env.Unlogged
 		turn uint64
 	}
 	// scrubbed reports that a partition has verified a segment, or is skipped.
 	scrubbed struct {
-		unlogged
+		env.Unlogged
 		turn    uint64
 		more    bool // the partition continues at next
 		next    partitions.ScrubPosition
@@ -83,19 +111,18 @@ type (
 	}
 	// scrubSaved reports the end of a save.
 	scrubSaved struct {
-		unlogged
+		env.Unlogged
 		err error
 	}
 )
 
 // Receive handles the timers and the partitions' results.
-func (s *scrubber) Receive(c actor.Context) {
-	defer s.recoverPanic("scrubber", func(error) {})
+func (s *scrubber[R]) Receive(c actor.Context) {
+	defer s.broker.RecoverPanic("scrubber", func(error) {})
 	switch m := c.Message().(type) {
 	case *actor.Started:
 		s.self = c.Self()
-		s.disk, _ = s.seams.Disk.(scrubDisk)
-		s.cancel = s.sendAfter(s.limits.RestAfter, s.self, scrubStart{})
+		s.cancel = s.broker.SendAfter(s.limits.Delay, s.self, scrubStart{})
 	case scrubStart:
 		s.load()
 	case scrubPass:
@@ -117,71 +144,73 @@ func (s *scrubber) Receive(c actor.Context) {
 	}
 }
 
-func (s *scrubber) load() {
+func (s *scrubber[R]) load() {
 	switch {
-	case !s.scrubState.started.Load():
-		s.cancel = s.sendAfter(scrubReviewEvery, s.self, scrubStart{})
+	case !s.state.started.Load():
+		s.cancel = s.broker.SendAfter(scrubReviewEvery, s.self, scrubStart{})
 	case s.disk == nil:
 		s.begin(partitions.ScrubProgress{})
 	default:
-		s.seams.Pool.Run(WorkBackground, func() {
+		s.broker.Run(env.WorkBackground, func() {
 			var m scrubLoaded
-			defer func() { s.send(s.self, m) }()
-			defer s.recoverPanic("scrub progress", func(error) {})
+			defer func() { s.broker.Send(s.self, m) }()
+			defer s.broker.RecoverPanic("scrub progress", func(error) {})
 			m.from = s.disk.LoadScrubProgress()
 		})
 	}
 }
 
-func (s *scrubber) begin(from partitions.ScrubProgress) {
-	now := s.seams.Clock.Now().Elapsed
-	s.progress, s.rate = from, s.limits.ScrubBytes
+func (s *scrubber[R]) begin(from partitions.ScrubProgress) {
+	now := s.broker.Now().Elapsed
+	s.progress, s.rate = from, s.limits.Bytes
 	s.beganAt, s.reviewedAt, s.waitUntil = now-from.Elapsed, now, now+scrubOpenWait
-	s.scrubState.completed.Store(int64(from.Completed))
-	s.scrubState.beganAt.Store(new(s.beganAt))
+	s.state.completed.Store(int64(from.Completed))
+	s.state.beganAt.Store(new(s.beganAt))
 	s.measure(now)
 	s.next()
 }
 
 // split returns the partitions below first, and the others.
-func (s *scrubber) split(first id.Partition) (done, left []*address) {
-	all := s.routing.published.Load().addresses()
-	i, _ := slices.BinarySearchFunc(all, first, func(a *address, p id.Partition) int {
-		return a.partition.Compare(p)
+func (s *scrubber[R]) split(first id.Partition) (done, left []R) {
+	all := s.replicas()
+	i, _ := slices.BinarySearchFunc(all, first, func(a R, p id.Partition) int {
+		return a.Partition().Compare(p)
 	})
 	return all[:i], all[i:]
 }
 
 // next requests the next segment. A partition that does not respond in time, because it is gone or
 // its disk hangs, is skipped.
-func (s *scrubber) next() {
+func (s *scrubber[R]) next() {
 	s.turn++
 	s.recheck()
 	_, left := s.split(s.progress.Partition)
-	switch now := s.seams.Clock.Now(); {
-	case s.scrubState.stopping.Load():
+	switch now := s.broker.Now(); {
+	case s.state.stopping.Load():
 	case len(left) == 0:
 		s.finish(now)
-	case left[0].opens.Load() != 0 && now.Elapsed < s.waitUntil:
-		s.cancel = s.sendAfter(scrubReviewEvery, s.self, scrubStep{turn: s.turn})
+	case left[0].Opening() && now.Elapsed < s.waitUntil:
+		s.cancel = s.broker.SendAfter(scrubReviewEvery, s.self, scrubStep{turn: s.turn})
 	default:
-		if left[0].partition != s.progress.Partition {
-			s.progress.Partition, s.progress.Position = left[0].partition, partitions.ScrubPosition{}
+		if left[0].Partition() != s.progress.Partition {
+			s.progress.Partition, s.progress.Position = left[0].Partition(), partitions.ScrubPosition{}
 		}
 		s.requestedAt = now.Elapsed
-		s.send(left[0].pid, scrub{to: s.self, turn: s.turn, at: s.progress.Position})
-		s.cancel = s.sendAfter(s.limits.ScrubPatience, s.self, scrubbed{turn: s.turn, skipped: true})
+		s.broker.Send(left[0].Actor(), Request{to: s.self, turn: s.turn, place: partitions.ScrubFinding{
+			Partition: s.progress.Partition, Position: s.progress.Position,
+		}})
+		s.cancel = s.broker.SendAfter(s.limits.Patience, s.self, scrubbed{turn: s.turn, skipped: true})
 	}
 }
 
 // segmentDone advances the pass, which continues after a pause.
-func (s *scrubber) segmentDone(m scrubbed) {
-	if m.turn != s.turn || s.scrubState.stopping.Load() {
+func (s *scrubber[R]) segmentDone(m scrubbed) {
+	if m.turn != s.turn || s.state.stopping.Load() {
 		return
 	}
 	s.cancel()
 	s.turn++ // invalidates everything but the timer below
-	now := s.seams.Clock.Now().Elapsed
+	now := s.broker.Now().Elapsed
 	s.progress.Position, s.progress.Elapsed = m.next, now-s.beganAt
 	if !m.more {
 		s.progress.Partition.Number++
@@ -198,40 +227,40 @@ func (s *scrubber) segmentDone(m scrubbed) {
 	} else {
 		pause = scrubPause(m.bytes, s.rate, now-s.requestedAt, s.disk != nil && s.disk.Congested())
 	}
-	s.cancel = s.sendAfter(pause, s.self, scrubStep{turn: s.turn})
+	s.cancel = s.broker.SendAfter(pause, s.self, scrubStep{turn: s.turn})
 }
 
 // finish ends the pass, and schedules the next one.
-func (s *scrubber) finish(now partitions.Moment) {
+func (s *scrubber[R]) finish(now partitions.Moment) {
 	if s.skipped > 0 {
-		s.log.Warn("the scrub has skipped replicas that were not running or did not respond", "replicas", s.skipped)
+		s.broker.Logger().Warn("the scrub has skipped replicas that were not running or did not respond", "replicas", s.skipped)
 	}
 	s.progress, s.skipped = partitions.ScrubProgress{Completed: now.Time, Findings: s.progress.Findings}, 0
-	s.scrubState.completed.Store(int64(now.Time))
-	s.scrubState.beganAt.Store(nil)
+	s.state.completed.Store(int64(now.Time))
+	s.state.beganAt.Store(nil)
 	s.save()
-	wait := max(s.limits.ScrubEvery-(now.Elapsed-s.beganAt), s.limits.RestAfter)
-	s.cancel = s.sendAfter(wait, s.self, scrubPass{})
+	wait := max(s.limits.Every-(now.Elapsed-s.beganAt), s.limits.Delay)
+	s.cancel = s.broker.SendAfter(wait, s.self, scrubPass{})
 }
 
 // save stores the progress on the pool.
-func (s *scrubber) save() {
-	if s.unsaved = s.saving; s.saving || s.disk == nil || s.level() < catalog.SteadyState {
+func (s *scrubber[R]) save() {
+	if s.unsaved = s.saving; s.saving || s.disk == nil || s.broker.Level() < catalog.SteadyState {
 		return
 	}
 	s.saving = true
 	progress := s.progress
-	s.seams.Pool.Run(WorkBackground, func() {
+	s.broker.Run(env.WorkBackground, func() {
 		var m scrubSaved
-		defer func() { s.send(s.self, m) }()
-		defer s.recoverPanic("scrub progress", func(err error) { m.err = err })
+		defer func() { s.broker.Send(s.self, m) }()
+		defer s.broker.RecoverPanic("scrub progress", func(err error) { m.err = err })
 		m.err = s.disk.SaveScrubProgress(progress)
 	})
 }
 
-func (s *scrubber) saved(err error) {
+func (s *scrubber[R]) saved(err error) {
 	if err != nil && !s.saveFailed {
-		s.log.Warn("cannot save the progress of the scrub; it will repeat work after a restart", "error", err)
+		s.broker.Logger().Warn("cannot save the progress of the scrub; it will repeat work after a restart", "error", err)
 	}
 	s.saving, s.saveFailed = false, err != nil
 	if s.unsaved {

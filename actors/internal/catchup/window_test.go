@@ -1,4 +1,4 @@
-package actors
+package catchup
 
 import (
 	"testing"
@@ -12,11 +12,11 @@ import (
 type testReceiver struct {
 	node                     id.Node
 	tickBytes, credit, acked int
-	tickets                  []*catchUpTicket
+	tickets                  []*ticket
 	arrivals                 []int // the tick from which each sent ticket can be acknowledged
 }
 
-func (r *testReceiver) tick(c *catchUpWindows, now, delay int) {
+func (r *testReceiver) tick(c *windows, now, delay int) {
 	r.credit = min(r.credit, maxCatchUpRead) + r.tickBytes
 	for len(r.arrivals) > 0 && r.arrivals[0] <= now && r.tickets[0].bytes <= r.credit {
 		r.credit, r.acked = r.credit-r.tickets[0].bytes, r.acked+r.tickets[0].bytes
@@ -46,7 +46,7 @@ func TestCatchUpWindowsFollowTheirReceivers(t *testing.T) {
 		{1, 1_000_000, 8, maxCatchUpWindow, 70},
 		{10, 10_000_000, 0, limit + 10*maxCatchUpRead, 10},
 	} {
-		c := catchUpWindows{quota: newCatchUpQuota(0), limit: limit}
+		c := windows{quota: newQuota(0), limit: limit}
 		receivers, peak := make([]testReceiver, test.receivers), 0
 		for now := range ticks {
 			c.quota.tick()
@@ -69,7 +69,7 @@ func TestCatchUpWindowsFollowTheirReceivers(t *testing.T) {
 }
 
 func TestCatchUpWindowsShareTheQuotaWithDownloads(t *testing.T) {
-	c := catchUpWindows{quota: newCatchUpQuota(20_000), limit: 1 << 20}
+	c := windows{quota: newQuota(20_000), limit: 1 << 20}
 	r, left := testReceiver{node: 1, tickBytes: 1 << 20}, int64(0)
 	for now := range 10 {
 		c.quota.written(1)

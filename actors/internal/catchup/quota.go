@@ -1,12 +1,14 @@
-package actors
+package catchup
 
 import (
 	"math"
 	"sync/atomic"
 	"time"
+
+	"troupe/actors/internal/env"
 )
 
-// catchUpQuota limits how much this broker's leaders read from disk per tick for lagging followers.
+// quota limits how much this broker's leaders read from disk per tick for lagging followers.
 // It applies only if the operator has set a rate.
 //
 // While producers are writing, the limit is a fixed rate, but at least four times the write rate:
@@ -14,14 +16,14 @@ import (
 // After a few seconds without writes there is no limit.
 //
 // It implements partitions.CatchUpQuota, and partitions use it concurrently.
-type catchUpQuota struct {
-	auto      bool         // no rate is set, so only catchUpWindows limits the reads
+type quota struct {
+	auto      bool         // no rate is set, so only windows limits the reads
 	tickBytes int64        // the limit per tick while producers are writing
 	left      atomic.Int64 // in the current tick; a deficit carries over to the next
 	spent     atomic.Int64 // since the last tick
 	withheld  atomic.Int64 // reads denied since the last tick
 	wrote     atomic.Int64 // since the last tick, by producers
-	polled    atomic.Bool  // a read was denied that does not wait in catchUpWindows
+	polled    atomic.Bool  // a read was denied that does not wait in windows
 
 	// recent is the max bytes written in one tick, decaying by an eighth per tick. Only the ticker
 	// uses it.
@@ -35,12 +37,12 @@ const (
 	readFactor = 4
 )
 
-func newCatchUpQuota(bytesASecond int64) *catchUpQuota {
-	return &catchUpQuota{auto: bytesASecond == 0, tickBytes: bytesASecond / int64(time.Second/tickTime)}
+func newQuota(bytesASecond int64) *quota {
+	return &quota{auto: bytesASecond == 0, tickBytes: bytesASecond / int64(time.Second/env.TickTime)}
 }
 
 // Allowance implements partitions.CatchUpQuota.
-func (p *catchUpQuota) Allowance() int {
+func (p *quota) Allowance() int {
 	switch left := p.left.Load(); {
 	case left <= 0:
 		p.withheld.Add(1)
@@ -53,7 +55,7 @@ func (p *catchUpQuota) Allowance() int {
 }
 
 // Spend implements partitions.CatchUpQuota.
-func (p *catchUpQuota) Spend(bytes int, urgent bool) {
+func (p *quota) Spend(bytes int, urgent bool) {
 	p.spent.Add(int64(bytes))
 	if !urgent {
 		p.charge(bytes)
@@ -61,7 +63,7 @@ func (p *catchUpQuota) Spend(bytes int, urgent bool) {
 }
 
 // charge takes bytes from the quota, or returns them if they are negative. It reports whether a limit applies.
-func (p *catchUpQuota) charge(bytes int) bool {
+func (p *quota) charge(bytes int) bool {
 	for {
 		left := p.left.Load()
 		if left == math.MaxInt64 || p.left.CompareAndSwap(left, left-int64(bytes)) {
@@ -71,7 +73,7 @@ func (p *catchUpQuota) charge(bytes int) bool {
 }
 
 // written records bytes that producers have appended.
-func (p *catchUpQuota) written(bytes int64) {
+func (p *quota) written(bytes int64) {
 	if bytes > 0 {
 		p.wrote.Add(bytes)
 	}
@@ -79,11 +81,11 @@ func (p *catchUpQuota) written(bytes int64) {
 
 // hasWrites reports whether producers have written in the last few seconds. Only the ticker may
 // call it.
-func (p *catchUpQuota) hasWrites() bool { return p.recent > 0 }
+func (p *quota) hasWrites() bool { return p.recent > 0 }
 
 // tick starts the next tick. It returns the bytes read and the reads denied in the last one. A
 // concurrent Spend may be charged to neither tick.
-func (p *catchUpQuota) tick() (spent, withheld int64) {
+func (p *quota) tick() (spent, withheld int64) {
 	left := int64(math.MaxInt64)
 	p.recent = max(p.wrote.Swap(0), p.recent-(p.recent+7)/8)
 	if p.recent > 0 && !p.auto {

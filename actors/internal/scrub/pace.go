@@ -1,10 +1,10 @@
-package actors
+package scrub
 
 import "time"
 
 const (
-	// minAutoScrubBytes is the default for the lowest automatic rate: 16 reads per second.
-	minAutoScrubBytes = 4 << 20
+	// MinAutoBytes is the default for the lowest automatic rate: 16 reads per second.
+	MinAutoBytes = 4 << 20
 	// minScrubPause applies even after a log with nothing to read. Visiting thousands of them without a
 	// pause would keep all CPUs busy.
 	minScrubPause = time.Millisecond
@@ -36,32 +36,32 @@ func scrubRate(total, left int64, elapsed, period time.Duration) int64 {
 }
 
 // measure asks the partitions for the sizes that adjustRate needs.
-func (s *scrubber) measure(now time.Duration) {
-	if s.limits.ScrubAuto {
+func (s *scrubber[R]) measure(now time.Duration) {
+	if s.limits.Auto {
 		s.measuredAt = now
-		for _, a := range s.routing.published.Load().addresses() {
-			s.send(a.pid, measureLog{})
+		for _, a := range s.replicas() {
+			s.broker.Send(a.Actor(), Measure{})
 		}
 	}
 }
 
 // adjustRate derives the rate from the stored bytes, unless it is fixed.
-func (s *scrubber) adjustRate(now time.Duration) {
-	if !s.limits.ScrubAuto {
+func (s *scrubber[R]) adjustRate(now time.Duration) {
+	if !s.limits.Auto {
 		return
 	}
 	done, left := s.split(s.progress.Partition)
 	doneBytes, leftBytes := sumLogBytes(done), sumLogBytes(left)
-	rate := scrubRate(doneBytes+leftBytes, leftBytes-s.progress.Position.Bytes, s.progress.Elapsed, s.limits.ScrubEvery)
-	s.rate = max(rate, s.limits.ScrubBytes)
+	rate := scrubRate(doneBytes+leftBytes, leftBytes-s.progress.Position.Bytes, s.progress.Elapsed, s.limits.Every)
+	s.rate = max(rate, s.limits.Bytes)
 	if now-s.measuredAt >= scrubMeasureEvery {
 		s.measure(now)
 	}
 }
 
-func sumLogBytes(all []*address) (bytes int64) {
+func sumLogBytes[R Replica](all []R) (bytes int64) {
 	for _, a := range all {
-		bytes += a.logBytes.Load()
+		bytes += a.LogBytes()
 	}
 	return bytes
 }

@@ -1,6 +1,10 @@
-package actors
+package env
 
-import "slices"
+import (
+	"slices"
+
+	"troupe/partitions/sizing"
+)
 
 const (
 	// writesPerSync and opensPerSync are how many jobs may run per concurrent fsync of the disk.
@@ -98,3 +102,19 @@ func (q *JobQueue) Ended(kind Work) {
 		}
 	}
 }
+
+// SetSizes sets the limits of the lanes that depend on the machine. Call it before Add.
+func (q *JobQueue) SetSizes(s sizing.Sizes) {
+	for i, kinds := range laneKinds {
+		switch {
+		case slices.Contains(kinds, WorkRead):
+			q.lanes[i].limit = s.Reads
+		case slices.Contains(kinds, WorkCompact):
+			// Passes and uploads have one job each. Trims and copies get as many as the passes.
+			q.lanes[i].limit = 2*(s.Compactions+SmallCompactions(s.Compactions)) + s.Uploads
+		}
+	}
+}
+
+// SmallCompactions returns the number of slots for small partitions, given that for large ones.
+func SmallCompactions(large int) int { return (large + 3) / 4 }

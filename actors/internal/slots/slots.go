@@ -1,4 +1,4 @@
-package actors
+package slots
 
 import (
 	"sync"
@@ -6,21 +6,23 @@ import (
 
 	"github.com/asynkron/protoactor-go/actor"
 
+	"troupe/actors/internal/env"
 	"troupe/partitions"
 	"troupe/partitions/id"
 )
 
-// urgency decides which partition gets a free slot first.
-type urgency uint8
+// Urgency decides which partition gets a free slot first.
+type Urgency uint8
 
+// The urgencies, highest first.
 const (
-	urgentClients urgency = iota // a client's request waits for it
-	urgentPeers                  // a replica on another broker has sent it a message
-	urgentNone
+	UrgentClients Urgency = iota // a client's request waits for it
+	UrgentPeers                  // a replica on another broker has sent it a message
+	UrgentNone
 	urgencies = iota
 )
 
-// slots limits how many partitions do something at once that is expensive for the disk and CPU,
+// Slots limits how many partitions do something at once that is expensive for the disk and CPU,
 // such as opening or deleting a log. If thousands did so together, each would take as long as all
 // of them, and they would delay the partitions that serve.
 //
@@ -29,8 +31,8 @@ const (
 //
 // Invariants: free plus the granted requests equals limit. A request is in known from request until
 // release.
-type slots struct {
-	clock Clock
+type Slots struct {
+	clock env.Clock
 	send  func(to *actor.PID, message any)
 	// capacity, if set, bounds the total weight of granted requests. One request always fits, and none
 	// overtakes a heavier one. It is called with mu held.
@@ -40,7 +42,7 @@ type slots struct {
 	weight int64 // of the granted requests
 	limit  int
 	free   int // negative after a resize below the number of granted slots
-	known  map[id.Replica]*slotRequest
+	known  map[id.Replica]*request
 	// interval is the min time between grants, except to partitions that clients wait for. 0
 	// disables pacing.
 	interval time.Duration
@@ -49,40 +51,51 @@ type slots struct {
 	waves    bool          // slots are granted only while all are free
 	// waiting may hold requests that were since released, granted or moved to a more urgent queue.
 	// grant skips them.
-	waiting [urgencies][]*slotRequest
+	waiting [urgencies][]*request
 }
 
-// slotRequest is a partition that waits for a slot, or has one.
-type slotRequest struct {
+// request is a partition that waits for a slot, or has one.
+type request struct {
 	pid     *actor.PID
 	replica id.Replica
-	urgency urgency
+	urgency Urgency
 	weight  int64
 	granted bool
 }
 
-// slotGranted notifies a partition that it holds one of by's slots.
-type slotGranted struct {
-	unlogged
-	by *slots
+// Granted notifies a partition that it holds one of by's slots.
+type Granted struct {
+	env.Unlogged
+	By *Slots
 }
 
-func newSlots(limit int, clock Clock, send func(to *actor.PID, message any)) *slots {
-	return &slots{clock: clock, send: send, limit: limit, free: limit, known: map[id.Replica]*slotRequest{}}
+// New creates limit slots. send delivers their grants.
+func New(limit int, clock env.Clock, send func(to *actor.PID, message any)) *Slots {
+	return &Slots{clock: clock, send: send, limit: limit, free: limit, known: map[id.Replica]*request{}}
 }
 
-// newWaves creates slots that are granted all at once, for work that costs the disk less in
+// NewWaves creates slots that are granted all at once, for work that costs the disk less in
 // batches.
-func newWaves(limit int, clock Clock, send func(to *actor.PID, message any)) *slots {
-	p := newSlots(limit, clock, send)
+func NewWaves(limit int, clock env.Clock, send func(to *actor.PID, message any)) *Slots {
+	p := New(limit, clock, send)
 	p.waves = true
 	return p
 }
 
-// pace spreads perSecond grants evenly over each second. With 0, a slot is granted as soon as it is
+// SetCapacity bounds the total weight of granted requests. Call it before the first request.
+func (p *Slots) SetCapacity(capacity func() int64) { p.capacity = capacity }
+
+// Size returns the number of slots.
+func (p *Slots) Size() int {
+	p.mu.Lock()
+	defer p.mu.Unlock()
+	return p.limit
+}
+
+// Pace spreads perSecond grants evenly over each second. With 0, a slot is granted as soon as it is
 // free. The same number in bursts would occupy all CPUs for milliseconds, and delay concurrent
 // writes by as much.
-func (p *slots) pace(perSecond int) {
+func (p *Slots) Pace(perSecond int) {
 	p.mu.Lock()
 	defer p.mu.Unlock()
 	p.interval = 0
@@ -92,8 +105,8 @@ func (p *slots) pace(perSecond int) {
 	p.grant()
 }
 
-// resize changes the number of slots. It does not revoke granted ones.
-func (p *slots) resize(limit int) {
+// Resize changes the number of slots. It does not revoke granted ones.
+func (p *Slots) Resize(limit int) {
 	p.mu.Lock()
 	defer p.mu.Unlock()
 	if limit != p.limit {
@@ -103,27 +116,27 @@ func (p *slots) resize(limit int) {
 	}
 }
 
-// request asks for a slot. The partition's actor receives slotGranted when it has one.
-func (p *slots) request(replica id.Replica, pid *actor.PID, u urgency) {
-	p.requestWeighted(replica, pid, u, 0)
+// Request asks for a slot. The partition's actor receives slotGranted when it has one.
+func (p *Slots) Request(replica id.Replica, pid *actor.PID, u Urgency) {
+	p.RequestWeighted(replica, pid, u, 0)
 }
 
-// requestWeighted is like request, for work that takes a part of the capacity.
-func (p *slots) requestWeighted(replica id.Replica, pid *actor.PID, u urgency, weight int64) {
+// RequestWeighted is like request, for work that takes a part of the capacity.
+func (p *Slots) RequestWeighted(replica id.Replica, pid *actor.PID, u Urgency, weight int64) {
 	p.mu.Lock()
 	defer p.mu.Unlock()
 	if p.known[replica] != nil {
 		panic(&partitions.InvariantError{Invariant: "a partition must have at most one pending request for a slot to " +
 			"open or delete its log", Got: replica, Want: nil})
 	}
-	c := &slotRequest{pid: pid, replica: replica, urgency: u, weight: weight}
+	c := &request{pid: pid, replica: replica, urgency: u, weight: weight}
 	p.known[replica] = c
 	p.waiting[u] = append(p.waiting[u], c)
 	p.grant()
 }
 
-// prioritize moves a waiting partition ahead of all less urgent ones.
-func (p *slots) prioritize(replica id.Replica, u urgency) {
+// Prioritize moves a waiting partition ahead of all less urgent ones.
+func (p *Slots) Prioritize(replica id.Replica, u Urgency) {
 	p.mu.Lock()
 	defer p.mu.Unlock()
 	if c := p.known[replica]; c != nil && !c.granted && u < c.urgency {
@@ -133,8 +146,8 @@ func (p *slots) prioritize(replica id.Replica, u urgency) {
 	}
 }
 
-// release returns a partition's slot, or cancels its request. It does nothing if there is neither.
-func (p *slots) release(replica id.Replica) {
+// Release returns a partition's slot, or cancels its request. It does nothing if there is neither.
+func (p *Slots) Release(replica id.Replica) {
 	p.mu.Lock()
 	defer p.mu.Unlock()
 	c := p.known[replica]
@@ -149,8 +162,8 @@ func (p *slots) release(replica id.Replica) {
 	}
 }
 
-// withdraw cancels a request that is not granted yet, and reports whether there was one.
-func (p *slots) withdraw(replica id.Replica) bool {
+// Withdraw cancels a request that is not granted yet, and reports whether there was one.
+func (p *Slots) Withdraw(replica id.Replica) bool {
 	p.mu.Lock()
 	defer p.mu.Unlock()
 	c := p.known[replica]
@@ -161,43 +174,43 @@ func (p *slots) withdraw(replica id.Replica) bool {
 	return true
 }
 
-// holds reports whether a partition has a slot.
-func (p *slots) holds(replica id.Replica) bool {
+// Holds reports whether a partition has a slot.
+func (p *Slots) Holds(replica id.Replica) bool {
 	p.mu.Lock()
 	defer p.mu.Unlock()
 	c := p.known[replica]
 	return c != nil && c.granted
 }
 
-// exhausted reports whether any partition is waiting for a slot.
-func (p *slots) exhausted() bool {
+// Exhausted reports whether any partition is waiting for a slot.
+func (p *Slots) Exhausted() bool {
 	p.mu.Lock()
 	defer p.mu.Unlock()
 	return len(p.known) > p.limit-p.free
 }
 
-// used reports whether any partition holds or awaits a slot.
-func (p *slots) used() bool {
+// Used reports whether any partition holds or awaits a slot.
+func (p *Slots) Used() bool {
 	p.mu.Lock()
 	defer p.mu.Unlock()
 	return len(p.known) > 0
 }
 
 // grant assigns the free slots.
-func (p *slots) grant() {
+func (p *Slots) grant() {
 	if p.waves && p.free < p.limit {
 		return
 	}
 	for u := range p.waiting {
 		for p.free > 0 && len(p.waiting[u]) > 0 {
-			if c := p.waiting[u][0]; p.known[c.replica] == c && !c.granted && c.urgency == urgency(u) {
-				if !p.fits(c) || c.urgency != urgentClients && !p.takeDue() {
+			if c := p.waiting[u][0]; p.known[c.replica] == c && !c.granted && c.urgency == Urgency(u) {
+				if !p.fits(c) || c.urgency != UrgentClients && !p.takeDue() {
 					return
 				}
 				c.granted = true
 				p.free--
 				p.weight += c.weight
-				p.send(c.pid, slotGranted{by: p})
+				p.send(c.pid, Granted{By: p})
 			}
 			p.waiting[u][0] = nil
 			p.waiting[u] = p.waiting[u][1:]
@@ -205,20 +218,20 @@ func (p *slots) grant() {
 	}
 }
 
-func (p *slots) fits(c *slotRequest) bool {
+func (p *Slots) fits(c *request) bool {
 	return p.capacity == nil || p.free == p.limit || p.weight+c.weight <= p.capacity()
 }
 
 // takeDue counts a grant if one is due, and otherwise schedules grant for when it is. It makes up
 // for grants that were missed within the last tick, so a slow disk gets larger waves, which share
 // their fsyncs, and keeps the rate.
-func (p *slots) takeDue() bool {
+func (p *Slots) takeDue() bool {
 	if p.interval == 0 {
 		return true
 	}
 	now := p.clock.Now().Elapsed
 	if p.due <= now {
-		p.due = max(p.due, now-tickTime) + p.interval
+		p.due = max(p.due, now-env.TickTime) + p.interval
 		return true
 	}
 	if !p.timed {

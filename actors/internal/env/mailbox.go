@@ -1,4 +1,4 @@
-package actors
+package env
 
 import (
 	"sync"
@@ -21,7 +21,8 @@ type mailbox struct {
 	early []any // messages that arrived before Start, in order
 }
 
-func newMailbox() actor.Mailbox { return &mailbox{Mailbox: actor.Unbounded()()} }
+// NewMailbox returns a mailbox that holds early messages.
+func NewMailbox() actor.Mailbox { return &mailbox{Mailbox: actor.Unbounded()()} }
 
 // PostUserMessage implements actor.Mailbox.
 func (m *mailbox) PostUserMessage(message any) {

@@ -1,6 +1,7 @@
-package actors
+package env
 
 import (
+	"sync"
 	"sync/atomic"
 	"testing"
 	"testing/synctest"
@@ -25,6 +26,30 @@ func TestBlockedActorsDoNotStallTheCrew(t *testing.T) {
 		synctest.Wait()
 		if got := ran.Load(); got != others {
 			t.Errorf("%d actors ran, want %d", got, others)
+		}
+	})
+}
+
+// synctest fails the test if a goroutine of the crew is still blocked at its end.
+func TestStoppedCrewLeavesNoGoroutinesAndStillRunsWork(t *testing.T) {
+	synctest.Test(t, func(t *testing.T) {
+		crew := NewCrew()
+		burst := func() {
+			var running sync.WaitGroup
+			gate := make(chan struct{})
+			for range 2 * crew.maxWorkers {
+				running.Add(1)
+				crew.Schedule(func() { <-gate; running.Done() })
+			}
+			close(gate)
+			running.Wait()
+			synctest.Wait()
+		}
+		burst()
+		crew.Stop()
+		burst()
+		if crew.workers != 0 {
+			t.Errorf("%d goroutines are left", crew.workers)
 		}
 	})
 }

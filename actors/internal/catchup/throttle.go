@@ -1,4 +1,4 @@
-package actors
+package catchup
 
 import (
 	"cmp"
@@ -13,6 +13,47 @@ import (
 	"troupe/partitions/catalog"
 	"troupe/partitions/id"
 )
+
+const (
+	// yieldTime is how long deleted topics wait after a live one has asked to copy.
+	yieldTime = time.Second
+	// trickleEvery is how often they get one read all the same. A decommission purges topics that
+	// make no progress.
+	trickleEvery = 5 * time.Second
+)
+
+// copyPrecedence makes this broker's bulk reads for deleted topics yield to those for live ones,
+// with which they share throttles, links and disks. The zero value is ready for concurrent use.
+type copyPrecedence struct {
+	mu                   sync.Mutex
+	liveUntil, trickleAt time.Duration
+}
+
+// admits takes a partition's request to read, and reports whether it may. ready says that no
+// throttle holds it back.
+func (p *copyPrecedence) admits(deleted, ready bool, now time.Duration) bool {
+	p.mu.Lock()
+	defer p.mu.Unlock()
+	switch {
+	case !deleted:
+		p.liveUntil = now + yieldTime
+	case !ready || now < p.liveUntil && now < p.trickleAt:
+		return false
+	default:
+		p.trickleAt = now + trickleEvery
+	}
+	return ready
+}
+
+// hasTurn is copyPrecedence.admits for the partition.
+func (q partitionQuota) hasTurn(ready bool) bool {
+	s := q.flow
+	state := s.broker.Newest()
+	if state == nil || state.Deleted.Len() == 0 {
+		return ready
+	}
+	return s.throttle.precedence.admits(state.Deleted.At(q.partition.Topic) != nil, ready, s.broker.Now().Elapsed)
+}
 
 // moveThrottle applies Kafka's replication throttle to partitions that are getting new replicas.
 //
@@ -58,16 +99,16 @@ func (b *rateBucket) fill(now time.Duration) {
 }
 
 // limitsOf returns the buckets that limit a partition. The caller holds the lock.
-func (t *moveThrottle) limitsOf(s *shared, p id.Partition, now time.Duration) []*rateBucket {
-	state := s.newest.Load()
+func (t *moveThrottle) limitsOf(f *Flow, p id.Partition, now time.Duration) []*rateBucket {
+	state := f.broker.Newest()
 	if state != t.state || len(t.limits) > 0 && now-t.derived >= throttleRefresh {
-		t.derive(state, s.node, s.leaders, now)
+		t.derive(state, f.broker.Node(), f.leaders, now)
 	}
 	return t.limits[p]
 }
 
 // derive rebuilds limits. Buckets that are still needed keep their tokens.
-func (t *moveThrottle) derive(state *catalog.State, self id.Node, leaders *leaders, now time.Duration) {
+func (t *moveThrottle) derive(state *catalog.State, self id.Node, leaders Leaders, now time.Duration) {
 	previous := t.buckets
 	t.state, t.derived, t.limits, t.buckets = state, now, map[id.Partition][]*rateBucket{}, map[id.Node]*rateBucket{}
 	limit := func(p id.Partition, key id.Node, rate int64) {
@@ -96,7 +137,7 @@ func (t *moveThrottle) derive(state *catalog.State, self id.Node, leaders *leade
 					continue
 				}
 				limit(p, r.Node, rate)
-				if leader, _ := leaders.leader(p); leader != 0 && leader != self && !slices.Contains(senders[r.Node], leader) {
+				if leader, _ := leaders(p); leader != 0 && leader != self && !slices.Contains(senders[r.Node], leader) {
 					senders[r.Node] = append(senders[r.Node], leader)
 				}
 			}
@@ -141,9 +182,9 @@ func (r throttledReplicas) rate(state *catalog.State, p id.Partition, n id.Node,
 	return state.BrokerNumber(node.Number, setting)
 }
 
-// partitionQuota is the broker's catchUpQuota, further limited by the throttle of one partition.
+// partitionQuota is the broker's quota, further limited by the throttle of one partition.
 type partitionQuota struct {
-	shared    *shared
+	flow      *Flow
 	partition id.Partition
 }
 
@@ -151,13 +192,13 @@ var _ partitions.ThrottledQuota = partitionQuota{}
 
 // eachLimit calls f with each bucket that limits the partition, under the throttle's lock.
 func (q partitionQuota) eachLimit(f func(*rateBucket)) {
-	s := q.shared
-	if s.level() < catalog.KafkaParity {
+	s := q.flow
+	if s.broker.Level() < catalog.KafkaParity {
 		return
 	}
 	s.throttle.mu.Lock()
 	defer s.throttle.mu.Unlock()
-	now := s.seams.Clock.Now().Elapsed
+	now := s.broker.Now().Elapsed
 	for _, b := range s.throttle.limitsOf(s, q.partition, now) {
 		b.fill(now)
 		f(b)
@@ -182,15 +223,15 @@ func (q partitionQuota) Allowance() int {
 	if !q.hasTurn(allowed > 0) {
 		return 0
 	}
-	if allowed = min(allowed, q.shared.catchUp.Allowance()); allowed == 0 {
-		q.shared.catchUp.polled.Store(true)
+	if allowed = min(allowed, q.flow.quota.Allowance()); allowed == 0 {
+		q.flow.quota.polled.Store(true)
 	}
 	return allowed
 }
 
 // Spend implements partitions.CatchUpQuota.
 func (q partitionQuota) Spend(bytes int, urgent bool) {
-	q.shared.catchUp.Spend(bytes, urgent)
+	q.flow.quota.Spend(bytes, urgent)
 	if !urgent {
 		q.chargeThrottle(bytes)
 	}

@@ -1,4 +1,4 @@
-package actors
+package catchup
 
 import (
 	"math"
@@ -6,7 +6,7 @@ import (
 )
 
 // spendAll spends the quota in pieces until it is used up.
-func (p *catchUpQuota) spendAll() (bytes int64) {
+func (p *quota) spendAll() (bytes int64) {
 	for n := p.Allowance(); n > 0; n = p.Allowance() {
 		p.Spend(n, false)
 		bytes += int64(n)
@@ -17,7 +17,7 @@ func (p *catchUpQuota) spendAll() (bytes int64) {
 // The quota of a tick follows the write rate.
 func TestPace(t *testing.T) {
 	const ticks = 20 // per second
-	p := newCatchUpQuota(ticks * 1000)
+	p := newQuota(ticks * 1000)
 	if n := p.Allowance(); n != 0 {
 		t.Errorf("%d bytes are allowed before the first tick", n)
 	}
@@ -52,7 +52,7 @@ func TestPace(t *testing.T) {
 
 // An entry is read whole, and the excess is deducted from the following ticks.
 func TestPaceOwes(t *testing.T) {
-	p := newCatchUpQuota(20 * 1000)
+	p := newQuota(20 * 1000)
 	p.written(1)
 	p.tick()
 	p.Spend(2500, false)
@@ -70,7 +70,7 @@ func TestPaceOwes(t *testing.T) {
 
 // The limit ends a few seconds after the last write.
 func TestPaceEnds(t *testing.T) {
-	p := newCatchUpQuota(20 * 1000)
+	p := newQuota(20 * 1000)
 	p.written(1 << 20)
 	ticks := 0
 	for p.tick(); p.Allowance() != math.MaxInt; p.tick() {

@@ -1,4 +1,4 @@
-package actors
+package scrub
 
 import (
 	"slices"
@@ -11,26 +11,26 @@ const recheckTurn = 0
 
 // recheck verifies the findings from before the start, each once its partition has opened. A damaged
 // replica would otherwise look healthy until a pass reaches that segment again.
-func (s *scrubber) recheck() {
+func (s *scrubber[R]) recheck() {
 	s.unchecked = slices.DeleteFunc(s.unchecked, func(f partitions.ScrubFinding) bool {
 		_, left := s.split(f.Partition)
-		if len(left) == 0 || left[0].partition != f.Partition {
+		if len(left) == 0 || left[0].Partition() != f.Partition {
 			return true
 		}
-		if left[0].opens.Load() != 0 {
+		if left[0].Opening() {
 			return false
 		}
-		s.send(left[0].pid, scrub{to: s.self, turn: recheckTurn, at: f.Position})
+		s.broker.Send(left[0].Actor(), Request{to: s.self, turn: recheckTurn, place: f})
 		return true
 	})
 }
 
 // updateFindings saves a segment that has failed, or forgets one that verifies again.
-func (s *scrubber) updateFindings(m scrubbed) {
+func (s *scrubber[R]) updateFindings(m scrubbed) {
 	all := s.progress.Findings[:]
 	i := slices.IndexFunc(all, func(f partitions.ScrubFinding) bool { return f.Partition == m.place.Partition })
 	switch {
-	case m.skipped || s.scrubState.stopping.Load():
+	case m.skipped || s.state.stopping.Load():
 		return
 	case m.failed && i >= 0:
 		all[i] = m.place

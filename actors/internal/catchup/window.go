@@ -1,10 +1,11 @@
-package actors
+package catchup
 
 import (
 	"slices"
 	"sync"
 	"time"
 
+	"troupe/actors/internal/env"
 	"troupe/partitions"
 	"troupe/partitions/id"
 )
@@ -25,31 +26,31 @@ const (
 	maxCatchUpRead = 1 << 20
 )
 
-// catchUpWindows is the flow control of all that this broker's leaders read for lagging followers. Bytes
+// windows is the flow control of all that this broker's leaders read for lagging followers. Bytes
 // count from the start of their read until the follower has made them durable, so the receiver's disk sets
 // the pace. Each receiver has a window for each priority, in which partitions take turns. Hence neither a
 // stalled receiver nor a bulk copy holds up a follower that a quorum needs.
 //
 // It is safe for concurrent use.
-type catchUpWindows struct {
-	quota *catchUpQuota
+type windows struct {
+	quota *quota
 	limit int // bounds inFlight, except that each window may always have one read
 
 	mu       sync.Mutex
-	windows  []*catchUpWindow // the least recently served first; idle ones are removed
-	inFlight int              // the sum over windows
+	windows  []*window // the least recently served first; idle ones are removed
+	inFlight int       // the sum over windows
 	ticks    int
 	yields   bool // this tick's quota is left to copies of compacted segments
 }
 
-type catchUpWindow struct {
+type window struct {
 	node     id.Node
 	priority partitions.ReadPriority
 
 	size     int
 	inFlight int // the bytes of its tickets
 	reading  int // tickets in ticketReading
-	waiting  []*catchUpTicket
+	waiting  []*ticket
 	acked    int // bytes since the last tick
 	rate     int // the moving average of acked
 	// latency is the ticks from the start of a read to its acknowledgement. It does not rise while the
@@ -58,9 +59,9 @@ type catchUpWindow struct {
 	grown   bool
 }
 
-// catchUpTicket is one read's place in a window. The lock of catchUpWindows guards it.
-type catchUpTicket struct {
-	window  *catchUpWindow
+// ticket is one read's place in a window. The lock of windows guards it.
+type ticket struct {
+	window  *window
 	start   func(maxBytes int)
 	state   ticketState
 	bytes   int
@@ -79,21 +80,21 @@ const (
 
 // request queues a read. start is called when it may begin, on any goroutine, and must neither block nor
 // call c. The caller must release the ticket.
-func (c *catchUpWindows) request(node id.Node, priority partitions.ReadPriority, start func(maxBytes int)) *catchUpTicket {
+func (c *windows) request(node id.Node, priority partitions.ReadPriority, start func(maxBytes int)) *ticket {
 	c.mu.Lock()
 	defer c.mu.Unlock()
-	i := slices.IndexFunc(c.windows, func(w *catchUpWindow) bool { return w.node == node && w.priority == priority })
+	i := slices.IndexFunc(c.windows, func(w *window) bool { return w.node == node && w.priority == priority })
 	if i < 0 {
-		i, c.windows = 0, slices.Insert(c.windows, 0, &catchUpWindow{node: node, priority: priority, size: minCatchUpWindow})
+		i, c.windows = 0, slices.Insert(c.windows, 0, &window{node: node, priority: priority, size: minCatchUpWindow})
 	}
-	t := &catchUpTicket{window: c.windows[i], start: start}
+	t := &ticket{window: c.windows[i], start: start}
 	t.window.waiting = append(t.window.waiting, t)
 	c.startReads()
 	return t
 }
 
 // sent ends a ticket's read, and corrects its size.
-func (c *catchUpWindows) sent(t *catchUpTicket, bytes int) {
+func (c *windows) sent(t *ticket, bytes int) {
 	c.mu.Lock()
 	defer c.mu.Unlock()
 	c.endRead(t, bytes)
@@ -101,12 +102,12 @@ func (c *catchUpWindows) sent(t *catchUpTicket, bytes int) {
 }
 
 // release ends a ticket in any state. acked says that the follower has its entries.
-func (c *catchUpWindows) release(t *catchUpTicket, acked bool) {
+func (c *windows) release(t *ticket, acked bool) {
 	c.mu.Lock()
 	defer c.mu.Unlock()
 	switch w := t.window; {
 	case t.state == ticketWaiting:
-		w.waiting = slices.DeleteFunc(w.waiting, func(other *catchUpTicket) bool { return other == t })
+		w.waiting = slices.DeleteFunc(w.waiting, func(other *ticket) bool { return other == t })
 	case t.state == ticketReading:
 		c.endRead(t, 0)
 	case acked:
@@ -120,7 +121,7 @@ func (c *catchUpWindows) release(t *catchUpTicket, acked bool) {
 	c.startReads()
 }
 
-func (c *catchUpWindows) endRead(t *catchUpTicket, bytes int) {
+func (c *windows) endRead(t *ticket, bytes int) {
 	if t.charged {
 		c.quota.charge(bytes - t.bytes)
 	}
@@ -130,14 +131,14 @@ func (c *catchUpWindows) endRead(t *catchUpTicket, bytes int) {
 	c.resize(t, bytes)
 }
 
-func (c *catchUpWindows) resize(t *catchUpTicket, bytes int) {
+func (c *windows) resize(t *ticket, bytes int) {
 	c.inFlight += bytes - t.bytes
 	t.window.inFlight += bytes - t.bytes
 	t.bytes = bytes
 }
 
 // startReads starts all reads that may begin, one from each window in turn.
-func (c *catchUpWindows) startReads() {
+func (c *windows) startReads() {
 	for i := 0; i < len(c.windows); {
 		if w := c.windows[i]; c.startRead(w) {
 			c.windows = append(slices.Delete(c.windows, i, i+1), w)
@@ -147,7 +148,7 @@ func (c *catchUpWindows) startReads() {
 	}
 }
 
-func (c *catchUpWindows) startRead(w *catchUpWindow) bool {
+func (c *windows) startRead(w *window) bool {
 	bytes := min(max(w.size/windowReads, minCatchUpRead), maxCatchUpRead)
 	full := w.inFlight+bytes > w.size || c.inFlight+bytes > c.limit
 	if len(w.waiting) == 0 || w.reading == windowReads || full && w.inFlight > 0 {
@@ -169,16 +170,16 @@ func (c *catchUpWindows) startRead(w *catchUpWindow) bool {
 }
 
 // copiesTo reports whether bulk reads for a broker are waiting or in flight.
-func (c *catchUpWindows) copiesTo(node id.Node) bool {
+func (c *windows) copiesTo(node id.Node) bool {
 	c.mu.Lock()
 	defer c.mu.Unlock()
-	return slices.ContainsFunc(c.windows, func(w *catchUpWindow) bool {
+	return slices.ContainsFunc(c.windows, func(w *window) bool {
 		return w.node == node && w.priority == partitions.ReadBulk && (w.inFlight > 0 || len(w.waiting) > 0)
 	})
 }
 
 // tick adapts the windows. The ticker calls it after the quota's tick.
-func (c *catchUpWindows) tick(roundTrip func(id.Node) time.Duration) {
+func (c *windows) tick(roundTrip func(id.Node) time.Duration) {
 	c.mu.Lock()
 	defer c.mu.Unlock()
 	c.ticks++
@@ -189,12 +190,12 @@ func (c *catchUpWindows) tick(roundTrip func(id.Node) time.Duration) {
 		w.rate, w.acked = (3*w.rate+w.acked)/4, 0
 		// On a busy disk, a window that is smaller than what producers have in flight would lose ground.
 		rate := max(int64(w.rate), c.quota.recent)
-		span := catchUpQueueTime + roundTrip(w.node) + time.Duration(w.latency)*tickTime
+		span := catchUpQueueTime + roundTrip(w.node) + time.Duration(w.latency)*env.TickTime
 		size := rate * span.Milliseconds() / partitions.TickMillis
 		w.grown = size > minCatchUpWindow && rate > c.quota.recent
 		w.size = int(min(max(size, minCatchUpWindow), maxCatchUpWindow))
 	}
-	c.windows = slices.DeleteFunc(c.windows, func(w *catchUpWindow) bool {
+	c.windows = slices.DeleteFunc(c.windows, func(w *window) bool {
 		return w.rate == 0 && w.inFlight == 0 && len(w.waiting) == 0
 	})
 	c.startReads()

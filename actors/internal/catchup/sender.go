@@ -1,8 +1,9 @@
-package actors
+package catchup
 
 import (
 	"slices"
 
+	"troupe/actors/internal/env"
 	"troupe/partitions"
 	"troupe/partitions/id"
 )
@@ -11,10 +12,10 @@ import (
 // must not stop the others on its broker. It gets no more until those are acknowledged or lost.
 const catchUpAckTicks = 5000 / partitions.TickMillis
 
-// catchUpSender reads a leader's log on the pool for followers that lag, as catchUpWindows admits it.
-type catchUpSender struct {
-	featureBase
-	host featureHost
+// Sender reads a leader's log on the pool for followers that lag, as windows admits it.
+type Sender struct {
+	quota partitionQuota
+	host  env.Partition
 
 	parts    []*backlogPart       // for each follower, at most one is not sent yet
 	backlogs []partitions.Backlog // reused
@@ -25,27 +26,34 @@ type catchUpSender struct {
 type backlogPart struct {
 	follower id.Replica
 	priority partitions.ReadPriority
-	ticket   *catchUpTicket
+	ticket   *ticket
 	reading  bool
 	last     id.Index // its last entry; 0 until it is sent
 	ticks    int      // since it was sent
 }
 
-func (c *catchUpSender) tick() {
+// NewSender returns the sender of a partition.
+func NewSender(f *Flow, p id.Partition, host env.Partition) Sender {
+	return Sender{quota: partitionQuota{f, p}, host: host}
+}
+
+// Tick ends a pause, and releases the parts that stay unacknowledged.
+func (c *Sender) Tick() {
 	c.paused = false
 	for _, p := range c.parts {
 		if p.last != 0 {
 			if p.ticks++; p.ticks == catchUpAckTicks {
-				c.catchUpWindows.release(p.ticket, false)
+				c.quota.flow.windows.release(p.ticket, false)
 			}
 		}
 	}
 }
 
-func (c *catchUpSender) endTurn() (needsTicks bool) {
-	replica := c.host.active().replica
+// EndTurn releases the parts that have ended, and requests the next ones.
+func (c *Sender) EndTurn() {
+	replica := c.host.Replica()
 	if len(c.parts) == 0 && !replica.HasBacklog() {
-		return false
+		return
 	}
 	c.backlogs = replica.AppendBacklogs(c.backlogs[:0])
 	c.parts = slices.DeleteFunc(c.parts, c.releaseIfEnded)
@@ -57,11 +65,10 @@ func (c *catchUpSender) endTurn() (needsTicks bool) {
 			c.request(b)
 		}
 	}
-	return false
 }
 
 // backlog returns a follower's entry in backlogs, or the zero value.
-func (c *catchUpSender) backlog(follower id.Replica) partitions.Backlog {
+func (c *Sender) backlog(follower id.Replica) partitions.Backlog {
 	for _, b := range c.backlogs {
 		if b.Replica == follower {
 			return b
@@ -71,7 +78,7 @@ func (c *catchUpSender) backlog(follower id.Replica) partitions.Backlog {
 }
 
 // releaseIfEnded releases a part that was acknowledged or lost, or that waits for nothing or in the wrong window.
-func (c *catchUpSender) releaseIfEnded(p *backlogPart) (ended bool) {
+func (c *Sender) releaseIfEnded(p *backlogPart) (ended bool) {
 	b := c.backlog(p.follower)
 	acked := p.last != 0 && b.Match >= p.last
 	if p.last != 0 {
@@ -80,23 +87,23 @@ func (c *catchUpSender) releaseIfEnded(p *backlogPart) (ended bool) {
 		ended = !p.reading && (!b.Readable || b.Priority > p.priority)
 	}
 	if ended {
-		c.catchUpWindows.release(p.ticket, acked)
+		c.quota.flow.windows.release(p.ticket, acked)
 	}
 	return ended
 }
 
-func (c *catchUpSender) request(b partitions.Backlog) {
-	p, resume := &backlogPart{follower: b.Replica, priority: b.Priority}, c.host.resumer()
-	p.ticket = c.catchUpWindows.request(b.Node, b.Priority, func(maxBytes int) { resume(func() { c.read(p, maxBytes) }) })
+func (c *Sender) request(b partitions.Backlog) {
+	p, resume := &backlogPart{follower: b.Replica, priority: b.Priority}, c.host.Resumer()
+	p.ticket = c.quota.flow.windows.request(b.Node, b.Priority, func(maxBytes int) { resume(func() { c.read(p, maxBytes) }) })
 	c.parts = append(c.parts, p)
 }
 
 // read reads and sends a part that its window has admitted.
-func (c *catchUpSender) read(p *backlogPart, maxBytes int) {
+func (c *Sender) read(p *backlogPart, maxBytes int) {
 	if !slices.Contains(c.parts, p) {
 		return
 	}
-	replica, throttle := c.host.active().replica, partitionQuota{c.shared, c.partition}
+	replica, throttle := c.host.Replica(), c.quota
 	c.backlogs = replica.AppendBacklogs(c.backlogs[:0])
 	b, charge := c.backlog(p.follower), func(int) {}
 	if b.Priority != partitions.ReadUrgent {
@@ -109,8 +116,8 @@ func (c *catchUpSender) read(p *backlogPart, maxBytes int) {
 	charge(maxBytes)
 	read := replica.ReadBacklog(b, maxBytes)
 	p.reading = true
-	c.host.runJob(readWork(p.priority), "read for a follower", func(j job) error { return read.Run(j.log) }, func(err error) {
-		if !c.host.running() {
+	c.host.RunJob(readWork(p.priority), "read for a follower", func(j env.Job) error { return read.Run(j.Log) }, func(err error) {
+		if !c.host.Running() {
 			return
 		}
 		last, bytes := replica.SendBacklog(read, err)
@@ -119,38 +126,39 @@ func (c *catchUpSender) read(p *backlogPart, maxBytes int) {
 			return
 		}
 		p.reading, p.last = false, last
-		c.catchUpWindows.sent(p.ticket, bytes)
+		c.quota.flow.windows.sent(p.ticket, bytes)
 	})
 }
 
-func (c *catchUpSender) abandon(p *backlogPart) {
-	c.catchUpWindows.release(p.ticket, false)
+func (c *Sender) abandon(p *backlogPart) {
+	c.quota.flow.windows.release(p.ticket, false)
 	c.parts, c.paused = slices.DeleteFunc(c.parts, func(other *backlogPart) bool { return other == p }), true
 }
 
-func (c *catchUpSender) stop() {
+// Stop releases all parts.
+func (c *Sender) Stop() {
 	for _, p := range c.parts {
-		c.catchUpWindows.release(p.ticket, false)
+		c.quota.flow.windows.release(p.ticket, false)
 	}
 	c.parts = nil
 }
 
-// readPoint reads what the comparison with another replica's log needs.
-func (c *catchUpSender) readPoint(read *partitions.PointRead) {
-	c.host.runJob(readWork(read.Priority), "read to compare logs", func(j job) error {
-		read.Run(j.log)
+// ReadPoint reads what the comparison with another replica's log needs.
+func (c *Sender) ReadPoint(read *partitions.PointRead) {
+	c.host.RunJob(readWork(read.Priority), "read to compare logs", func(j env.Job) error {
+		read.Run(j.Log)
 		return nil
 	}, func(error) {
-		if c.host.running() {
-			c.host.active().replica.PointReadDone(read)
+		if c.host.Running() {
+			c.host.Replica().PointReadDone(read)
 		}
 	})
 }
 
 // readWork returns the kind of job for a read on behalf of another replica.
-func readWork(priority partitions.ReadPriority) Work {
+func readWork(priority partitions.ReadPriority) env.Work {
 	if priority == partitions.ReadBulk {
-		return WorkCatchUp
+		return env.WorkCatchUp
 	}
-	return WorkRead
+	return env.WorkRead
 }

@@ -1,4 +1,4 @@
-package actors
+package env
 
 import (
 	"slices"
@@ -24,7 +24,7 @@ func (h *received) of(step func()) (since []any)    { before := len(*h); step();
 // Messages sent while an actor is being spawned are delivered after it has started. The steps are
 // those of protoactor's spawn.
 func TestMailboxOfAnActorBeingSpawned(t *testing.T) {
-	m, h := newMailbox(), &received{}
+	m, h := NewMailbox(), &received{}
 	started := &actor.Started{}
 	for _, step := range []struct {
 		name string

@@ -1,0 +1,52 @@
+package actors
+
+import (
+	"log/slog"
+	"time"
+
+	"github.com/asynkron/protoactor-go/actor"
+
+	"troupe/actors/internal/env"
+	"troupe/partitions"
+	"troupe/partitions/catalog"
+	"troupe/partitions/id"
+)
+
+// The packages in internal/ see the broker, a partition and the catalog actor through these adapters.
+
+// brokerHost implements env.Broker.
+type brokerHost struct{ *shared }
+
+func (b brokerHost) Node() id.Node               { return b.node }
+func (b brokerHost) Logger() *slog.Logger        { return b.log }
+func (b brokerHost) Now() partitions.Moment      { return b.seams.Clock.Now() }
+func (b brokerHost) Newest() *catalog.State      { return b.newest.Load() }
+func (b brokerHost) Level() id.Level             { return b.level() }
+func (b brokerHost) Title(p id.Partition) string { return b.title(p) }
+func (b brokerHost) Send(to *actor.PID, m any)   { b.send(to, m) }
+func (b brokerHost) Run(kind Work, job func())   { b.seams.Pool.Run(kind, job) }
+
+func (b brokerHost) SendAfter(d time.Duration, to *actor.PID, m any) func() {
+	return b.sendAfter(d, to, m)
+}
+
+// partitionHost implements env.Partition and tiering.Host.
+type partitionHost struct{ p *partition }
+
+func (h partitionHost) Running() bool                    { return h.p.running() }
+func (h partitionHost) Replica() *partitions.Replica     { return h.p.current.replica }
+func (h partitionHost) Log() partitions.Log              { return h.p.current.log }
+func (h partitionHost) After(d time.Duration, do func()) { h.p.after(d, do) }
+func (h partitionHost) Resumer() func(do func())         { return h.p.resumer() }
+func (h partitionHost) NoteDamage(err error)             { h.p.noteDamage(err) }
+
+func (h partitionHost) RunJob(kind Work, name string, work func(env.Job) error, done func(error)) {
+	h.p.runJob(kind, name, work, done)
+}
+
+// These methods make an address a scrub.Replica and a tiering.Replica.
+
+func (a *address) Partition() id.Partition { return a.partition }
+func (a *address) Actor() *actor.PID       { return a.pid }
+func (a *address) Opening() bool           { return a.opens.Load() != 0 }
+func (a *address) LogBytes() int64         { return a.logBytes.Load() }
