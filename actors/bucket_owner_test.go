@@ -78,9 +78,9 @@ func TestClaimIsRenewedOnlyAfterChanges(t *testing.T) {
 	owner := newSite(t, 1)
 	copied := owner.snapshot()
 	owner.createTiered("later")
-	owner.pass(claimRenewal + time.Minute)
+	owner.pass(time.Hour + time.Minute)
 	version, changes := owner.state().Version, len(owner.changed)
-	owner.pass(claimRenewal + time.Minute)
+	owner.pass(time.Hour + time.Minute)
 	owner.wantSites(1)
 	if keys := owner.bucket.keys(""); owner.state().Version != version || len(owner.changed) != changes || len(keys) != 2 {
 		t.Errorf("an idle cluster has changed %q, and the bucket has %q", owner.changed[changes:], keys)
@@ -114,7 +114,7 @@ func TestRollingRestartDoesNotWaitForTheOwner(t *testing.T) {
 		b.kill()
 		s.upload(1)
 		b.start()
-		s.until("confirmed", func() bool { g := b.node.shared.tiers.grant.Load(); return g != nil && g.err == nil })
+		s.until("confirmed", func() bool { _, err := b.node.routing.bucket.MayChange(); return err == nil })
 	}
 	s.wantRecords()
 }

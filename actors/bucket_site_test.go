@@ -49,7 +49,7 @@ func TestCopyElsewhereLeavesAStoppedOwnerAlone(t *testing.T) {
 		for range 2 {
 			copied.boot()
 			copied.pass(time.Second)
-			copied.wantProblem(subjectTakeover)
+			copied.wantProblem("tiered storage needs a takeover")
 			copied.settle()
 			copied.crash()
 		}
@@ -77,7 +77,7 @@ func TestMovedClusterNeedsOneTakeover(t *testing.T) {
 	original.settle()
 	s.boot()
 	s.settle()
-	s.wantProblem(subjectTakeover)
+	s.wantProblem("tiered storage needs a takeover")
 	s.wantError(s.takeOver("", false), "is running")
 
 	s = original.movedCopy()
@@ -140,7 +140,7 @@ func TestSlowResponsesDoNotExtendAGrant(t *testing.T) {
 	owner.settle()
 	copied := owner.snapshot()
 	owns := func(s *site) bool {
-		_, err := s.brokers[0].node.shared.mayChangeBucket()
+		_, err := s.brokers[0].node.routing.bucket.MayChange()
 		return err == nil
 	}
 	owner.claimDelay = 2 * owner.limits.TierClaimWait
@@ -149,7 +149,7 @@ func TestSlowResponsesDoNotExtendAGrant(t *testing.T) {
 	copied.until("the copy has claimed the bucket", func() bool { return owns(copied) })
 	for range 100 {
 		owner.pass(50 * time.Millisecond)
-		if g := owner.brokers[0].node.shared.tiers.grant.Load(); g.owner == 1 && owns(owner) {
+		if tenure, err := owner.brokers[0].node.routing.bucket.MayChange(); err == nil && tenure.Owner == 1 {
 			t.Fatal("the earlier claim still grants access")
 		}
 	}

@@ -8,6 +8,7 @@ import (
 
 	"github.com/asynkron/protoactor-go/actor"
 
+	"troupe/actors/internal/bucket"
 	"troupe/partitions"
 	"troupe/partitions/catalog"
 	"troupe/partitions/id"
@@ -64,16 +65,14 @@ type catalogActor struct {
 	reserving                 bool
 	nextProducer, endProducer id.Producer
 
-	moves        replicaMoves
-	planning     planning
-	previews     previews
-	reporter     capacityReporter
-	slow         slowBrokers
-	rejoining    rejoining
-	purger       purger
-	deleted      deletedTopics
-	keeper       *bucketKeeper // nil without a bucket
-	bucketChange *bucketChange // the one in progress, or nil
+	moves     replicaMoves
+	planning  planning
+	previews  previews
+	reporter  capacityReporter
+	slow      slowBrokers
+	rejoining rejoining
+	bucket    *bucket.Manager
+	deleted   deletedTopics
 
 	kafka       catalog.Listener   // Options.Kafka
 	kafkaSetup  catalog.KafkaSetup // Options.KafkaSetup
@@ -165,8 +164,8 @@ func (c *catalogActor) Receive(ctx actor.Context) {
 		c.reportLostReplicas()
 	case catalogDiverged:
 		c.rejoining.diverged(c, m)
-	case bucketEvent:
-		m.run()
+	case bucket.Event:
+		m.Deliver()
 	case halt:
 		c.halt(m.done)
 	default:
@@ -421,8 +420,8 @@ func (c *catalogActor) rejectAll() {
 		queued = append(queued, q)
 	}
 	c.previews.serving, c.previews.waiting = nil, nil
-	if c.bucketChange != nil {
-		queued, c.bucketChange = append(queued, c.bucketChange), nil
+	if done := c.bucket.TakeChange(); done != nil {
+		queued = append(queued, &changeBucketRequest{done: done})
 	}
 	c.awaited, c.producerRequests, c.refresh.requests = nil, nil, nil
 	for _, o := range queued {

@@ -69,7 +69,7 @@ func (c *catalogActor) replicaErased(replica id.Replica, err error) {
 		c.sendAfter(c.limits.RestartDelayMost, c.self, retry{})
 		return
 	}
-	if c.tiers.puts.has(replica) {
+	if c.tiers.IsUploading(replica) {
 		c.unerased = append(c.unerased, replica)
 		c.sendAfter(c.limits.RoundsEvery, c.self, retry{})
 		c.forgetErased() // the others may have waited for this one

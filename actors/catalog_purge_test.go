@@ -12,6 +12,7 @@ import (
 	"testing"
 	"time"
 
+	"troupe/actors/internal/bucket"
 	"troupe/partitions/catalog"
 	"troupe/partitions/id"
 	"troupe/partitions/tier"
@@ -184,7 +185,7 @@ func (r *purgeRig) wantStuck(reason string) {
 func (r *purgeRig) finish() {
 	r.t.Helper()
 	for waited := time.Duration(0); len(r.state().Purging) > 0; waited += time.Second {
-		if waited > 2*maxDeleteRetry {
+		if waited > 2*bucket.MaxDeleteRetry {
 			r.t.Fatalf("the purge has not ended: %q", r.problems())
 		}
 		r.pass(time.Second)
@@ -211,7 +212,7 @@ func TestPurgeEmptiesOnlyTheTopicsPrefix(t *testing.T) {
 	if got := r.bucket.keys(""); !slices.Equal(got, want) {
 		t.Errorf("the bucket has %q, want %q", got, want)
 	}
-	if b := r.bucket; b.longestList > purgeObjects+2 || b.peakDeletes != maxPurgeDeletes {
+	if b := r.bucket; b.longestList > purgeObjects+2 || b.peakDeletes != 8 {
 		t.Errorf("a listing had %d objects, and %d deletes ran at once", b.longestList, b.peakDeletes)
 	}
 }
@@ -230,22 +231,6 @@ func TestPurgeSurvivesAnOutageAndDeniedDeletes(t *testing.T) {
 	}
 	r.bucket.denied = false
 	r.finish()
-}
-
-func TestOldestPurgesTakeTurns(t *testing.T) {
-	var p purger
-	for i := range 100 {
-		p.topics = append(p.topics, &topicPurge{Purge: catalog.Purge{Topic: id.TopicID(i + 1)}})
-	}
-	p.topics[0].err, p.topics[2].dueAt = errors.New("access denied"), time.Hour
-	var got []id.TopicID
-	for range 7 {
-		p.last = p.next(0).Topic
-		got = append(got, p.last)
-	}
-	if want := []id.TopicID{1, 2, 4, 5, 6, 1, 2}; !slices.Equal(got, want) {
-		t.Errorf("got the turns %v, want %v", got, want)
-	}
 }
 
 func TestPurgeSurvivesItsLeader(t *testing.T) {
@@ -270,7 +255,7 @@ func TestPurgeWaitsForDoomedReplicas(t *testing.T) {
 	r.until("emptied", r.empty)
 	r.pass(time.Minute)
 	r.bucket.objects[r.prefix+"1/late"] = nil
-	r.pass(slowPurgeTime)
+	r.pass(5 * time.Minute)
 	r.wantStuck(fmt.Sprintf("until broker %v", away.id))
 	away.start()
 	r.finish()

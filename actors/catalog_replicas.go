@@ -77,8 +77,7 @@ func (c *catalogActor) reconcile() {
 		return p.Topic < s.NextTopic && p.Topic != catalog.TopicID && s.StoredTopic(p.Topic) == nil
 	})
 	c.eraseDoomed()
-	c.schedulePurges()
-	c.keepBucket()
+	c.bucket.Follow()
 }
 
 // markDeleted updates address.deleted in the topics, and returns the addresses in which it has changed.

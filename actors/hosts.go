@@ -40,13 +40,44 @@ func (h partitionHost) After(d time.Duration, do func()) { h.p.after(d, do) }
 func (h partitionHost) Resumer() func(do func())         { return h.p.resumer() }
 func (h partitionHost) NoteDamage(err error)             { h.p.noteDamage(err) }
 
+func (h partitionHost) Quarantine() *partitions.Quarantine { return h.p.current.quarantine }
+func (h partitionHost) Self() *actor.PID                   { return h.p.self }
+func (h partitionHost) LogOpen() bool                      { return h.p.logOpen() }
+func (h partitionHost) Leaving() bool                      { return h.p.leaving() }
+func (h partitionHost) Settings() *partitions.Settings     { return h.p.topicSettings() }
+func (h partitionHost) RebuildAborted(err error) bool      { return h.p.rebuildAborted(err) }
+func (h partitionHost) CarryOut()                          { h.p.carryOutReplica() }
+
 func (h partitionHost) RunJob(kind Work, name string, work func(env.Job) error, done func(error)) {
 	h.p.runJob(kind, name, work, done)
 }
 
-// These methods make an address a scrub.Replica and a tiering.Replica.
+// These methods make an address a scrub.Replica.
 
 func (a *address) Partition() id.Partition { return a.partition }
 func (a *address) Actor() *actor.PID       { return a.pid }
 func (a *address) Opening() bool           { return a.opens.Load() != 0 }
 func (a *address) LogBytes() int64         { return a.logBytes.Load() }
+
+// catalogHost implements bucket.Host, and the hosts of the controller and the follower.
+type catalogHost struct{ c *catalogActor }
+
+func (h catalogHost) Self() *actor.PID         { return h.c.self }
+func (h catalogHost) State() *catalog.State    { return h.c.state }
+func (h catalogHost) Stopping() bool           { return h.c.halting != nil || h.c.broken != nil }
+func (h catalogHost) Leading() bool            { return h.c.own.leading() }
+func (h catalogHost) Reconcile()               { h.c.reconcile() }
+func (h catalogHost) Refresh(done func(error)) { h.c.router.Refresh(done) }
+
+func (h catalogHost) Propose(command catalog.Command, done func(error)) {
+	h.c.propose(command, proposalFunc(done))
+}
+
+func (h catalogHost) RepairTier(p id.Partition, q partitions.TierRepair, done func(partitions.TierRepairAnswer)) {
+	h.c.router.RepairTier(p, q, done)
+}
+
+// proposalFunc is a proposal that needs only the error.
+type proposalFunc func(error)
+
+func (done proposalFunc) conclude(_ *catalogActor, _ catalog.Result, err error) { done(err) }

@@ -11,6 +11,7 @@ import (
 
 	"github.com/asynkron/protoactor-go/actor"
 
+	"troupe/actors/internal/bucket"
 	"troupe/actors/internal/catchup"
 	"troupe/actors/internal/slots"
 	"troupe/actors/planner"
@@ -145,8 +146,6 @@ func NewNode(o Options) (*Node, error) {
 	n.shared.creations = slots.NewWaves(n.shared.limits.Births, o.Seams.Clock, n.shared.send)
 	n.shared.removals = slots.New(n.shared.limits.Removals, o.Seams.Clock, n.shared.send)
 	n.shared.initCompactionSlots()
-	n.shared.tiers = newTierServices(n.shared)
-	n.shared.tiers.site = o.Site
 	n.shared.diskMonitor = o.System.NewLocalPID(o.Name + "/disk-monitor")
 	n.pid = o.System.NewLocalPID(o.Name)
 	n.shared.catchUp = catchup.NewFlow(brokerHost{n.shared}, n.shared.leaders.leader,
@@ -156,6 +155,7 @@ func NewNode(o Options) (*Node, error) {
 	n.requests = &requestQueue[catalogRequest]{limit: n.shared.limits.Proposals, wake: func() { n.shared.send(n.catalog, wake{}) }}
 	n.router = &Router{shared: n.shared, routing: n.routing, requests: n.requests, view: n.view, down: n.down, members: o.Members}
 	n.shared.router = n.router
+	n.connectTiers()
 	return n, nil
 }
 
@@ -194,7 +194,7 @@ func (n *Node) Start(ready func(error)) error {
 }
 
 func (n *Node) newCatalogActor(ready func(error)) *catalogActor {
-	return &catalogActor{
+	c := &catalogActor{
 		shared: n.shared, routing: n.routing, requests: n.requests, router: n.router, cluster: n.options.Cluster, epoch: n.options.Epoch,
 		bootstrap: n.options.Bootstrap, level: n.options.Level, maxLevel: n.options.Knows,
 		replicaLimits: n.options.Replicas, node: n.pid, started: ready, slow: newSlowBrokers(n.shared.limits),
@@ -203,6 +203,8 @@ func (n *Node) newCatalogActor(ready func(error)) *catalogActor {
 		rejoining:   rejoining{rejoined: n.options.Rejoined, restart: n.options.Restart},
 		keepDeleted: n.options.KeepDeletedTopics, deleted: deletedTopics{watched: map[id.TopicID]*deletion{}},
 	}
+	c.bucket = bucket.NewManager(n.routing.bucket, catalogHost{c}, c.cluster, c.incarnation)
+	return c
 }
 
 // Router returns the router, which implements the gateway's Broker.

@@ -7,6 +7,7 @@ import (
 	"github.com/asynkron/protoactor-go/actor"
 
 	"troupe/actors/internal/slots"
+	"troupe/actors/internal/tiering"
 	"troupe/partitions"
 	"troupe/partitions/catalog"
 	"troupe/partitions/id"
@@ -171,8 +172,10 @@ func (p *partition) Receive(c actor.Context) {
 		}
 	case retain:
 		p.retain()
-	case uploadEarly:
-		m.deliver(p)
+	case tiering.UploadEarly:
+		if p.phase == phaseServing {
+			p.tier.runner.UploadEarly(m)
+		}
 	case expireProducers:
 		if p.phase == phaseServing {
 			p.current.replica.ExpireProducers(p.seams.Clock.Now(), m.idle)

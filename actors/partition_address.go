@@ -6,6 +6,7 @@ import (
 
 	"github.com/asynkron/protoactor-go/actor"
 
+	"troupe/actors/internal/tiering"
 	"troupe/partitions"
 	"troupe/partitions/id"
 )
@@ -45,10 +46,10 @@ type address struct {
 
 	oldestProducer  atomic.Int64 // see Replica.OldestProducerTime
 	times           timeRange
-	damageState     atomic.Pointer[damageState] // nil until the replica is quarantined
-	compactionStall atomic.Pointer[string]      // why compaction cannot proceed, or nil
-	letterStall     atomic.Pointer[letterStall] // nil unless dead letters cannot be written
-	tierStall       atomic.Pointer[tierStall]   // nil unless the leader has a problem with tiered storage
+	damageState     atomic.Pointer[damageState]   // nil until the replica is quarantined
+	compactionStall atomic.Pointer[string]        // why compaction cannot proceed, or nil
+	letterStall     atomic.Pointer[letterStall]   // nil unless dead letters cannot be written
+	tierStall       atomic.Pointer[tiering.Stall] // nil unless the leader has a problem with tiered storage
 
 	deleted       atomic.Bool   // the topic is in catalog.State.Deleted; only the catalog actor writes it
 	rival         atomic.Uint64 // see Replica.Rival

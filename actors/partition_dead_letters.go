@@ -6,6 +6,7 @@ import (
 	"slices"
 	"sync"
 
+	"troupe/actors/internal/tiering"
 	"troupe/partitions"
 	"troupe/partitions/batch"
 	"troupe/partitions/catalog"
@@ -142,7 +143,7 @@ func (j letterJob) build(source id.Topic, settings partitions.Settings) {
 		MaxBatchBytes: settings.MaxBatchBytes, RequireKey: settings.RequireKey, Cluster: r.router.Catalog().Cluster,
 	}
 	var b letterBatch
-	r.tier.read(&tierRead{kind: WorkRead, name: "dead letters", wait: tierQueueWait, work: func(log partitions.Log) error {
+	r.tier.Read(&tiering.Read{Kind: WorkRead, Name: "dead letters", Wait: tiering.QueueWait, Work: func(log partitions.Log) error {
 		o.Read = log.ReadBatches
 		letters, through, err := j.Build(o)
 		if err != nil {
@@ -153,7 +154,7 @@ func (j letterJob) build(source id.Topic, settings partitions.Settings) {
 			b.bytes = compressLetters(b.bytes, settings)
 		}
 		return err
-	}, done: func(err error) {
+	}, Done: func(err error) {
 		switch {
 		case !r.host.running():
 		case err != nil:

@@ -2,6 +2,7 @@ package actors
 
 import (
 	"troupe/actors/internal/catchup"
+	"troupe/actors/internal/tiering"
 	"troupe/partitions"
 )
 
@@ -38,7 +39,7 @@ type partitionFeatures struct {
 	transactions transactionSender
 	coordination coordination
 	repair       logRepair
-	tier         tierRunner
+	tier         tierFeature
 	lastCopy     lastCopyCheck
 	backlogs     catchUpFeature
 }
@@ -57,14 +58,15 @@ func (p *partition) connectFeatures() {
 	p.partitionFeatures = partitionFeatures{
 		compaction:   compactionRunner{featureBase: base, host: p},
 		transfer:     segmentTransfer{featureBase: base, host: p, compaction: &p.compaction},
-		queues:       queueRunner{featureBase: base, host: p, tier: &p.tier},
+		queues:       queueRunner{featureBase: base, host: p, tier: &p.tier.runner},
 		transactions: transactionSender{featureBase: base, host: p},
 		coordination: coordination{featureBase: base, host: p, transactions: &p.transactions},
 		repair:       logRepair{featureBase: base, host: p, transfer: &p.transfer},
-		tier:         tierRunner{featureBase: base, host: p},
+		tier:         tierFeature{featureBase: base, host: partitionHost{p}},
 		lastCopy:     lastCopyCheck{featureBase: base, host: p},
 		backlogs:     catchUpFeature{base, catchup.NewSender(p.catchUp, p.address.partition, partitionHost{p})},
 	}
+	p.tier.reset() // a partition may stop before it opens
 }
 
 // featureBase is embedded in every feature. It provides the broker's services, the partition's
@@ -96,3 +98,17 @@ func (f *catchUpFeature) endTurn() (needsTicks bool) {
 	f.sender.EndTurn()
 	return false
 }
+
+// tierFeature runs a tiering.Runner.
+type tierFeature struct {
+	featureBase
+	host   partitionHost
+	runner tiering.Runner
+}
+
+func (f *tierFeature) reset() {
+	f.runner = f.tiers.NewRunner(f.host, f.partition, f.replica, &f.tierStall)
+}
+func (f *tierFeature) step()                         { f.runner.Step() }
+func (f *tierFeature) describe(s *partitions.Status) { f.runner.Describe(s) }
+func (f *tierFeature) stop()                         { f.runner.Stop() }

@@ -5,6 +5,7 @@ import (
 	"time"
 
 	"troupe/actors/internal/env"
+	"troupe/actors/internal/tiering"
 	"troupe/partitions"
 	"troupe/partitions/catalog"
 )
@@ -43,10 +44,10 @@ func (p *partition) search(q partitions.Search) {
 func (p *partition) stepSearch(s *timeSearch, queued bool) {
 	lend, before := p.shared.inflate.lend, s.Search
 	wait := s.deadline - p.seams.Clock.Now().Elapsed
-	p.tier.read(&tierRead{kind: WorkRead, name: "search", wait: wait, search: true, work: func(log partitions.Log) error {
+	p.tier.runner.Read(&tiering.Read{Kind: WorkRead, Name: "search", Wait: wait, Search: true, Work: func(log partitions.Log) error {
 		s.Search = before
 		return s.Step(log, lend)
-	}, done: func(err error) {
+	}, Done: func(err error) {
 		queue := &p.jobs.searches
 		if errors.Is(err, partitions.ErrIndexing) {
 			queue.waiting = append(queue.waiting, s)

@@ -4,6 +4,7 @@ import (
 	"fmt"
 	"time"
 
+	"troupe/actors/internal/tiering"
 	"troupe/partitions"
 	"troupe/partitions/queues"
 )
@@ -20,7 +21,7 @@ type tendQueues struct{ unlogged }
 type queueRunner struct {
 	featureBase
 	host    queueHost
-	tier    *tierRunner
+	tier    *tiering.Runner
 	letters letterWriters
 }
 
@@ -143,12 +144,12 @@ func (r *queueRunner) carryOut(out *partitions.Outbox) {
 // read runs a queue's read on the pool.
 func (r *queueRunner) read(read *partitions.QueueRead) {
 	s := r.shared
-	r.tier.read(&tierRead{kind: WorkRead, name: "queue read", wait: tierQueueWait, work: func(log partitions.Log) error {
+	r.tier.Read(&tiering.Read{Kind: WorkRead, Name: "queue read", Wait: tiering.QueueWait, Work: func(log partitions.Log) error {
 		began := s.elapsed()
 		err := read.Run(log, s.inflate.lend)
 		s.meter.Read(s.elapsed() - began)
 		return err
-	}, done: func(err error) {
+	}, Done: func(err error) {
 		if !r.host.rebuildAborted(err) && r.host.running() {
 			r.host.active().replica.QueueReadDone(read, r.host.clientReadError(err))
 		}

@@ -4,6 +4,7 @@ import (
 	"errors"
 	"sync"
 
+	"troupe/actors/internal/tiering"
 	"troupe/partitions"
 	"troupe/partitions/batch"
 )
@@ -40,10 +41,10 @@ func (p *partition) read(r partitions.Read) {
 	done := func(err error) {
 		switch {
 		case err == nil:
-			if !p.tier.readAhead(&r) {
+			if !p.tier.runner.ReadAhead(&r) {
 				s.predictRead(&r, at, log, predicted)
 			}
-		case err == errDownloading && r.Answer.Err == nil:
+		case err == tiering.ErrDownloading && r.Answer.Err == nil:
 			err = nil // like a fetch whose wait has ended
 		case p.rebuildAborted(err):
 			err = p.notServingError()
@@ -53,7 +54,7 @@ func (p *partition) read(r partitions.Read) {
 		a.Err = p.clientReadError(a.Err)
 		p.completeFetch(p.withCurrentBounds(a))
 	}
-	p.tier.read(&tierRead{kind: WorkRead, name: "read", wait: tierFetchWait, cachedOnly: cachedOnly, work: work, done: done})
+	p.tier.runner.Read(&tiering.Read{Kind: WorkRead, Name: "read", Wait: tiering.FetchWait, CachedOnly: cachedOnly, Work: work, Done: done})
 }
 
 // rebuildAborted restarts the replica if err says that a file of aborted ranges is unusable, because
@@ -94,7 +95,7 @@ func (p *partition) survey(q *partitions.Survey) {
 			p.current.replica.Surveyed(q, p.seams.Clock.Now())
 		}
 	}
-	p.tier.read(&tierRead{kind: WorkBackground, name: "survey", wait: tierQueueWait, search: true, work: work, done: done})
+	p.tier.runner.Read(&tiering.Read{Kind: WorkBackground, Name: "survey", Wait: tiering.QueueWait, Search: true, Work: work, Done: done})
 }
 
 // retain makes the replica check retention, compaction and tiering.
@@ -103,7 +104,7 @@ func (p *partition) retain() {
 		agreed := p.clocks.agrees() // first, so that it cannot vouch for a reading from before a correction
 		p.current.replica.Retain(p.seams.Clock.Now(), agreed)
 		p.compaction.checkDue()
-		p.tier.checkDue()
+		p.tier.runner.CheckDue()
 	}
 }
 

@@ -81,7 +81,7 @@ func (p *partition) handle(q request, now partitions.Moment) {
 			q.passTo(p.current.replica, now)
 			p.compaction.checkDue()
 		case *tierRepairRequest:
-			resp := p.tier.serveRepair(q.req)
+			resp := p.tier.runner.ServeRepair(q.req)
 			p.finish(q.number())
 			q.respond(resp)
 		case *transferRequest:

@@ -7,6 +7,7 @@ import (
 	"sync"
 	"sync/atomic"
 
+	"troupe/actors/internal/bucket"
 	"troupe/partitions/catalog"
 	"troupe/partitions/id"
 	"troupe/partitions/sorted"
@@ -23,9 +24,7 @@ type routingTable struct {
 	problem atomic.Pointer[string]
 	// strays lists the replicas on this disk that the catalog does not know, or is nil.
 	strays atomic.Pointer[string]
-	// purge says why the objects of a deleted topic are not being removed, or is nil.
-	purge  atomic.Pointer[string]
-	bucket atomic.Pointer[string] // why this broker must not change the bucket, or nil
+	bucket *bucket.Access // nil in tests without a node
 	// disk receives the feature level of every newer state. It may be nil.
 	disk LeveledDisk
 }
@@ -168,13 +167,14 @@ func (b *routingTable) problems() []string {
 	if p := v.compactionProblem(); p != "" {
 		all = append(all, p)
 	}
-	if p := b.bucket.Load(); p != nil { // all tiered partitions report the same
-		all = append(all, *p)
+	denial, purge := b.bucket.Problems()
+	if denial != nil { // all tiered partitions report the same
+		all = append(all, *denial)
 	} else if p := v.tierProblem(); p != "" {
 		all = append(all, p)
 	}
-	if p := b.purge.Load(); p != nil {
-		all = append(all, *p)
+	if purge != nil {
+		all = append(all, *purge)
 	}
 	return append(all, v.deadLetterProblems()...)
 }

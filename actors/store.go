@@ -2,49 +2,37 @@ package actors
 
 import (
 	"errors"
+	"fmt"
 	"io"
-	"sync/atomic"
 
+	"github.com/asynkron/protoactor-go/actor"
+
+	"troupe/actors/internal/bucket"
 	"troupe/actors/internal/downloads"
 	"troupe/actors/internal/slots"
+	"troupe/actors/internal/tiering"
 	"troupe/partitions/id"
 	"troupe/partitions/tier"
 )
 
-// tierServices is what the partitions of one broker share for tiered storage.
-type tierServices struct {
-	store    Store
-	site     tier.Site // Options.Site
-	cache    *downloads.Cache
-	uploads  *slots.Slots
-	puts     runningPuts
-	uploaded atomic.Int64                // bytes of committed segments
-	grant    atomic.Pointer[bucketGrant] // see mayChangeBucket
-	// behind is set if a leader has found its partition to be behind its objects since the last grant.
-	behind atomic.Bool
-	// found and missed are set once a leader has found some, or none, of its segments in the bucket. Before
-	// the first claim, nothing else shows whether the broker has the right endpoint.
-	found, missed atomic.Bool
-}
-
-func newTierServices(s *shared) *tierServices {
+// connectTiers creates the broker's access to the bucket, and what its partitions share for tiering.
+func (n *Node) connectTiers() {
+	s, l := n.shared, &n.shared.limits
 	store := s.seams.Store
 	if store == nil {
 		store = noStore{s.seams.Pool}
 	}
-	cache := downloads.New(store.Get, s.entryBuffers(), s.limits.TierCacheBytes, s.limits.TierChunkBytes, s.limits.Downloads)
-	cache.Tick(s.seams.Clock.Now().Elapsed) // or a download before the first tick would seem to have stalled
-	return &tierServices{
-		store:   store,
-		cache:   cache,
-		uploads: slots.New(s.limits.Uploads, s.seams.Clock, s.send),
+	limits := bucket.Limits{
+		TierClaimWait: l.TierClaimWait, TierSweepAfter: l.TierSweepAfter, CatalogRetry: l.CatalogRetry, RoundsEvery: l.RoundsEvery,
+		ForwardWait: l.ForwardWait, ReadWait: l.ReadWait, RestartDelay: l.RestartDelay, Backoff: l.delay,
 	}
-}
-
-// tierLocation returns the place of a partition's objects.
-func (s *shared) tierLocation(p id.Partition) tier.Location {
-	state := s.router.Catalog()
-	return tier.Location{Bucket: state.TierBucket(), Cluster: state.Cluster, Partition: p}
+	n.routing.bucket = bucket.NewAccess(brokerHost{s}, n.router.Catalog, store, n.options.Site, limits)
+	s.tierCache = downloads.New(store.Get, s.entryBuffers(), l.TierCacheBytes, l.TierChunkBytes, l.Downloads)
+	s.tierCache.Tick(s.seams.Clock.Now().Elapsed) // or a download before the first tick would seem to have stalled
+	s.tiers = tiering.NewServices(tiering.Config{
+		Broker: brokerHost{s}, Router: n.router, Store: store, Access: n.routing.bucket, Limits: limits, Cache: s.tierCache,
+		Uploads: slots.New(l.Uploads, s.seams.Clock, s.send),
+	})
 }
 
 // TierUsage is a broker's use of tiered storage.
@@ -55,7 +43,7 @@ type TierUsage struct {
 
 // TierUsage returns the broker's use of tiered storage.
 func (n *Node) TierUsage() TierUsage {
-	return TierUsage{CacheBytes: n.shared.tiers.cache.Bytes(), UploadedBytes: n.shared.tiers.uploaded.Load()}
+	return TierUsage{CacheBytes: n.shared.tierCache.Bytes(), UploadedBytes: n.routing.bucket.UploadedBytes()}
 }
 
 // noStore fails every call, for a broker without Seams.Store.
@@ -72,4 +60,63 @@ func (s noStore) Get(_, _ string, _, _ int64, _ func(io.Reader) error, done func
 }
 func (s noStore) List(_, _ string, done func([]tier.Object, error)) {
 	s.fail(func(err error) { done(nil, err) })
+}
+
+// tierProblem describes the leaders that cannot use the store, or returns "". They share one message,
+// because an outage affects all of them.
+func (v *routingView) tierProblem() string {
+	var first, reason string
+	count, backlog := 0, int64(0)
+	for _, a := range v.liveAddresses() {
+		if stall := a.tierStall.Load(); stall != nil {
+			if count++; count == 1 {
+				first, reason = v.title(a), stall.Reason
+			}
+			backlog += stall.Backlog
+		}
+	}
+	if count == 0 {
+		return ""
+	}
+	if count > 1 {
+		first += fmt.Sprintf(" (and %d more)", count-1)
+	}
+	return fmt.Sprintf("%s: tiered storage failed and will be retried, with %d MiB waiting for upload: %s; "+
+		"`troupe tier check` tests the store", first, (backlog+1<<20-1)>>20, reason)
+}
+
+// checkBacklogs sends UploadEarly to the leaders whose backlogs exceed a budget.
+func (t *ticker) checkBacklogs(all []*address) {
+	var backlogs []tiering.Backlog
+	for _, a := range all {
+		if bytes := a.tierBacklog.Load(); bytes > 0 && a.leading() {
+			assignment, _ := t.router.Catalog().Assignment(a.partition)
+			backlogs = append(backlogs, tiering.Backlog{Actor: a.pid, Bytes: bytes, Replicas: assignment.All()})
+		}
+	}
+	if len(backlogs) > 0 || t.pressure.HasFullDisk() {
+		t.pressure.Choose(backlogs, backlogBudgets(t.shared), t.seams.Clock.Now().Elapsed, func(to *actor.PID, m tiering.UploadEarly) {
+			t.send(to, m)
+		})
+	}
+}
+
+// backlogBudgets returns how much backlog this broker's leaders may keep on each disk whose free space
+// is known. It is 0 for a full disk.
+func backlogBudgets(s *shared) map[id.Node]int64 {
+	// A full disk accepts writes again only at a tenth above its reserve.
+	half := func(free, reserve int64) int64 { return max(0, free-reserve-reserve/10) / 2 }
+	budgets := map[id.Node]int64{}
+	for _, p := range s.peers.all() {
+		if u := p.lastUsage.Load(); u != nil && u.DiskTotal > 0 && s.reachable(p.node) {
+			budgets[p.node] = half(u.DiskFree, u.DiskReserve)
+		}
+	}
+	for node := range budgets { // any order: each on its own
+		budgets[node] /= int64(len(budgets))
+	}
+	if space, reserve := s.space.space(); space.Total > 0 {
+		budgets[s.node] = half(space.Free, reserve)
+	}
+	return budgets
 }

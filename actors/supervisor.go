@@ -12,9 +12,11 @@ import (
 
 	"troupe/actors/internal/catchup"
 	"troupe/actors/internal/demotion"
+	"troupe/actors/internal/downloads"
 	"troupe/actors/internal/env"
 	"troupe/actors/internal/scrub"
 	"troupe/actors/internal/slots"
+	"troupe/actors/internal/tiering"
 	"troupe/partitions"
 	"troupe/partitions/catalog"
 	"troupe/partitions/id"
@@ -50,7 +52,8 @@ type shared struct {
 	inflate     inflater
 	excerpts    excerpts
 	ahead       readAhead
-	tiers       *tierServices
+	tiers       *tiering.Services
+	tierCache   *downloads.Cache
 	diskMonitor *actor.PID
 	// These slots limit how many partitions open, create and delete their logs at once.
 	openings, creations, removals *slots.Slots

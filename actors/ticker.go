@@ -5,6 +5,7 @@ import (
 
 	"github.com/asynkron/protoactor-go/actor"
 
+	"troupe/actors/internal/tiering"
 	"troupe/partitions"
 )
 
@@ -23,7 +24,7 @@ type ticker struct {
 	status        *statusBroadcast
 	monitor       peerMonitor
 	caches        tailCaches
-	pressure      tierPressure
+	pressure      tiering.Pressure
 	cancel        func()
 	sinceRetained int           // ticks since the last retain
 	sinceTended   int           // ticks since the last tendQueues
@@ -91,7 +92,7 @@ func (t *ticker) tick() {
 	t.sinceTended = (t.sinceTended + 1) % tendTicks
 	all, cached := t.routing.published.Load().addresses(), int64(0)
 	if t.sinceRetained == 0 {
-		t.pressure.check(t.shared, all)
+		t.checkBacklogs(all)
 	}
 	ticks := t.replicaTicks()
 	for _, a := range all {
@@ -114,7 +115,7 @@ func (t *ticker) tick() {
 	}
 	t.caches.shrink(all, cached)
 	t.ahead.tick()
-	t.tiers.cache.Tick(t.seams.Clock.Now().Elapsed)
+	t.tierCache.Tick(t.seams.Clock.Now().Elapsed)
 	t.indexNext(all)
 	t.sinceLimits = (t.sinceLimits + 1) % limitUsageTicks
 	if t.sinceLimits == 0 {

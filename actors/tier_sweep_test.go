@@ -16,7 +16,9 @@ func (s *site) restart() {
 	s.settle()
 }
 
-func (s *site) location() tier.Location { return s.router().shared.tierLocation(s.partition()) }
+func (s *site) location() tier.Location {
+	return tier.Location{Bucket: s.state().TierBucket(), Cluster: s.state().Cluster, Partition: s.partition()}
+}
 
 func TestLostManifestIsRebuilt(t *testing.T) {
 	s := newSite(t, 1)

@@ -80,7 +80,7 @@ func TestMoveThrottleKeepsItsRate(t *testing.T) {
 func TestCopiesOfDeletedTopicsYield(t *testing.T) {
 	var p copyPrecedence
 	now, reads := time.Duration(0), 0
-	for ; now < 4*trickleEvery; now += tickTime {
+	for ; now < 4*trickleEvery; now += env.TickTime {
 		if !p.admits(false, true, now) || p.admits(true, false, now) {
 			t.Fatal("a live topic waits, or a deleted one ignores its throttle")
 		}

@@ -1,4 +1,4 @@
-package actors
+package bucket
 
 import (
 	"fmt"
@@ -9,7 +9,7 @@ import (
 	"troupe/partitions/tier"
 )
 
-// The subjects of a bucketKeeper's problems. A rolling restart continues in spite of the first.
+// The subjects of a keeper's problems. A rolling restart continues in spite of the first.
 const (
 	subjectStore    = "tiered storage"
 	subjectTakeover = "tiered storage needs a takeover"
@@ -25,25 +25,25 @@ type peerWait struct {
 }
 
 // mayResume reports whether this broker may make a claim if the owner does not respond.
-func (t *tierServices) mayResume(s tier.Standing) bool {
+func (t *Access) mayResume(s tier.Standing) bool {
 	return t.site == tier.Site{} || len(s.Sites) == 0 || slices.ContainsFunc(s.Sites, t.site.Continues)
 }
 
 // hasMoved reports whether the bucket knows this broker, but with another directory and another address.
-func (t *tierServices) hasMoved(s tier.Standing) bool {
+func (t *Access) hasMoved(s tier.Standing) bool {
 	return !t.mayResume(s) && slices.ContainsFunc(s.Sites, func(old tier.Site) bool { return old.Node == t.site.Node })
 }
 
 // recordsSite reports whether the bucket must have this broker's site.
-func (k *bucketKeeper) recordsSite() bool {
-	return k.c.state.Level >= catalog.Integrity && k.c.tiers.site != tier.Site{}
+func (k *keeper) recordsSite() bool {
+	return k.c.host.State().Level >= catalog.Integrity && k.c.access.site != tier.Site{}
 }
 
 // obsoleteSites returns the keys of this broker's earlier sites, and of those of removed brokers.
-func (k *bucketKeeper) obsoleteSites(s tier.Standing) (keys []string) {
-	own := k.c.tiers.site
+func (k *keeper) obsoleteSites(s tier.Standing) (keys []string) {
+	own := k.c.access.site
 	for _, site := range s.Sites {
-		n := k.c.state.Nodes[site.Node]
+		n := k.c.host.State().Nodes[site.Node]
 		if k.recordsSite() && site != own && (site.Node == own.Node || n == nil || n.State == catalog.Gone) {
 			keys = append(keys, site.Key(k.c.cluster))
 		}
@@ -53,8 +53,8 @@ func (k *bucketKeeper) obsoleteSites(s tier.Standing) (keys []string) {
 
 // awaitPeer is await for a broker that has moved or is new. It asks only its own cluster for a claim, and
 // writes nothing to the bucket.
-func (k *bucketKeeper) awaitPeer(s tier.Standing) {
-	o, wait := k.c.state.Ownership, k.c.limits.TierClaimWait
+func (k *keeper) awaitPeer(s tier.Standing) {
+	o, wait := k.c.host.State().Ownership, k.c.access.limits.TierClaimWait
 	if k.peers.until == 0 || k.peers.last != o.Last() {
 		k.peers = peerWait{o.Last(), k.now() + peerClaimWaits*wait}
 	}
@@ -62,14 +62,14 @@ func (k *bucketKeeper) awaitPeer(s tier.Standing) {
 	case unanswered && !o.Requested:
 		o.Requested = true
 		k.change(o)
-	case unanswered && k.c.tiers.behind.Load() && !o.Outdated:
+	case unanswered && k.c.access.behind.Load() && !o.Outdated:
 		o.Outdated = true
 		k.change(o)
-	case unanswered && k.c.tiers.hasMoved(s) || k.now() >= k.peers.until:
+	case unanswered && k.c.access.hasMoved(s) || k.now() >= k.peers.until:
 		k.denyAs(subjectTakeover, fmt.Sprintf("this broker has a new data directory and a new address, so the cluster "+
 			"may be a copy, unless a broker that has kept either one confirms the claim to %s; if the original will "+
 			"never run again, run `troupe tier takeover`; in a drill, give that command a copy of the bucket", k.url))
 	default:
-		k.wait(wait / claimPolls)
+		k.wait(wait / ClaimPolls)
 	}
 }

@@ -1,4 +1,4 @@
-package actors
+package tiering
 
 import (
 	"fmt"
@@ -6,13 +6,15 @@ import (
 	"testing"
 	"time"
 
+	"github.com/asynkron/protoactor-go/actor"
+
 	"troupe/partitions"
 	"troupe/partitions/id"
 )
 
 func TestLargestBacklogsAreUploadedEarly(t *testing.T) {
 	type budgets = map[id.Node]int64
-	var pressure tierPressure
+	var pressure Pressure
 	now := time.Second
 	for _, step := range []struct {
 		name    string
@@ -32,14 +34,14 @@ func TestLargestBacklogsAreUploadedEarly(t *testing.T) {
 		{"it has space again", 0, budgets{3: 30}, ""},
 		{"and fills again", time.Hour, budgets{3: 0}, "30/0s"},
 	} {
-		backlogs := []tierBacklog{
-			{bytes: 10, replicas: []partitions.Placed{{Node: 1}, {Node: 2}}},
-			{bytes: 30, replicas: []partitions.Placed{{Node: 1}, {Node: 3}}},
-			{bytes: 20, replicas: []partitions.Placed{{Node: 1}, {Node: 2}}},
+		backlogs := []Backlog{
+			{Bytes: 10, Replicas: []partitions.Placed{{Node: 1}, {Node: 2}}},
+			{Bytes: 30, Replicas: []partitions.Placed{{Node: 1}, {Node: 3}}},
+			{Bytes: 20, Replicas: []partitions.Placed{{Node: 1}, {Node: 2}}},
 		}
 		var chosen []string
 		now += step.after
-		pressure.choose(backlogs, step.budgets, now, func(_ *address, m uploadEarly) {
+		pressure.Choose(backlogs, step.budgets, now, func(_ *actor.PID, m UploadEarly) {
 			chosen = append(chosen, fmt.Sprintf("%d/%v", m.backlog, m.interval))
 		})
 		if got := strings.Join(chosen, " "); got != step.want {

@@ -1,4 +1,4 @@
-package actors
+package tiering
 
 import (
 	"errors"
@@ -7,6 +7,7 @@ import (
 	"slices"
 	"time"
 
+	"troupe/actors/internal/bucket"
 	"troupe/actors/internal/env"
 	"troupe/actors/internal/slots"
 	"troupe/partitions"
@@ -14,22 +15,22 @@ import (
 	"troupe/partitions/tier"
 )
 
-// tierTask is one change of a partition's manifest, or one sweep (tier_sweep.go), which may end with one.
+// task is one change of a partition's manifest, or one sweep (tier_sweep.go), which may end with one.
 // Its methods run in the partition's actor. A change goes through these steps, of which those for a
 // segment are skipped if it only drops expired ones:
 //
 //	load manifest ──► wait for slot ──► pack ──► put segment ──► put manifest ──► confirm ──► propose ──► applied
-type tierTask struct {
-	r      *tierRunner
+type task struct {
+	r      *Runner
 	term   id.Term
 	at     tier.Location
 	state  tier.State // the committed one
 	upload bool       // a segment is due
-	tenure tenure
-	denied error // from mayChangeBucket; if it is not nil, the task only reads
+	tenure bucket.Tenure
+	denied error // from Access.MayChange; if it is not nil, the task only reads
 
 	sweeping  bool
-	repair    *tierRepair // that the sweep carries out, or nil
+	repair    *repair // that the sweep carries out, or nil
 	listing   tier.Listing
 	settings  partitions.TierSettings // as of confirmLeader
 	compared  id.Offset               // see Tiering.Adopt
@@ -41,7 +42,7 @@ type tierTask struct {
 	added    *tier.Segment
 	next     *tier.Manifest
 	// written has the keys that may exist and that no entry names.
-	written []tierKey
+	written []objectKey
 
 	putSince   time.Duration // monotonic time at which the running Put began, or 0
 	awaitsSlot bool
@@ -50,13 +51,13 @@ type tierTask struct {
 }
 
 // then returns a completion that may be called on any goroutine, and passes on to resume.
-func (t *tierTask) then(next func()) func(error) {
-	resume := t.r.host.resumer()
+func (t *task) then(next func()) func(error) {
+	resume := t.r.host.Resumer()
 	return func(err error) { resume(func() { t.resume(err, next) }) }
 }
 
 // resume calls next, unless a step has failed or the term has ended.
-func (t *tierTask) resume(err error, next func()) {
+func (t *task) resume(err error, next func()) {
 	switch {
 	case t.r.task != t:
 	case !t.r.leadsIn(t.term):
@@ -68,7 +69,7 @@ func (t *tierTask) resume(err error, next func()) {
 	}
 }
 
-func (t *tierTask) fail(err error) {
+func (t *task) fail(err error) {
 	if errors.Is(err, errTaskObsolete) { // otherwise the store is probably down, and a sweep follows
 		t.r.deleteLater(t.at.Bucket, t.written...)
 	}
@@ -76,33 +77,33 @@ func (t *tierTask) fail(err error) {
 }
 
 // poll continues a task that waits for something other than a completion.
-func (t *tierTask) poll() {
+func (t *task) poll() {
 	r := t.r
 	switch {
 	case !t.awaitsSlot && t.proposed == 0:
 	case !r.leadsIn(t.term):
 		t.fail(errTaskObsolete)
-	case t.awaitsSlot && r.tiers.uploads.Holds(r.replica):
+	case t.awaitsSlot && r.config.Uploads.Holds(r.replica):
 		t.awaitsSlot = false
 		t.startPacking()
-	case t.proposed != 0 && r.host.active().replica.RaftStatus().Applied >= t.proposed:
+	case t.proposed != 0 && r.host.Replica().RaftStatus().Applied >= t.proposed:
 		t.applied()
 	}
 }
 
-func (t *tierTask) logStart() id.Offset { return t.r.host.active().replica.Bounds().LogStart }
+func (t *task) logStart() id.Offset { return t.r.host.Replica().Bounds().LogStart }
 
 // loadManifest gets the committed manifest, and then calls next. If that is lost and all its records are
 // deleted, an empty one takes its place.
-func (t *tierTask) loadManifest(next func()) {
-	view := t.r.tiers.cache.View(t.at, t.state)
+func (t *task) loadManifest(next func()) {
+	view := t.r.config.Cache.View(t.at, t.state)
 	manifest, miss := view.Manifest()
 	if t.manifest = manifest; miss == nil {
 		next()
 		return
 	}
 	loaded, needed := t.then(next), t.needsManifest()
-	t.r.tiers.cache.Wait(miss, func(p *tier.Part, err error) {
+	t.r.config.Cache.Wait(miss, func(p *tier.Part, err error) {
 		switch s := &t.state; {
 		case err == nil:
 			view.Cache = pinnedParts{view.Cache, []*tier.Part{p}}
@@ -117,26 +118,25 @@ func (t *tierTask) loadManifest(next func()) {
 }
 
 // update starts the change, once the manifest is loaded.
-func (t *tierTask) update() {
+func (t *task) update() {
 	r := t.r
-	name, ok := r.tiering().NextNameFor(t.tenure.owner)
-	for ok && slices.ContainsFunc(r.sweeps.orphans, func(k tierKey) bool { return k.name == name }) {
-		name, ok = r.tiering().NextNameFor(t.tenure.owner)
+	name, ok := r.tiering().NextNameFor(t.tenure.Owner)
+	for ok && slices.ContainsFunc(r.sweeps.orphans, func(k objectKey) bool { return k.name == name }) {
+		name, ok = r.tiering().NextNameFor(t.tenure.Owner)
 	}
 	switch t.name = name; {
 	case !ok:
 		t.fail(errTaskObsolete)
 	case t.upload:
-		self, _ := r.host.ref()
 		t.awaitsSlot = true
-		r.tiers.uploads.Request(r.replica, self, slots.UrgentNone)
+		r.config.Uploads.Request(r.replica, r.host.Self(), slots.UrgentNone)
 	default:
 		t.putManifest()
 	}
 }
 
-func (t *tierTask) startPacking() {
-	if u := t.r.tiering().StartUpload(t.r.seams.Clock.Now()); u != nil {
+func (t *task) startPacking() {
+	if u := t.r.tiering().StartUpload(t.r.config.Broker.Now()); u != nil {
 		t.pack(u)
 	} else {
 		t.fail(errTaskObsolete)
@@ -144,14 +144,14 @@ func (t *tierTask) startPacking() {
 }
 
 // pack runs the next step of an upload on the pool.
-func (t *tierTask) pack(u *partitions.TierUpload) {
+func (t *task) pack(u *partitions.TierUpload) {
 	r, done := t.r, false
-	r.host.runJob(WorkCompact, "pack segment", func(j env.Job) (err error) {
+	r.host.RunJob(env.WorkCompact, "pack segment", func(j env.Job) (err error) {
 		done, err = u.Step(j.Log)
 		return err
 	}, func(err error) {
-		r.host.noteDamage(err)
-		if r.host.rebuildAborted(err) {
+		r.host.NoteDamage(err)
+		if r.host.RebuildAborted(err) {
 			return
 		}
 		if errors.Is(err, partitions.ErrOffsetOutOfRange) || errors.Is(err, partitions.ErrNotReady) {
@@ -167,7 +167,7 @@ func (t *tierTask) pack(u *partitions.TierUpload) {
 	})
 }
 
-func (t *tierTask) putSegment(u *partitions.TierUpload) {
+func (t *task) putSegment(u *partitions.TierUpload) {
 	segment, data := u.Result()
 	if data == nil {
 		t.r.tiering().Skip(u)
@@ -175,57 +175,57 @@ func (t *tierTask) putSegment(u *partitions.TierUpload) {
 		return
 	}
 	t.added = &tier.Segment{Upload: t.name, Segment: segment}
-	t.put(tierKey{name: t.name}, data, func() {
-		t.r.tiers.uploads.Release(t.r.replica)
+	t.put(objectKey{name: t.name}, data, func() {
+		t.r.config.Uploads.Release(t.r.replica)
 		t.putManifest()
 	})
 }
 
-func (t *tierTask) put(key tierKey, data []byte, next func()) {
+func (t *task) put(key objectKey, data []byte, next func()) {
 	// A task that has started may outlast the grant, because its keys are its own.
-	if current, denied := t.r.mayChangeBucket(); current != t.tenure || errors.Is(denied, errNotOwner) {
+	if current, denied := t.r.config.Access.MayChange(); current != t.tenure || errors.Is(denied, bucket.ErrNotOwner) {
 		t.fail(errTaskObsolete)
 		return
 	}
-	t.written = append([]tierKey{key}, t.written...) // a manifest is deleted before its segment
-	t.putSince = max(1, t.r.seams.Clock.Now().Elapsed)
-	t.r.tiers.store.Put(t.at.Bucket, key.at(t.at), data, t.r.tiers.puts.track(t.r.replica, t.then(func() {
+	t.written = append([]objectKey{key}, t.written...) // a manifest is deleted before its segment
+	t.putSince = max(1, t.r.config.Broker.Now().Elapsed)
+	t.r.config.Store.Put(t.at.Bucket, key.at(t.at), data, t.r.puts.track(t.r.replica, t.then(func() {
 		t.putSince = 0
 		next()
 	})))
 }
 
-func (t *tierTask) putManifest() {
+func (t *task) putManifest() {
 	var data []byte
 	var state tier.State
 	logStart := t.logStart()
-	t.r.host.runJob(WorkCompact, "encode manifest", func(env.Job) error {
+	t.r.host.RunJob(env.WorkCompact, "encode manifest", func(env.Job) error {
 		t.next = t.manifest.Next(t.name, logStart, t.added)
 		data, state = t.next.Encode()
 		return nil
 	}, func(err error) {
-		t.resume(err, func() { t.put(tierKey{t.name, true}, data, func() { t.confirm(state) }) })
+		t.resume(err, func() { t.put(objectKey{t.name, true}, data, func() { t.confirm(state) }) })
 	})
 }
 
 // confirm proposes the state, unless the bucket is changing, or the state adds a segment after uploads were
 // turned off. Those records would be deleted with the other tiered ones.
-func (t *tierTask) confirm(state tier.State) {
+func (t *task) confirm(state tier.State) {
 	t.r.confirm(func(settings partitions.TierSettings, err error) {
-		switch s := t.r.router.Catalog(); {
+		switch s := t.r.config.Router.Catalog(); {
 		case err != nil:
 			err = fmt.Errorf("cannot confirm the topic's settings: %w", err)
-		case tenureOf(s) != t.tenure || s.Ownership.Frozen != 0 || t.added != nil && !settings.Upload:
+		case bucket.TenureOf(s) != t.tenure || s.Ownership.Frozen != 0 || t.added != nil && !settings.Upload:
 			err = errTaskObsolete
 		}
 		t.resume(err, func() { t.propose(state) })
 	})
 }
 
-func (t *tierTask) propose(state tier.State) {
+func (t *task) propose(state tier.State) {
 	var index id.Index
 	var err error
-	if now := t.r.seams.Clock.Now(); t.sweeping {
+	if now := t.r.config.Broker.Now(); t.sweeping {
 		index, err = t.r.tiering().Adopt(state, t.compared, now)
 	} else {
 		index, err = t.r.tiering().Propose(state, now)
@@ -239,33 +239,33 @@ func (t *tierTask) propose(state tier.State) {
 		return
 	}
 	t.proposed, t.written = index, nil // the next leader may commit the entry
-	t.r.host.carryOutReplica()
+	t.r.host.CarryOut()
 }
 
 // applied ends a task whose entry is applied, and deletes what the new manifest has replaced.
-func (t *tierTask) applied() {
+func (t *task) applied() {
 	r := t.r
 	if r.tiering().State().Name != t.name {
 		r.endTask(errors.New("the upload was not applied, because the partition has compacted records"))
 		return
 	}
-	r.tiers.cache.ReplaceManifest(t.manifest, t.next)
+	r.config.Cache.ReplaceManifest(t.manifest, t.next)
 	if t.added != nil {
-		r.tiers.uploaded.Add(t.added.Size)
+		r.config.Access.NoteUpload(t.added.Size)
 	}
-	var garbage []tierKey
+	var garbage []objectKey
 	if !t.state.IsZero() {
-		garbage = append(garbage, tierKey{t.state.Name, true})
+		garbage = append(garbage, objectKey{t.state.Name, true})
 	}
 	for _, s := range t.manifest.Segments {
 		if s.Next > t.next.Start {
 			break
 		}
-		garbage = append(garbage, tierKey{name: s.Upload})
+		garbage = append(garbage, objectKey{name: s.Upload})
 	}
 	r.deleteLater(t.at.Bucket, garbage...)
 	if t.sweeping || int64(len(t.manifest.Segments)) != t.state.Segments {
-		r.sweeps.restart(r.seams.Clock.Now().Elapsed)
+		r.sweeps.restart(r.config.Broker.Now().Elapsed)
 	}
 	if t.change != "" {
 		t.report(t.change)

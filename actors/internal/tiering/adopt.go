@@ -1,4 +1,4 @@
-package actors
+package tiering
 
 import (
 	"errors"
@@ -6,12 +6,14 @@ import (
 	"math"
 	"slices"
 
+	"troupe/actors/internal/bucket"
+	"troupe/actors/internal/env"
 	"troupe/partitions"
 	"troupe/partitions/tier"
 )
 
 // newerManifest returns the newest listed manifest after the committed one, except for this leader's own.
-func (t *tierTask) newerManifest() (m tier.Listed, found bool) {
+func (t *task) newerManifest() (m tier.Listed, found bool) {
 	for _, m := range slices.Backward(t.listing.Manifests) {
 		if m.Name.Term != t.term || !t.wrote(m.Name) {
 			return m, m.Name.After(t.state.Name)
@@ -21,7 +23,7 @@ func (t *tierTask) newerManifest() (m tier.Listed, found bool) {
 }
 
 // checkNewer finds out whether the partition is behind its objects.
-func (t *tierTask) checkNewer() {
+func (t *task) checkNewer() {
 	listed, found := t.newerManifest()
 	if !found {
 		t.checkManifest()
@@ -32,16 +34,16 @@ func (t *tierTask) checkNewer() {
 			t.fail(fmt.Errorf("%w; it is newer than the committed manifest, so restore or delete it", err))
 			return
 		}
-		a := &tierAdoption{tierTask: t, newer: t.listing.Uploaded(m), view: state}
+		a := &adoption{task: t, newer: t.listing.Uploaded(m), view: state}
 		a.judge()
 	})
 }
 
-// tierAdoption is the part of a sweep that deals with a newer manifest. That is usually an upload that an
+// adoption is the part of a sweep that deals with a newer manifest. That is usually an upload that an
 // earlier leader has abandoned. Otherwise it was committed by replicas that are lost, or by the cluster
 // that this one is a copy of.
-type tierAdoption struct {
-	*tierTask
+type adoption struct {
+	*task
 	newer *tier.Manifest
 	view  tier.State // for reads of newer
 	// extends is set if newer can have followed the committed manifest, and abandoned if nothing shows that
@@ -49,14 +51,14 @@ type tierAdoption struct {
 	extends, abandoned bool
 }
 
-func (a *tierAdoption) judge() {
-	m, tiering, end := a.newer, a.r.tiering(), a.r.host.active().replica.Bounds().HighWatermark
+func (a *adoption) judge() {
+	m, tiering, end := a.newer, a.r.tiering(), a.r.host.Replica().Bounds().HighWatermark
 	var added int
 	added, a.extends = m.Extends(a.state)
 	// A commit deletes the previous manifest, and from level 16 on the first is empty: see startTask.
 	replaced := !a.listing.HasManifest(a.state) || a.state.IsZero() && added > 0 && m.Name.Owner() > 0
 	a.abandoned = !replaced && added <= 1 && tiering.Holds(m.End) && m.Start <= a.logStart()
-	earlier := m.Name.Term < a.term && m.Name.Owner() <= a.tenure.owner
+	earlier := m.Name.Term < a.term && m.Name.Owner() <= a.tenure.Owner
 	// The operator has accepted a loss in a recovery or a repair, and the bucket reduces it.
 	lost := m.End <= end && (tiering.RecoveredSince(m.Name) || !tiering.Holds(m.End))
 	switch {
@@ -67,7 +69,7 @@ func (a *tierAdoption) judge() {
 		a.adopt()
 	case a.extends && a.wrote(m.Name) && m.End == a.state.End && m.Start <= a.logStart() && a.denied == nil:
 		a.adopt() // an earlier leader has rebuilt it
-	case a.abandoned && m.Name.Owner() < a.tenure.owner || a.repair.adopts():
+	case a.abandoned && m.Name.Owner() < a.tenure.Owner || a.repair.adopts():
 		a.compareRecords()
 	default:
 		a.behind()
@@ -75,13 +77,13 @@ func (a *tierAdoption) judge() {
 }
 
 // compareRecords finds out whether the log has the same records as the newer manifest.
-func (a *tierAdoption) compareRecords() {
+func (a *adoption) compareRecords() {
 	sample, same := a.r.tiering().Sample(a.newer.End), false
 	read := func(state *tier.State, work func(partitions.Log) error, next func()) {
-		a.r.read(&tierRead{
-			kind: WorkBackground, name: "compare records", wait: slowTaskTime, state: state, work: work,
-			done: func(err error) {
-				if a.r.host.noteDamage(err); errors.Is(err, partitions.ErrOffsetOutOfRange) {
+		a.r.Read(&Read{
+			Kind: env.WorkBackground, Name: "compare records", Wait: slowTaskTime, state: state, Work: work,
+			Done: func(err error) {
+				if a.r.host.NoteDamage(err); errors.Is(err, partitions.ErrOffsetOutOfRange) {
 					err = errTaskObsolete // retention has deleted the records meanwhile
 				}
 				a.resume(err, next)
@@ -97,14 +99,14 @@ func (a *tierAdoption) compareRecords() {
 }
 
 // resolve decides once the records are compared.
-func (a *tierAdoption) resolve(sample *partitions.TierSample, same bool) {
+func (a *adoption) resolve(sample *partitions.TierSample, same bool) {
 	a.compared = sample.Until
 	switch {
 	case same && a.abandoned: // the log has its records, and its leader may still delete it
 		a.checkManifest()
 	case !a.repair.adopts():
 		a.behind()
-	case !a.r.tiering().Unused(a.tenure.owner).After(a.newer.Name):
+	case !a.r.tiering().Unused(a.tenure.Owner).After(a.newer.Name):
 		a.endSweep(errors.New("the bucket has lost the claims of earlier takeovers; repeat `troupe tier takeover`"),
 			math.MaxInt64, true)
 	case same && a.extends && a.r.tiering().Covers(a.listing.WithGaps(a.newer), 0):
@@ -121,7 +123,7 @@ func (a *tierAdoption) resolve(sample *partitions.TierSample, same bool) {
 	}
 }
 
-func (a *tierAdoption) adopt() {
+func (a *adoption) adopt() {
 	if a.settings.Discard { // the local records would be deleted with the tiered ones
 		a.keepLocal()
 		return
@@ -131,7 +133,7 @@ func (a *tierAdoption) adopt() {
 }
 
 // keepLocal commits the partition's own segments again, so that no manifest is newer.
-func (a *tierAdoption) keepLocal() {
+func (a *adoption) keepLocal() {
 	change := fmt.Sprintf("left the segments after offset %d as orphans", a.state.End)
 	switch {
 	case a.extends:
@@ -144,9 +146,9 @@ func (a *tierAdoption) keepLocal() {
 }
 
 // behind stops the partition's uploads and deletes.
-func (a *tierAdoption) behind() {
-	a.r.tiers.behind.Store(true)
+func (a *adoption) behind() {
+	a.r.config.Access.NoteBehind()
 	a.endSweep(fmt.Errorf("%w: the bucket has a newer manifest than this partition (%s, up to offset %d), so its data "+
 		"directories are an old copy; if they replace the original, run `troupe tier takeover`",
-		errNotOwner, a.at.URL(a.at.ManifestKey(a.newer.Name)), a.newer.End), math.MaxInt64, true)
+		bucket.ErrNotOwner, a.at.URL(a.at.ManifestKey(a.newer.Name)), a.newer.End), math.MaxInt64, true)
 }

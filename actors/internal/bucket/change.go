@@ -1,4 +1,4 @@
-package actors
+package bucket
 
 import (
 	"cmp"
@@ -19,20 +19,7 @@ const (
 	bucketCheckPoll = 50 * time.Millisecond
 )
 
-// ChangeBucket tests a bucket, claims it, and makes it the cluster's bucket for tiered storage. It deletes
-// no record. It takes Limits.TierClaimWait if another cluster may be using the bucket.
-//
-// Errors: catalog.ErrInvalidSetting if the bucket is refused, catalog.ErrLevel, and those of a produce to
-// the catalog's partition.
-func (r *Router) ChangeBucket(c partitions.BucketChange, done func(error)) {
-	if state := r.Catalog(); state.Level < catalog.Safeguards {
-		done(r.plannerInput(state).Below("claims to a bucket need", catalog.Safeguards))
-		return
-	}
-	r.submitToCatalog(&bucketChange{BucketChange: c, done: done})
-}
-
-// bucketChange is a call of ChangeBucket. Its methods run in the catalog actor:
+// bucketChange is a call of Change. Its methods run in the catalog actor:
 //
 //	list claims ──► challenge their holder ──► test writes ──► freeze ──► check partitions ──► commit the claim
 //
@@ -40,8 +27,8 @@ func (r *Router) ChangeBucket(c partitions.BucketChange, done func(error)) {
 // with the catalog before it proposes one, and gives up if that is frozen or has another bucket.
 type bucketChange struct {
 	partitions.BucketChange
-	bucketCalls
-	done completion[error]
+	calls
+	done func(error)
 
 	from       string // the cluster's bucket at the start
 	challenged *tier.Claim
@@ -52,13 +39,15 @@ type bucketChange struct {
 	checking   int
 }
 
-func (b *bucketChange) begin(c *catalogActor) {
-	if c.bucketChange != nil || c.state == nil {
-		b.reject(fmt.Errorf("%w: another change of the bucket is in progress", partitions.ErrNotReady))
+// Change implements [troupe/actors.Router.ChangeBucket]. done must ignore every call but the first.
+func (c *Manager) Change(change partitions.BucketChange, done func(error)) {
+	b := &bucketChange{BucketChange: change, done: done}
+	if c.change != nil || c.host.State() == nil {
+		done(fmt.Errorf("%w: another change of the bucket is in progress", partitions.ErrNotReady))
 		return
 	}
-	c.bucketChange, b.from = b, c.state.TierBucket()
-	b.bucketCalls = bucketCalls{c, cmp.Or(b.URL, b.from)}
+	c.change, b.from = b, c.host.State().TierBucket()
+	b.calls = calls{c, cmp.Or(b.URL, b.from)}
 	if b.url == "" {
 		b.end(errors.New("this cluster has no bucket for tiered storage"))
 		return
@@ -66,25 +55,23 @@ func (b *bucketChange) begin(c *catalogActor) {
 	b.list()
 }
 
-func (b *bucketChange) reject(err error) { b.done.call(err) }
-
 // end completes the request, and lets uploads continue.
 func (b *bucketChange) end(err error) {
-	b.c.bucketChange = nil
+	b.c.change = nil
 	if err != nil && !errors.Is(err, errCatalog) {
 		err = fmt.Errorf("%v: %w", err, catalog.ErrInvalidSetting)
 	}
 	if b.id != 0 {
-		b.c.tiers.store.Delete(b.url, tier.ProbeKey(b.c.cluster, b.id), func(error) {}) // a leftover is harmless
+		b.c.access.store.Delete(b.url, tier.ProbeKey(b.c.cluster, b.id), func(error) {}) // a leftover is harmless
 	}
 	b.thaw()
-	b.reject(err)
+	b.done(err)
 }
 
 func (b *bucketChange) thaw() {
-	if o := b.c.state.Ownership; b.frozen != 0 && o.Frozen == b.frozen {
+	if o := b.c.host.State().Ownership; b.frozen != 0 && o.Frozen == b.frozen {
 		o.Frozen = 0
-		b.commit(catalog.ClaimBucket{Ownership: o}, func(error) { b.after(b.c.limits.CatalogRetry, b.thaw) })
+		b.commit(catalog.ClaimBucket{Ownership: o}, func(error) { b.after(b.c.access.limits.CatalogRetry, b.thaw) })
 	}
 }
 
@@ -92,7 +79,7 @@ func (b *bucketChange) thaw() {
 func (b *bucketChange) then(next func()) func(error) {
 	return func(err error) {
 		switch {
-		case b.c.bucketChange != b:
+		case b.c.change != b:
 		case errors.Is(err, catalog.ErrAssignmentChanged): // a broker has renewed the claim
 			b.list()
 		case err != nil:
@@ -112,9 +99,9 @@ func (b *bucketChange) examine(s tier.Standing) {
 	b.seen = s.Newest
 	own, confirmed := s.Newest == s.Own, b.c.keeper != nil && b.c.keeper.confirmed
 	switch {
-	case !b.Takeover && b.c.state.IsTierBucket(b.url): // through another broker
+	case !b.Takeover && b.c.host.State().IsTierBucket(b.url): // through another broker
 		b.end(nil)
-	case !b.Takeover && (!own || !confirmed && !b.c.tiers.mayResume(s)):
+	case !b.Takeover && (!own || !confirmed && !b.c.access.mayResume(s)):
 		b.end(fmt.Errorf("%[1]s was claimed at another time or by another copy of this cluster; if no cluster uses it "+
 			"any longer, run `troupe tier takeover %[1]s`", b.url))
 	case !own && b.challenged != nil && *b.challenged != s.Newest:
@@ -145,15 +132,15 @@ func (b *bucketChange) probe() {
 
 // freeze stops all uploads and checks the partitions, unless the bucket is known to be the right one.
 func (b *bucketChange) freeze() {
-	if b.AcceptLoss || b.from == "" || b.c.state.IsTierBucket(b.url) && b.seen != (tier.Claim{}) {
+	if b.AcceptLoss || b.from == "" || b.c.host.State().IsTierBucket(b.url) && b.seen != (tier.Claim{}) {
 		b.claim()
 		return
 	}
-	o := b.c.state.Ownership
+	o := b.c.host.State().Ownership
 	b.frozen = b.id
 	o.Frozen = b.frozen
 	b.commit(catalog.ClaimBucket{Ownership: o}, b.then(func() {
-		s := b.c.state
+		s := b.c.host.State()
 		if len(s.Purging) > 0 && !s.IsTierBucket(b.url) {
 			b.end(fmt.Errorf("%s may still have the objects of deleted topics (%d); try again once they are removed, "+
 				"or leave them there with `troupe tier abandon`", b.from, len(s.Purging)))
@@ -186,9 +173,9 @@ func (b *bucketChange) check(p id.Partition, heard time.Duration) {
 			heard = b.now()
 		}
 		switch {
-		case b.now()-heard >= b.c.limits.ForwardWait:
+		case b.now()-heard >= b.c.access.limits.ForwardWait:
 			b.end(fmt.Errorf("cannot check whether %s has the records of %s: %v", b.url, b.title(p), a.Err))
-		case b.c.state.Ownership.Frozen != b.frozen:
+		case b.c.host.State().Ownership.Frozen != b.frozen:
 			b.end(errChangeOvertaken)
 		case !a.Done:
 			b.after(bucketCheckPoll, func() { b.check(p, heard) })
@@ -203,7 +190,7 @@ func (b *bucketChange) check(p id.Partition, heard time.Duration) {
 	if b.Takeover {
 		req.Action = partitions.TierAdopt
 	}
-	b.c.router.RepairTier(p, req, func(resp partitions.TierRepairAnswer) {
+	b.c.host.RepairTier(p, req, func(resp partitions.TierRepairAnswer) {
 		a = resp
 		next(nil)
 	})
@@ -211,16 +198,16 @@ func (b *bucketChange) check(p id.Partition, heard time.Duration) {
 
 // title names a partition that prevents the change.
 func (b *bucketChange) title(p id.Partition) string {
-	if b.c.state.Deleted.At(p.Topic) != nil {
-		return b.c.title(p) + " (of a deleted topic, which `troupe topic purge` erases)"
+	if b.c.host.State().Deleted.At(p.Topic) != nil {
+		return b.c.broker.Title(p) + " (of a deleted topic, which `troupe topic purge` erases)"
 	}
-	return b.c.title(p)
+	return b.c.broker.Title(p)
 }
 
 var errChangeOvertaken = errors.New("another change of the bucket came first, or this one took too long; try again")
 
 func (b *bucketChange) claim() {
-	s := b.c.state
+	s := b.c.host.State()
 	if !s.IsTierBucket(b.from) || b.frozen != 0 && s.Ownership.Frozen != b.frozen {
 		b.end(errChangeOvertaken)
 		return
@@ -228,23 +215,27 @@ func (b *bucketChange) claim() {
 	o := s.Ownership.Claim(b.seen, b.Takeover, b.token())
 	o.Frozen = 0
 	b.commit(catalog.ClaimBucket{Ownership: o, URL: b.url}, b.then(func() {
-		b.c.log.Info("claimed the bucket of tiered storage", "bucket", b.url, "before", b.from, "takeover", b.Takeover)
+		b.c.broker.Logger().Info("claimed the bucket of tiered storage", "bucket", b.url, "before", b.from, "takeover", b.Takeover)
 		if k := b.c.keeper; k != nil {
 			k.mine = o.Last() // it writes the claim
 		}
-		b.awaitGrant(b.now() + tierRepairTimeout)
+		b.awaitGrant(b.now() + RepairTimeout)
 	}))
 }
 
 // awaitGrant ends the change once the claim is in the bucket, and no broker waits for another.
 func (b *bucketChange) awaitGrant(deadline time.Duration) {
-	o := b.c.state.Ownership
-	switch _, err := b.c.mayChangeBucket(); {
+	o := b.c.host.State().Ownership
+	switch _, err := b.c.access.MayChange(); {
 	case err == nil && (!o.Requested && len(o.Claims) == 1 || b.now() >= deadline):
 		b.end(nil)
-	case errors.Is(err, errNotOwner) || b.now() >= deadline:
+	case errors.Is(err, ErrNotOwner) || b.now() >= deadline:
 		b.end(fmt.Errorf("the bucket is now %s, but its claim has not succeeded: %v", b.url, err))
 	default:
 		b.after(bucketCheckPoll, func() { b.awaitGrant(deadline) })
 	}
 }
+
+// RepairTimeout is how long a repair waits for the next poll, and for the ownership of the bucket. A
+// command that was interrupted must not take effect much later.
+const RepairTimeout = 30 * time.Second

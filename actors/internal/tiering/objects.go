@@ -1,4 +1,4 @@
-package actors
+package tiering
 
 import (
 	"errors"
@@ -21,12 +21,12 @@ const (
 
 // downloadTail passes the last bytes of an object to parse, on any goroutine. After tier.ErrCorrupt it tries
 // again with four times as many. next gets that error or fs.ErrNotExist; others end the task.
-func (t *tierTask) downloadTail(key string, size, tail int64, parse func([]byte) error, next func(error)) {
-	resume, attempts := t.r.host.resumer(), 0
+func (t *task) downloadTail(key string, size, tail int64, parse func([]byte) error, next func(error)) {
+	resume, attempts := t.r.host.Resumer(), 0
 	var attempt func()
 	attempt = func() {
 		length := min(size, tail<<(2*attempts))
-		t.r.tiers.store.Get(t.at.Bucket, key, size-length, length, func(body io.Reader) error {
+		t.r.config.Store.Get(t.at.Bucket, key, size-length, length, func(body io.Reader) error {
 			data := make([]byte, length)
 			if _, err := io.ReadFull(body, data); err != nil {
 				return err
@@ -49,7 +49,7 @@ func (t *tierTask) downloadTail(key string, size, tail int64, parse func([]byte)
 }
 
 // downloadManifest downloads a listed manifest. The error unwraps to tier.ErrCorrupt.
-func (t *tierTask) downloadManifest(o tier.Listed, next func(*tier.Manifest, tier.State, error)) {
+func (t *task) downloadManifest(o tier.Listed, next func(*tier.Manifest, tier.State, error)) {
 	var m *tier.Manifest
 	var state tier.State
 	key := t.at.ManifestKey(o.Name)
@@ -71,7 +71,7 @@ func (t *tierTask) downloadManifest(o tier.Listed, next func(*tier.Manifest, tie
 }
 
 // readFooters describes listed segments, in their order. It omits those that no longer exist.
-func (t *tierTask) readFooters(listed []tier.Listed, next func(footers []tier.Segment, corrupt []tier.Name)) {
+func (t *task) readFooters(listed []tier.Listed, next func(footers []tier.Segment, corrupt []tier.Name)) {
 	all, errs := make([]tier.Segment, len(listed)), make([]error, len(listed))
 	started, finished := 0, 0
 	var more func()

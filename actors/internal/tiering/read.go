@@ -1,4 +1,4 @@
-package actors
+package tiering
 
 import (
 	"errors"
@@ -13,37 +13,37 @@ import (
 )
 
 const (
-	// tierFetchWait is how long a fetch waits for a download before it returns without records, like
+	// FetchWait is how long a fetch waits for a download before it returns without records, like
 	// Kafka's remote.fetch.max.wait.ms.
-	tierFetchWait = 500 * time.Millisecond
-	// tierQueueWait is how long queues and retention wait for downloads.
-	tierQueueWait = 5 * time.Second
-	// maxPinned limits tierRead.pinned. A read needs a manifest, an index and a chunk at a time.
+	FetchWait = 500 * time.Millisecond
+	// QueueWait is how long queues and retention wait for downloads.
+	QueueWait = 5 * time.Second
+	// maxPinned limits Read.pinned. A read needs a manifest, an index and a chunk at a time.
 	maxPinned = 8
 )
 
-// errDownloading is the result of a read whose download has not finished in time.
-var errDownloading = fmt.Errorf("%w: the records are still being downloaded", partitions.ErrObjectStore)
+// ErrDownloading is the result of a read whose download has not finished in time.
+var ErrDownloading = fmt.Errorf("%w: the records are still being downloaded", partitions.ErrObjectStore)
 
 // errBucketUnknown is the result of a read on a broker whose catalog is older than its replica. That
 // catalog may name no bucket, or an earlier one.
 var errBucketUnknown = fmt.Errorf("%w: this broker does not know yet that the topic is tiered", partitions.ErrObjectStore)
 
-// tierRead is a job that reads records from either tier. If it misses the cache, it waits for the
+// Read is a job that reads records from either tier. If it misses the cache, it waits for the
 // download without a worker or an open log, and runs again. It also runs again if it has lost a race
 // with a trim. So work must be repeatable after an error, and for a search also after a success.
-type tierRead struct {
-	kind   Work
-	name   string
-	wait   time.Duration // for all downloads together
-	search bool
-	// cachedOnly ends the read with errDownloading at its first miss, and starts no download.
-	cachedOnly bool
+type Read struct {
+	Kind   env.Work
+	Name   string
+	Wait   time.Duration // for all downloads together
+	Search bool
+	// CachedOnly ends the read with ErrDownloading at its first miss, and starts no download.
+	CachedOnly bool
 	// state replaces the replica's, unless it is nil.
 	state *tier.State
-	work  func(partitions.Log) error
-	// done is called once, in the actor, unless the instance ends during a download.
-	done func(error)
+	Work  func(partitions.Log) error
+	// Done is called once, in the actor, unless the instance ends during a download.
+	Done func(error)
 
 	deadline time.Duration // monotonic; 0 before the first miss
 	// pinned has references to the parts that were downloaded for this read, which a busy cache may
@@ -52,12 +52,12 @@ type tierRead struct {
 }
 
 // end releases the pinned parts and calls done. work must not be running.
-func (q *tierRead) end(err error) {
+func (q *Read) end(err error) {
 	for _, part := range q.pinned {
 		part.Release()
 	}
 	q.pinned = nil
-	q.done(err)
+	q.Done(err)
 }
 
 // pinnedParts is a cache with some additional parts.
@@ -80,45 +80,45 @@ func (p pinnedParts) Get(id tier.PartID) *tier.Part {
 }
 
 // state returns the tier state of a running or quarantined replica.
-func (r *tierRunner) state() tier.State {
-	if current := r.host.active(); current.quarantine != nil {
-		return current.quarantine.TierState()
+func (r *Runner) state() tier.State {
+	if quarantine := r.host.Quarantine(); quarantine != nil {
+		return quarantine.TierState()
 	}
 	return r.tiering().State()
 }
 
 // view returns the view of the current state.
-func (r *tierRunner) view() tier.View {
+func (r *Runner) view() tier.View {
 	state := r.state()
 	if state.IsZero() {
 		return tier.View{}
 	}
-	return r.tiers.cache.View(r.tierLocation(r.partition), state)
+	return r.config.Cache.View(r.location(), state)
 }
 
-// read runs a tierRead.
-func (r *tierRunner) read(q *tierRead) {
-	topic := r.router.Catalog().StoredTopic(r.partition.Topic) // before the view, which names the bucket
+// Read runs a Read.
+func (r *Runner) Read(q *Read) {
+	topic := r.config.Router.Catalog().StoredTopic(r.partition.Topic) // before the view, which names the bucket
 	view := r.view()
 	name, end := view.State.Name, view.State.End
 	if q.state != nil {
-		view = r.tiers.cache.View(r.tierLocation(r.partition), *q.state)
+		view = r.config.Cache.View(r.location(), *q.state)
 	}
 	if len(q.pinned) > 0 {
 		view.Cache = pinnedParts{view.Cache, q.pinned}
 	}
-	log := partitions.WithTier(r.host.active().log, view)
-	r.host.runJob(q.kind, q.name, func(env.Job) error { return q.work(log) }, func(err error) {
+	log := partitions.WithTier(r.host.Log(), view)
+	r.host.RunJob(q.Kind, q.Name, func(env.Job) error { return q.Work(log) }, func(err error) {
 		miss, missed := errors.AsType[*tier.Miss](err)
 		switch {
-		case !r.host.logOpen():
+		case !r.host.LogOpen():
 			q.end(env.ErrJobCanceled) // the instance has rejected its requests
-		case r.state().End != end && (q.search || errors.Is(err, partitions.ErrOffsetOutOfRange)):
-			r.read(q)
+		case r.state().End != end && (q.Search || errors.Is(err, partitions.ErrOffsetOutOfRange)):
+			r.Read(q)
 		case missed && (topic == nil || !topic.Tiered):
 			q.end(errBucketUnknown)
-		case missed && q.cachedOnly:
-			q.end(errDownloading)
+		case missed && q.CachedOnly:
+			q.end(ErrDownloading)
 		case missed:
 			r.download(q, miss, name)
 		default:
@@ -128,13 +128,13 @@ func (r *tierRunner) read(q *tierRead) {
 }
 
 // download waits for a part that a read of the named manifest has missed, and runs the read again.
-func (r *tierRunner) download(q *tierRead, miss *tier.Miss, manifest tier.Name) {
-	now := r.seams.Clock.Now().Elapsed
+func (r *Runner) download(q *Read, miss *tier.Miss, manifest tier.Name) {
+	now := r.config.Broker.Now().Elapsed
 	if q.deadline == 0 {
-		q.deadline = now + q.wait
+		q.deadline = now + q.Wait
 	}
-	ended, resume := false, r.host.resumer()
-	cancel := r.tiers.cache.Wait(miss, func(part *tier.Part, err error) {
+	ended, resume := false, r.host.Resumer()
+	cancel := r.config.Cache.Wait(miss, func(part *tier.Part, err error) {
 		resume(func() {
 			if !ended {
 				ended = true
@@ -142,16 +142,16 @@ func (r *tierRunner) download(q *tierRead, miss *tier.Miss, manifest tier.Name) 
 			}
 		})
 	})
-	r.host.after(q.deadline-now, func() {
+	r.host.After(q.deadline-now, func() {
 		if !ended {
 			ended = true
 			cancel()
-			q.end(errDownloading)
+			q.end(ErrDownloading)
 		}
 	})
 }
 
-func (r *tierRunner) downloaded(q *tierRead, part *tier.Part, err error, manifest tier.Name) {
+func (r *Runner) downloaded(q *Read, part *tier.Part, err error, manifest tier.Name) {
 	switch {
 	case err == nil:
 		if len(q.pinned) == maxPinned {
@@ -159,28 +159,28 @@ func (r *tierRunner) downloaded(q *tierRead, part *tier.Part, err error, manifes
 			q.pinned = q.pinned[1:]
 		}
 		q.pinned = append(q.pinned, part)
-		r.read(q)
+		r.Read(q)
 	case r.state().Name != manifest: // the object may have been replaced or have expired meanwhile
-		r.read(q)
+		r.Read(q)
 	default:
-		r.problems.read, r.problems.readAt = err, r.seams.Clock.Now().Elapsed
+		r.problems.read, r.problems.readAt = err, r.config.Broker.Now().Elapsed
 		if errors.Is(err, fs.ErrNotExist) && r.sweeps.problem == nil {
-			r.sweeps.soon(r.problems.readAt + r.limits.TierSweepAfter)
+			r.sweeps.soon(r.problems.readAt + r.config.Limits.TierSweepAfter)
 		}
 		q.end(fmt.Errorf("%w: %v", partitions.ErrObjectStore, err))
 	}
 }
 
-// readAhead starts the downloads that the consumer of a successful read will need next. It reports
+// ReadAhead starts the downloads that the consumer of a successful read will need next. It reports
 // whether the read began in the tier.
-func (r *tierRunner) readAhead(read *partitions.Read) bool {
+func (r *Runner) ReadAhead(read *partitions.Read) bool {
 	if read.From >= r.state().End {
 		return false
 	}
 	if batches := read.Answer.Batches; len(batches) > 0 {
 		view := r.view()
 		_, next, _ := batch.Offsets(batches[len(batches)-1])
-		r.tiers.cache.ReadAhead(&view, read.From, next)
+		r.config.Cache.ReadAhead(&view, read.From, next)
 	}
 	return true
 }

@@ -1,4 +1,4 @@
-package actors
+package bucket
 
 import (
 	"cmp"
@@ -13,8 +13,8 @@ import (
 )
 
 const (
-	// claimPolls is how often a broker looks for requests within Limits.TierClaimWait.
-	claimPolls = 5
+	// ClaimPolls is how often a broker looks for requests within Limits.TierClaimWait.
+	ClaimPolls = 5
 	// claimRenewal is the age at which a claim is replaced, if the cluster has changed since. A copy that
 	// is older then cannot take the bucket even while the owner is down. The catalog keeps every claim.
 	claimRenewal = time.Hour
@@ -28,42 +28,27 @@ var (
 	errUnconfirmed = errors.New("this broker has not confirmed yet that the cluster owns the bucket")
 	errFrozen      = errors.New("the bucket is being replaced")
 	errSlowCheck   = errors.New("cannot confirm the bucket's owner: the store responds too slowly")
-	errNotOwner    = errors.New("uploads and deletes are stopped")
+	// ErrNotOwner means that the bucket belongs to another cluster, or to another copy of this one.
+	ErrNotOwner = errors.New("uploads and deletes are stopped")
 )
 
-// tenure identifies one owner's use of one bucket.
-type tenure struct {
-	bucket string
-	owner  uint64 // see tier.Claim; 0 before the first claim
+// Tenure identifies one owner's use of one bucket.
+type Tenure struct {
+	Bucket string
+	Owner  uint64 // see tier.Claim; 0 before the first claim
 }
 
-func tenureOf(s *catalog.State) tenure { return tenure{s.TierBucket(), s.Ownership.Last().Owner} }
+// TenureOf returns the tenure that a catalog records.
+func TenureOf(s *catalog.State) Tenure { return Tenure{s.TierBucket(), s.Ownership.Last().Owner} }
 
-// bucketGrant is what a bucketKeeper publishes. It is immutable.
-type bucketGrant struct {
-	tenure
+// grant is what a keeper publishes. It is immutable.
+type grant struct {
+	Tenure
 	until time.Duration // monotonic time up to which the broker may change the bucket
 	err   error         // why it may not after that, or nil
 }
 
-// mayChangeBucket returns the current tenure, and an error unless this broker may upload and delete now.
-func (s *shared) mayChangeBucket() (tenure, error) {
-	state, g := s.router.Catalog(), s.tiers.grant.Load()
-	switch t := tenureOf(state); {
-	case state.Level < catalog.Safeguards:
-		return t, nil
-	case g == nil || g.tenure != t:
-		return t, errUnconfirmed
-	case s.seams.Clock.Now().Elapsed >= g.until:
-		return t, cmp.Or(g.err, errUnconfirmed)
-	case state.Ownership.Frozen != 0:
-		return t, errFrozen
-	default:
-		return t, nil
-	}
-}
-
-// bucketKeeper finds out whether this broker may change the bucket, by the rules of tier.Claim. Every
+// keeper finds out whether this broker may change the bucket, by the rules of tier.Claim. Every
 // broker has one, because each has its own endpoint. It runs in the catalog actor, one check at a time.
 //
 //	          ┌── a running broker of this cluster claims ──┐
@@ -71,8 +56,8 @@ func (s *shared) mayChangeBucket() (tenure, error) {
 //	          └── another cluster claims ──► denied
 //
 // A broker that has moved takes only the first or the last path (bucket_site.go).
-type bucketKeeper struct {
-	bucketCalls
+type keeper struct {
+	calls
 	busy   bool
 	timers int // only the last timer counts
 	// checkStart is when the last poll or listing began. Its result may be that old.
@@ -113,34 +98,34 @@ type heldClaim struct {
 }
 
 // keepBucket makes the keeper follow the catalog.
-func (c *catalogActor) keepBucket() {
-	url := c.state.TierBucket()
-	if c.state.Level < catalog.Safeguards {
+func (c *Manager) keepBucket() {
+	url := c.host.State().TierBucket()
+	if c.host.State().Level < catalog.Safeguards {
 		return
 	}
 	if k := c.keeper; k != nil && k.url == url {
-		if k.revision != c.state.Ownership.Revision {
+		if k.revision != c.host.State().Ownership.Revision {
 			k.check()
 		}
 		return
 	}
 	c.keeper = nil
-	c.tiers.grant.Store(nil)
-	c.routing.bucket.Store(nil)
+	c.access.grant.Store(nil)
+	c.access.denial.Store(nil)
 	if url != "" {
-		c.keeper = &bucketKeeper{bucketCalls: bucketCalls{c, url}}
+		c.keeper = &keeper{calls: calls{c, url}}
 		c.keeper.check()
 	}
 }
 
 // check polls, or lists the claims if anything may have changed.
-func (k *bucketKeeper) check() {
+func (k *keeper) check() {
 	if k.busy || k.c.keeper != k {
 		return
 	}
 	k.busy, k.checkStart = true, k.now()
 	k.polling = k.polling && k.hasSite == k.recordsSite()
-	if o := k.c.state.Ownership; !k.polling || o.Revision != k.revision || o.Frozen != 0 || k.renewalDue() {
+	if o := k.c.host.State().Ownership; !k.polling || o.Revision != k.revision || o.Frozen != 0 || k.renewalDue() {
 		k.list()
 		return
 	}
@@ -149,14 +134,14 @@ func (k *bucketKeeper) check() {
 	})
 }
 
-func (k *bucketKeeper) renewalDue() bool {
+func (k *keeper) renewalDue() bool {
 	h := &k.held
-	return h.Claim == k.c.state.Ownership.Last() && k.now()-h.since >= claimRenewal &&
-		(h.version != k.c.state.Version || h.uploaded != k.c.tiers.uploaded.Load())
+	return h.Claim == k.c.host.State().Ownership.Last() && k.now()-h.since >= claimRenewal &&
+		(h.version != k.c.host.State().Version || h.uploaded != k.c.access.uploaded.Load())
 }
 
 // expect calls next if an object exists or not as wanted, and otherwise lists the claims.
-func (k *bucketKeeper) expect(key string, want bool, next func()) {
+func (k *keeper) expect(key string, want bool, next func()) {
 	k.exists(key, func(found bool, err error) {
 		if found != want {
 			next = k.list
@@ -166,7 +151,7 @@ func (k *bucketKeeper) expect(key string, want bool, next func()) {
 }
 
 // then returns a completion that continues the check with next, or ends it.
-func (k *bucketKeeper) then(next func()) func(error) {
+func (k *keeper) then(next func()) func(error) {
 	return func(err error) {
 		switch {
 		case k.c.keeper != k:
@@ -180,14 +165,14 @@ func (k *bucketKeeper) then(next func()) func(error) {
 	}
 }
 
-func (k *bucketKeeper) list() {
-	k.revision, k.polling, k.checkStart = k.c.state.Ownership.Revision, false, k.now()
+func (k *keeper) list() {
+	k.revision, k.polling, k.checkStart = k.c.host.State().Ownership.Revision, false, k.now()
 	k.compare(func(s tier.Standing, err error) { k.then(func() { k.decide(s) })(err) })
 }
 
 // decide takes the next step after a listing.
-func (k *bucketKeeper) decide(s tier.Standing) {
-	o := k.c.state.Ownership
+func (k *keeper) decide(s tier.Standing) {
+	o := k.c.host.State().Ownership
 	last, foreign := o.Last(), s.Foreign != tier.Claim{}
 	k.revision, k.first = o.Revision, cmp.Or(k.first, &last)
 	if o.Frozen != k.frozen {
@@ -200,12 +185,12 @@ func (k *bucketKeeper) decide(s tier.Standing) {
 	}
 	switch {
 	case foreign && k.confirmed && s.Foreign.Owner <= last.Owner:
-		k.c.log.Warn("a copy of this cluster claimed the bucket while this one could not respond; taking it back",
+		k.c.broker.Logger().Warn("a copy of this cluster claimed the bucket while this one could not respond; taking it back",
 			"bucket", k.url, "next", "stop the copy, and run `troupe cluster status`")
 		k.claim(s.Foreign, true)
 	case foreign:
 		subject := subjectStore
-		if k.c.tiers.hasMoved(s) {
+		if k.c.access.hasMoved(s) {
 			subject = subjectTakeover
 		}
 		k.denyAs(subject, fmt.Sprintf("another copy of this cluster's data directories owns %s; if this one replaces "+
@@ -215,7 +200,7 @@ func (k *bucketKeeper) decide(s tier.Standing) {
 			"object was lost", tier.Location{Bucket: k.url}.URL(o.Claims[0].Key(k.c.cluster))))
 	case s.Own != last && (k.confirmed || proposed):
 		k.put(last.Key(k.c.cluster), k.then(k.list))
-	case !k.confirmed && !k.c.tiers.mayResume(s):
+	case !k.confirmed && !k.c.access.mayResume(s):
 		k.awaitPeer(s)
 	case !k.confirmed:
 		k.await(s)
@@ -227,11 +212,11 @@ func (k *bucketKeeper) decide(s tier.Standing) {
 	case o.Frozen != 0 && k.now() >= k.thawAt:
 		o.Frozen = 0
 		k.change(o)
-	case k.recordsSite() && !slices.Contains(s.Sites, k.c.tiers.site):
-		k.put(k.c.tiers.site.Key(k.c.cluster), k.then(k.list))
+	case k.recordsSite() && !slices.Contains(s.Sites, k.c.access.site):
+		k.put(k.c.access.site.Key(k.c.cluster), k.then(k.list))
 	default:
 		if k.polling, k.hasSite = true, k.recordsSite(); k.held.Claim != last {
-			k.held = heldClaim{last, k.now(), k.c.state.Version, k.c.tiers.uploaded.Load()}
+			k.held = heldClaim{last, k.now(), k.c.host.State().Version, k.c.access.uploaded.Load()}
 		}
 		k.deleteAll(append(s.Obsolete, k.obsoleteSites(s)...))
 		k.grant()
@@ -239,19 +224,19 @@ func (k *bucketKeeper) decide(s tier.Standing) {
 }
 
 // await asks for a new claim, and makes one if there is no response.
-func (k *bucketKeeper) await(s tier.Standing) {
-	o, q, began := k.c.state.Ownership, &k.request, k.now()
+func (k *keeper) await(s tier.Standing) {
+	o, q, began := k.c.host.State().Ownership, &k.request, k.now()
 	// After an upgrade, the first claim should come from a broker that has seen the cluster's objects.
-	until, unproven := q.until, s.Own == tier.Claim{} && !k.c.tiers.found.Load()
+	until, unproven := q.until, s.Own == tier.Claim{} && !k.c.access.found.Load()
 	if unproven {
-		until += 2 * k.c.limits.TierClaimWait
+		until += 2 * k.c.access.limits.TierClaimWait
 	}
 	switch {
 	case q.until == 0 || q.own != s.Own || q.last != o.Last():
 		k.putRequest(s.Own, func() {
 			wait := k.responseTimeout(k.now() - began)
 			if q.doubled || s.Requested && !o.Requested {
-				wait += k.c.limits.TierClaimWait
+				wait += k.c.access.limits.TierClaimWait
 			}
 			*q = claimRequest{own: s.Own, last: o.Last(), until: k.now() + wait}
 			k.list()
@@ -259,57 +244,57 @@ func (k *bucketKeeper) await(s tier.Standing) {
 	case !o.Requested: // this cluster's brokers must respond even if this one has the wrong endpoint
 		o.Requested = true
 		k.change(o)
-	case k.c.tiers.behind.Load() && !o.Outdated:
+	case k.c.access.behind.Load() && !o.Outdated:
 		o.Outdated = true
 		k.change(o)
 	case k.checkStart >= q.until && o.Outdated:
 		k.deny(fmt.Sprintf("%s has newer records than this cluster's data directories, so they are an old copy; if "+
 			"they replace the original, run `troupe tier takeover`", k.url))
-	case k.checkStart >= q.until && unproven && k.c.tiers.missed.Load():
+	case k.checkStart >= q.until && unproven && k.c.access.missed.Load():
 		k.deny(fmt.Sprintf("%s has none of this cluster's segments; check this broker's endpoint, or run `troupe tier "+
 			"takeover` if they were lost", k.url))
 	case k.checkStart >= until:
 		k.claim(s.Own, false)
 	default:
-		k.wait(min(max(until-began, 0), k.c.limits.TierClaimWait/claimPolls))
+		k.wait(min(max(until-began, 0), k.c.access.limits.TierClaimWait/ClaimPolls))
 	}
 }
 
 // putRequest asks the holder of a claim for a new one. It backs off after errors, because a drill may have
 // read-only credentials for good.
-func (k *bucketKeeper) putRequest(c tier.Claim, next func()) {
+func (k *keeper) putRequest(c tier.Claim, next func()) {
 	k.put(c.RequestKey(k.c.cluster), func(err error) {
 		k.then(next)(err)
 		if err == nil {
 			k.refusals = 0
 			return
 		}
-		k.end(k.c.limits.TierClaimWait / claimPolls << min(k.refusals, maxRequestDoublings)) // replaces fail's timer
+		k.end(k.c.access.limits.TierClaimWait / ClaimPolls << min(k.refusals, maxRequestDoublings)) // replaces fail's timer
 		k.refusals++
 	})
 }
 
 // wait ends a check that has neither granted nor denied access.
-func (k *bucketKeeper) wait(pause time.Duration) {
-	k.c.tiers.grant.Store(nil)
-	k.c.routing.bucket.Store(nil)
+func (k *keeper) wait(pause time.Duration) {
+	k.c.access.grant.Store(nil)
+	k.c.access.denial.Store(nil)
 	k.end(pause)
 }
 
-func (k *bucketKeeper) claim(seen tier.Claim, takeover bool) {
-	o := k.c.state.Ownership.Claim(seen, takeover, k.token())
+func (k *keeper) claim(seen tier.Claim, takeover bool) {
+	o := k.c.host.State().Ownership.Claim(seen, takeover, k.token())
 	k.mine = o.Last()
 	k.change(o)
 }
 
-func (k *bucketKeeper) change(o tier.Ownership) {
+func (k *keeper) change(o tier.Ownership) {
 	k.commit(catalog.ClaimBucket{Ownership: o}, k.then(k.list))
 }
 
 // deleteAll deletes objects in order. After an error, the next listing finds the rest.
-func (k *bucketKeeper) deleteAll(keys []string) {
+func (k *keeper) deleteAll(keys []string) {
 	if len(keys) > 0 {
-		k.c.tiers.store.Delete(k.url, keys[0], k.inActor(func(err error) {
+		k.c.access.store.Delete(k.url, keys[0], k.inActor(func(err error) {
 			if err == nil {
 				k.deleteAll(keys[1:])
 			}
@@ -319,49 +304,49 @@ func (k *bucketKeeper) deleteAll(keys []string) {
 
 // grant ends a check that has found the held claim, and no request. No other cluster claims the bucket
 // within TierClaimWait of its start.
-func (k *bucketKeeper) grant() {
-	poll := k.c.limits.TierClaimWait / claimPolls
-	k.c.tiers.behind.Store(false)
-	g := bucketGrant{tenure: tenure{k.url, k.held.Owner}, until: k.checkStart + (claimPolls-1)*poll}
+func (k *keeper) grant() {
+	poll := k.c.access.limits.TierClaimWait / ClaimPolls
+	k.c.access.behind.Store(false)
+	g := grant{Tenure: Tenure{k.url, k.held.Owner}, until: k.checkStart + (ClaimPolls-1)*poll}
 	if k.now() >= g.until {
 		g.err = errSlowCheck
 	}
-	k.c.tiers.grant.Store(&g)
-	if k.c.routing.bucket.Swap(nil) != nil {
-		k.c.log.Info("this cluster owns the bucket of tiered storage", "bucket", k.url)
+	k.c.access.grant.Store(&g)
+	if k.c.access.denial.Swap(nil) != nil {
+		k.c.broker.Logger().Info("this cluster owns the bucket of tiered storage", "bucket", k.url)
 	}
 	k.end(max(k.checkStart+poll-k.now(), 0))
 }
 
 // deny ends a check that has found that this broker must not change the bucket.
-func (k *bucketKeeper) deny(reason string) { k.denyAs(subjectStore, reason) }
+func (k *keeper) deny(reason string) { k.denyAs(subjectStore, reason) }
 
-func (k *bucketKeeper) denyAs(subject, reason string) {
-	k.confirmed, k.first, k.mine = false, new(k.c.state.Ownership.Last()), tier.Claim{}
-	err := fmt.Errorf("%w: %s", errNotOwner, reason)
-	k.c.tiers.grant.Store(&bucketGrant{tenure: tenureOf(k.c.state), err: err})
+func (k *keeper) denyAs(subject, reason string) {
+	k.confirmed, k.first, k.mine = false, new(k.c.host.State().Ownership.Last()), tier.Claim{}
+	err := fmt.Errorf("%w: %s", ErrNotOwner, reason)
+	k.c.access.grant.Store(&grant{Tenure: TenureOf(k.c.host.State()), err: err})
 	problem := subject + ": " + err.Error()
-	if old := k.c.routing.bucket.Swap(&problem); old == nil || *old != problem {
-		k.c.log.Error("this broker does not upload to or delete from the bucket of tiered storage", "reason", reason)
+	if old := k.c.access.denial.Swap(&problem); old == nil || *old != problem {
+		k.c.broker.Logger().Error("this broker does not upload to or delete from the bucket of tiered storage", "reason", reason)
 	}
-	k.end(k.c.limits.TierClaimWait)
+	k.end(k.c.access.limits.TierClaimWait)
 }
 
 // fail ends a check after an error. There is no back-off, because the owner must respond in time.
-func (k *bucketKeeper) fail(err error) {
+func (k *keeper) fail(err error) {
 	if !errors.Is(err, errCatalog) {
 		k.request = claimRequest{doubled: true}
 	}
-	g := bucketGrant{tenure: tenureOf(k.c.state), err: fmt.Errorf("cannot confirm the bucket's owner: %v", err)}
-	if old := k.c.tiers.grant.Load(); old != nil && old.tenure == g.tenure {
+	g := grant{Tenure: TenureOf(k.c.host.State()), err: fmt.Errorf("cannot confirm the bucket's owner: %v", err)}
+	if old := k.c.access.grant.Load(); old != nil && old.Tenure == g.Tenure {
 		g.until = old.until
 	}
-	k.c.tiers.grant.Store(&g)
-	k.end(k.c.limits.TierClaimWait / claimPolls)
+	k.c.access.grant.Store(&g)
+	k.end(k.c.access.limits.TierClaimWait / ClaimPolls)
 }
 
 // end schedules the next check.
-func (k *bucketKeeper) end(pause time.Duration) {
+func (k *keeper) end(pause time.Duration) {
 	k.busy, k.timers = false, k.timers+1
 	timer := k.timers
 	k.after(pause, func() {

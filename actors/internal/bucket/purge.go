@@ -1,4 +1,4 @@
-package actors
+package bucket
 
 import (
 	"cmp"
@@ -70,41 +70,30 @@ func (t *topicPurge) due(now time.Duration) bool {
 	return !t.done() && now >= t.dueAt && (!t.swept || t.holder == 0)
 }
 
-// bucketEvent runs a step of the purger or of bucketCalls in the catalog actor.
-type bucketEvent struct {
-	unlogged
-	run func()
-}
-
 // schedulePurges keeps checkPurges running while there is anything to purge. Every broker does that,
 // because it may become the catalog's leader.
-func (c *catalogActor) schedulePurges() {
-	if p := &c.purger; !p.scheduled && len(c.state.Purging) > 0 {
+func (c *Manager) schedulePurges() {
+	if p := &c.purger; !p.scheduled && len(c.host.State().Purging) > 0 {
 		p.scheduled = true
-		c.sendAfter(c.limits.RoundsEvery, c.self, bucketEvent{run: c.checkPurges})
+		c.broker.SendAfter(c.access.limits.RoundsEvery, c.host.Self(), Event{run: c.checkPurges})
 	}
 }
 
-func (c *catalogActor) mayPurge() bool { return c.halting == nil && c.broken == nil && c.own.leading() }
-
-func (s *shared) mayDeleteFrom(bucket string) bool {
-	current, denied := s.mayChangeBucket()
-	return denied == nil && current.bucket == bucket
-}
+func (c *Manager) mayPurge() bool { return !c.host.Stopping() && c.host.Leading() }
 
 // checkPurges does the purger's periodic work.
-func (c *catalogActor) checkPurges() {
-	p, now := &c.purger, c.seams.Clock.Now().Elapsed
+func (c *Manager) checkPurges() {
+	p, now := &c.purger, c.broker.Now().Elapsed
 	p.scheduled = false
 	if c.mayPurge() {
-		p.follow(c.state, now)
+		p.follow(c.host.State(), now)
 	} else {
 		p.topics = nil
 	}
 	c.reportPurged()
 	c.startPurgePass()
 	c.publishPurgeProblem(now)
-	if c.halting == nil && c.broken == nil {
+	if !c.host.Stopping() {
 		c.schedulePurges()
 	}
 }
@@ -161,7 +150,7 @@ func (p *purger) next(now time.Duration) *topicPurge {
 
 // purgePass is one listing, and the deletion of its objects. Its methods run in the catalog actor.
 type purgePass struct {
-	c       *catalogActor
+	c       *Manager
 	topic   *topicPurge
 	prefix  string
 	whole   bool // prefix is the topic's
@@ -173,14 +162,14 @@ type purgePass struct {
 	err      error
 }
 
-func (c *catalogActor) startPurgePass() {
+func (c *Manager) startPurgePass() {
 	p := &c.purger
-	t := p.next(c.seams.Clock.Now().Elapsed)
+	t := p.next(c.broker.Now().Elapsed)
 	if t == nil || !c.mayPurge() {
 		return
 	}
-	if _, err := c.mayChangeBucket(); err != nil {
-		if err != errUnconfirmed && err != errFrozen {
+	if _, err := c.access.MayChange(); err != nil {
+		if !IsPending(err) {
 			t.err = err
 		}
 		return
@@ -190,9 +179,9 @@ func (c *catalogActor) startPurgePass() {
 	if t.at.Partition.Number >= t.Partitions {
 		pass.whole, pass.prefix = true, tier.TopicPrefix(t.at.Cluster, t.Topic)
 	}
-	s, self := c.shared, c.self
-	s.tiers.store.List(t.at.Bucket, pass.prefix, func(objects []tier.Object, err error) {
-		s.send(self, bucketEvent{run: func() { pass.listed(objects, err) }})
+	s, self := c.broker, c.host.Self()
+	c.access.store.List(t.at.Bucket, pass.prefix, func(objects []tier.Object, err error) {
+		s.Send(self, Event{run: func() { pass.listed(objects, err) }})
 	})
 }
 
@@ -207,13 +196,13 @@ func (p *purgePass) listed(objects []tier.Object, err error) {
 
 // deleteMore starts more deletes. It ends the pass once none is running.
 func (p *purgePass) deleteMore() {
-	s, self := p.c.shared, p.c.self
+	s, self := p.c.broker, p.c.host.Self()
 	for len(p.objects) > 0 && p.deleting < maxPurgeDeletes && p.err == nil && p.c.mayPurge() &&
-		p.c.mayDeleteFrom(p.topic.at.Bucket) {
+		p.c.access.mayDeleteFrom(p.topic.at.Bucket) {
 		key := p.objects[0].Key
 		p.objects, p.deleting = p.objects[1:], p.deleting+1
-		s.tiers.store.Delete(p.topic.at.Bucket, key, func(err error) {
-			s.send(self, bucketEvent{run: func() {
+		p.c.access.store.Delete(p.topic.at.Bucket, key, func(err error) {
+			s.Send(self, Event{run: func() {
 				p.deleting, p.err = p.deleting-1, cmp.Or(p.err, err)
 				p.deleteMore()
 			}})
@@ -225,15 +214,15 @@ func (p *purgePass) deleteMore() {
 }
 
 func (p *purgePass) end() {
-	c, t, now := p.c, p.topic, p.c.seams.Clock.Now().Elapsed
+	c, t, now := p.c, p.topic, p.c.broker.Now().Elapsed
 	c.purger.busy, t.err = false, p.err
 	switch {
 	case p.err != nil:
 		c.purger.failures++
-		c.purger.retryAt, t.empties = now+c.limits.delay(c.purger.failures), 0
+		c.purger.retryAt, t.empties = now+c.access.limits.Backoff(c.purger.failures), 0
 		if p.found > 0 { // deletes may be denied for long, and each attempt costs a full listing
 			t.denials = min(t.denials+1, 16)
-			t.dueAt = now + min(c.limits.RestartDelay<<t.denials, maxDeleteRetry)
+			t.dueAt = now + min(c.access.limits.RestartDelay<<t.denials, MaxDeleteRetry)
 		}
 	case len(p.objects) == 0: // otherwise the leadership or the grant has ended
 		c.purger.failures, t.denials = 0, 0
@@ -250,16 +239,16 @@ func (p *purgePass) succeed(now time.Duration) {
 	}
 	t.swept = true
 	if p.found > 0 || !p.settled {
-		t.empties, t.dueAt = 0, now+p.c.limits.RoundsEvery
+		t.empties, t.dueAt = 0, now+p.c.access.limits.RoundsEvery
 		return
 	}
-	t.empties, t.dueAt = t.empties+1, now+p.c.limits.TierSweepAfter
+	t.empties, t.dueAt = t.empties+1, now+p.c.access.limits.TierSweepAfter
 }
 
 // reportPurged tells the catalog which topics are done.
-func (c *catalogActor) reportPurged() {
+func (c *Manager) reportPurged() {
 	var done []id.TopicID
-	recheck := &purgeRecheck{c: c, bucket: c.state.TierBucket()}
+	recheck := &purgeRecheck{c: c, bucket: c.host.State().TierBucket()}
 	for _, t := range c.purger.topics {
 		if t.done() && len(done) < maxPurgedBatch {
 			done = append(done, t.Topic)
@@ -270,23 +259,21 @@ func (c *catalogActor) reportPurged() {
 		}
 	}
 	if len(recheck.prefixes) > 0 {
-		recheck.schedule(c.limits.TierSweepAfter)
+		recheck.schedule(c.access.limits.TierSweepAfter)
 	}
 	if len(done) > 0 && !c.purger.reporting {
 		c.purger.reporting = true
-		c.propose(catalog.Purged{Topics: done}, purgedProposal{done})
+		c.host.Propose(catalog.Purged{Topics: done}, func(err error) { c.purgeReported(done, err) })
 	}
 }
 
-// purgedProposal reports topics that are done. After a failure, the next check retries it.
-type purgedProposal struct{ topics []id.TopicID }
-
-func (o purgedProposal) conclude(c *catalogActor, _ catalog.Result, err error) {
+// purgeReported takes the result of a report. After a failure, the next check retries it.
+func (c *Manager) purgeReported(topics []id.TopicID, err error) {
 	c.purger.reporting = false
 	if err == nil {
-		c.log.Info("the objects of deleted topics were removed from the bucket", "ids", o.topics)
+		c.broker.Logger().Info("the objects of deleted topics were removed from the bucket", "ids", topics)
 	}
-	c.reconcile()
+	c.host.Reconcile()
 }
 
 // problem says why the purge is stuck, or returns "".
@@ -302,17 +289,67 @@ func (t *topicPurge) problem(now time.Duration) string {
 }
 
 // publishPurgeProblem publishes the first problem, and logs when there begins to be one.
-func (c *catalogActor) publishPurgeProblem(now time.Duration) {
+func (c *Manager) publishPurgeProblem(now time.Duration) {
 	for _, t := range c.purger.topics {
 		if reason := t.problem(now); reason != "" {
 			problem := fmt.Sprintf("tiered storage: the removal of a deleted topic's objects from %s %s",
 				t.at.URL(tier.TopicPrefix(t.at.Cluster, t.Topic)), reason)
-			if c.routing.purge.Swap(&problem) == nil {
-				c.log.Warn("cannot finish removing the objects of a deleted topic", "id", t.Topic.String(),
+			if c.access.purgeStall.Swap(&problem) == nil {
+				c.broker.Logger().Warn("cannot finish removing the objects of a deleted topic", "id", t.Topic.String(),
 					"reason", problem, "topics", len(c.purger.topics))
 			}
 			return
 		}
 	}
-	c.routing.purge.Store(nil)
+	c.access.purgeStall.Store(nil)
 }
+
+// purgeRecheck lists the prefixes of purged topics again at growing intervals, for about a day, and
+// deletes what it finds. An upload that has failed may take effect after its topic's purge has ended,
+// and nothing else would ever list that object.
+//
+// It makes one call at a time, in the catalog actor, and needs no leadership. After an error, the next
+// round tries again. It is not persisted, so it ends when the broker stops.
+type purgeRecheck struct {
+	c        *Manager
+	bucket   string
+	prefixes []string
+	interval time.Duration // before the current round
+}
+
+func (r *purgeRecheck) schedule(interval time.Duration) {
+	if r.interval = interval; interval <= MaxSweepInterval {
+		r.c.broker.SendAfter(interval, r.c.host.Self(), Event{run: func() { r.list(0) }})
+	}
+}
+
+// list continues a round with prefix i.
+func (r *purgeRecheck) list(i int) {
+	s, self := r.c.broker, r.c.host.Self()
+	if i == len(r.prefixes) {
+		r.schedule(4 * r.interval)
+		return
+	}
+	r.c.access.store.List(r.bucket, r.prefixes[i], func(objects []tier.Object, _ error) {
+		s.Send(self, Event{run: func() { r.delete(i, objects) }})
+	})
+}
+
+// delete deletes the objects that a listing of prefix i has found, and continues the round.
+func (r *purgeRecheck) delete(i int, objects []tier.Object) {
+	s, self := r.c.broker, r.c.host.Self()
+	// As in a pass, a store that ignores the prefix must not cause the deletion of other topics' records.
+	if len(objects) == 0 || !strings.HasPrefix(objects[0].Key, r.prefixes[i]) || !r.c.access.mayDeleteFrom(r.bucket) {
+		r.list(i + 1)
+		return
+	}
+	r.c.access.store.Delete(r.bucket, objects[0].Key, func(error) {
+		s.Send(self, Event{run: func() { r.delete(i, objects[1:]) }})
+	})
+}
+
+// MaxDeleteRetry is the longest back-off after a failed delete.
+const MaxDeleteRetry = 5 * time.Minute
+
+// MaxSweepInterval is the longest time between two listings of a partition's objects.
+const MaxSweepInterval = 24 * time.Hour

@@ -1,26 +1,63 @@
-package actors
+package tiering
 
 import (
+	"errors"
 	"fmt"
 	"slices"
 	"time"
 
+	"troupe/actors/internal/bucket"
 	"troupe/actors/internal/env"
 	"troupe/partitions"
 	"troupe/partitions/id"
 	"troupe/partitions/tier"
 )
 
+// rebuild replaces the committed manifest, which has a fault, by the cached copy or from the footers of
+// its segments. The sweep has made sure that no newer one exists.
+func (t *task) rebuild(fault string) {
+	lost := t.at.URL(t.at.ManifestKey(t.state.Name)) + " " + fault
+	stop := func(why error, remedy string) {
+		t.endSweep(fmt.Errorf("%s, and cannot be rebuilt: %v; %s", lost, why, remedy), t.state.End, true)
+	}
+	const giveUp = "restore the objects, or give up their records with `troupe tier repair --accept-loss`"
+	gaps := t.repair.allows(partitions.TierRecordGaps, partitions.TierKeepLocal)
+	view := t.r.config.Cache.View(t.at, t.state)
+	switch cached, miss := view.Manifest(); {
+	case int64(len(t.listing.Segments)) < t.state.Segments && !gaps:
+		stop(tier.ErrIncomplete, giveUp)
+		return
+	case miss == nil || t.denied != nil:
+		t.replace(cached, "uploaded the manifest again")
+		return
+	}
+	t.readFooters(t.listing.Segments, func(footers []tier.Segment, _ []tier.Name) {
+		var m *tier.Manifest
+		var err error
+		t.compute("rebuild manifest", func() { m, err = t.at.Rebuild(t.state, footers) }, func() {
+			switch {
+			case err == nil:
+				t.replace(m, "rebuilt the manifest from its segments")
+			case !errors.Is(err, tier.ErrIncomplete):
+				stop(err, "restore the manifest, or move the wrong segments away and run `troupe tier repair`")
+			case gaps:
+				t.replace(m, fmt.Sprintf("rebuilt the manifest from %d of its %d segments, with gaps for the others",
+					len(m.Segments), t.state.Segments))
+			default:
+				stop(err, giveUp)
+			}
+		})
+	})
+}
+
 const (
-	// maxSweepInterval is the longest time between two listings of a partition's objects.
-	maxSweepInterval = 24 * time.Hour
 	// maxProblemInterval is that time while the last one has found a problem.
 	maxProblemInterval = 15 * time.Minute
 	// maxExamined limits the surplus segments whose footers one sweep reads.
 	maxExamined = 1024
 )
 
-// tierSweeps has the schedule and the last result of a leader's sweeps. A sweep lists the partition's
+// sweeps has the schedule and the last result of a leader's sweeps. A sweep lists the partition's
 // objects, and compares them both ways with the committed state:
 //
 //	a newer manifest          adopt it, or stop (tier_adopt.go)
@@ -30,29 +67,29 @@ const (
 //
 // An upload that was abandoned may take effect late. So after a change of the leader or a failure,
 // sweeps repeat at growing intervals.
-type tierSweeps struct {
+type sweeps struct {
 	at    time.Duration // monotonic time of the next one
 	since time.Duration // monotonic time of the last restart
 
 	// under is the tenure of the last sweep, or zero if that could not change the bucket. Nothing is
 	// uploaded under another one.
-	under tenure
+	under bucket.Tenure
 	// problem concerns the records below the offset until. If stopped is set, the bucket must not change.
 	problem error
 	until   id.Offset
 	stopped bool
 	// orphans are the surplus objects that stay.
-	orphans []tierKey
+	orphans []objectKey
 }
 
 // restart schedules a sweep now, and starts the intervals again.
-func (s *tierSweeps) restart(now time.Duration) { s.at, s.since = now, now }
+func (s *sweeps) restart(now time.Duration) { s.at, s.since = now, now }
 
 // soon schedules a sweep no later than a time.
-func (s *tierSweeps) soon(at time.Duration) { s.at = min(s.at, at) }
+func (s *sweeps) soon(at time.Duration) { s.at = min(s.at, at) }
 
 // list sets t.listing, without the objects that wait for their deletion, and calls next.
-func (t *tierTask) list(next func()) {
+func (t *task) list(next func()) {
 	garbage := map[string]bool{}
 	for _, key := range t.r.garbage.keys {
 		garbage[key.at(t.at)] = true
@@ -63,32 +100,32 @@ func (t *tierTask) list(next func()) {
 			t.listing = t.at.ParseListing(slices.DeleteFunc(listed, func(o tier.Object) bool { return garbage[o.Key] }))
 		}, next)
 	})
-	t.r.tiers.store.List(t.at.Bucket, t.at.Prefix(), func(objects []tier.Object, err error) {
+	t.r.config.Store.List(t.at.Bucket, t.at.Prefix(), func(objects []tier.Object, err error) {
 		listed = objects
 		done(err)
 	})
 }
 
 // compute runs work on the pool, and then calls next.
-func (t *tierTask) compute(name string, work, next func()) {
-	t.r.host.runJob(WorkBackground, name, func(env.Job) error {
+func (t *task) compute(name string, work, next func()) {
+	t.r.host.RunJob(env.WorkBackground, name, func(env.Job) error {
 		work()
 		return nil
 	}, func(err error) { t.resume(err, next) })
 }
 
 // confirmLeader calls next if the replica still leads, and the tenure is still the catalog's.
-func (t *tierTask) confirmLeader(next func()) {
+func (t *task) confirmLeader(next func()) {
 	r := t.r
 	confirmed := t.then(func() {
 		r.confirm(func(settings partitions.TierSettings, err error) {
-			if t.settings = settings; err != nil || !settings.Used || tenureOf(r.router.Catalog()) != t.tenure {
+			if t.settings = settings; err != nil || !settings.Used || bucket.TenureOf(r.config.Router.Catalog()) != t.tenure {
 				err = errTaskObsolete
 			}
 			t.resume(err, next)
 		})
 	})
-	r.router.ListOffsets(r.partition, partitions.ListOffsets{At: partitions.OffsetLatest}, func(a partitions.OffsetAnswer) {
+	r.config.Router.ListOffsets(r.partition, partitions.ListOffsets{At: partitions.OffsetLatest}, func(a partitions.OffsetAnswer) {
 		if a.Err != nil || a.Term != t.term {
 			confirmed(errTaskObsolete)
 		} else {
@@ -97,14 +134,12 @@ func (t *tierTask) confirmLeader(next func()) {
 	})
 }
 
-func (t *tierTask) sweep() {
+func (t *task) sweep() {
 	t.sweeping, t.upload = true, false
 	t.list(func() {
 		l := t.listing
-		if t.needsManifest() && len(l.Segments) > 0 {
-			t.r.tiers.found.Store(true)
-		} else if t.needsManifest() {
-			t.r.tiers.missed.Store(true)
+		if t.needsManifest() {
+			t.r.config.Access.NoteSegments(len(l.Segments) > 0)
 		}
 		if _, newer := t.newerManifest(); !newer && len(l.Manifests) <= 1 && l.HasManifest(t.state) &&
 			int64(len(l.Segments)) == t.state.Segments {
@@ -117,10 +152,10 @@ func (t *tierTask) sweep() {
 }
 
 // needsManifest reports whether any record is read through the committed manifest.
-func (t *tierTask) needsManifest() bool { return t.state.Segments > 0 && t.state.End > t.logStart() }
+func (t *task) needsManifest() bool { return t.state.Segments > 0 && t.state.End > t.logStart() }
 
 // checkManifest continues a sweep that has found nothing to adopt.
-func (t *tierTask) checkManifest() {
+func (t *task) checkManifest() {
 	committed := tier.Listed{Name: t.state.Name, Size: int64(t.state.ManifestSize)}
 	switch {
 	case t.needsManifest() && !t.listing.HasManifest(t.state):
@@ -139,7 +174,7 @@ func (t *tierTask) checkManifest() {
 }
 
 // checkSegments compares the listed segments with the committed manifest.
-func (t *tierTask) checkSegments() {
+func (t *task) checkSegments() {
 	if int64(len(t.manifest.Segments)) != t.state.Segments || !t.listing.HasManifest(t.state) { // it has no records
 		t.replace(t.manifest, "")
 		return
@@ -163,7 +198,7 @@ func (t *tierTask) checkSegments() {
 	})
 }
 
-func (t *tierTask) describeMissing(missing []tier.Segment) error {
+func (t *task) describeMissing(missing []tier.Segment) error {
 	if len(missing) == 0 {
 		return nil
 	}
@@ -173,16 +208,16 @@ func (t *tierTask) describeMissing(missing []tier.Segment) error {
 }
 
 // wrote reports whether a name is one that this owner's leaders have used so far.
-func (t *tierTask) wrote(n tier.Name) bool {
-	return n.Owner() == t.tenure.owner && t.r.tiering().Unused(t.tenure.owner).After(n)
+func (t *task) wrote(n tier.Name) bool {
+	return n.Owner() == t.tenure.Owner && t.r.tiering().Unused(t.tenure.Owner).After(n)
 }
 
 // checkSurplus divides the objects that the manifest does not need into garbage and orphans. A segment is
 // garbage only if this owner wrote it, and the partition holds its records or has deleted them.
-func (t *tierTask) checkSurplus(segments []tier.Listed) {
-	var garbage, orphans []tierKey
+func (t *task) checkSurplus(segments []tier.Listed) {
+	var garbage, orphans []objectKey
 	for _, m := range t.listing.Manifests {
-		switch key := (tierKey{m.Name, true}); {
+		switch key := (objectKey{m.Name, true}); {
 		case m.Name == t.state.Name:
 		case t.state.Name.After(m.Name) || t.wrote(m.Name):
 			garbage = append(garbage, key)
@@ -193,7 +228,7 @@ func (t *tierTask) checkSurplus(segments []tier.Listed) {
 	var own []tier.Listed
 	for _, s := range segments {
 		if !t.wrote(s.Name) || t.repair.allows(partitions.TierClean) {
-			orphans = append(orphans, tierKey{name: s.Name})
+			orphans = append(orphans, objectKey{name: s.Name})
 		} else if len(own) < maxExamined && t.denied == nil {
 			own = append(own, s)
 		}
@@ -203,20 +238,20 @@ func (t *tierTask) checkSurplus(segments []tier.Listed) {
 		for _, s := range footers {
 			switch {
 			case !t.r.tiering().Holds(s.Next):
-				orphans = append(orphans, tierKey{name: s.Upload})
+				orphans = append(orphans, objectKey{name: s.Upload})
 			case t.awaitsReplacement(s):
 				waits = true
 			default:
-				garbage = append(garbage, tierKey{name: s.Upload})
+				garbage = append(garbage, objectKey{name: s.Upload})
 			}
 		}
 		for _, name := range unreadable {
-			orphans = append(orphans, tierKey{name: name})
+			orphans = append(orphans, objectKey{name: name})
 		}
 		t.dispose(garbage, orphans)
 		t.endSweep(nil, 0, false)
 		if waits || len(own) == maxExamined && len(garbage) > 0 {
-			t.r.sweeps.soon(t.r.seams.Clock.Now().Elapsed + t.r.limits.TierSweepAfter)
+			t.r.sweeps.soon(t.r.config.Broker.Now().Elapsed + t.r.config.Limits.TierSweepAfter)
 		}
 	})
 }
@@ -224,12 +259,12 @@ func (t *tierTask) checkSurplus(segments []tier.Listed) {
 // awaitsReplacement reports whether a segment that an earlier leader has abandoned must stay until the next
 // upload. A disk snapshot may have its uncommitted entry, which a restore would commit. The restored
 // partition then needs either this segment or a newer manifest.
-func (t *tierTask) awaitsReplacement(s tier.Segment) bool {
+func (t *task) awaitsReplacement(s tier.Segment) bool {
 	return t.r.tiering().MayHaveBacklog() && s.Upload.Term < t.term && s.Next > max(t.state.End, t.logStart())
 }
 
 // dispose deletes the garbage, and reports the orphans unless the operator wants them deleted too.
-func (t *tierTask) dispose(garbage, orphans []tierKey) {
+func (t *task) dispose(garbage, orphans []objectKey) {
 	r := t.r
 	if t.denied != nil {
 		return
@@ -239,8 +274,8 @@ func (t *tierTask) dispose(garbage, orphans []tierKey) {
 		garbage, orphans = append(garbage, orphans...), nil
 	}
 	if len(orphans) > len(r.sweeps.orphans) {
-		r.log.Warn("the bucket has objects that no manifest lists, and that may hold the only copy of records",
-			"partition", r.title(r.partition), "orphans", len(orphans), "first", t.at.URL(orphans[0].at(t.at)),
+		r.config.Broker.Logger().Warn("the bucket has objects that no manifest lists, and that may hold the only copy of records",
+			"partition", r.config.Broker.Title(r.partition), "orphans", len(orphans), "first", t.at.URL(orphans[0].at(t.at)),
 			"next", "they are kept; `troupe tier verify` lists them, and `troupe tier clean` deletes them")
 	}
 	r.sweeps.orphans = orphans
@@ -249,7 +284,7 @@ func (t *tierTask) dispose(garbage, orphans []tierKey) {
 
 // replace commits a manifest in place of the committed one, and then sweeps again. change describes that
 // for the operator, or is empty.
-func (t *tierTask) replace(m *tier.Manifest, change string) {
+func (t *task) replace(m *tier.Manifest, change string) {
 	if t.denied != nil {
 		t.postponed = true
 		t.endSweep(nil, 0, false)
@@ -259,25 +294,25 @@ func (t *tierTask) replace(m *tier.Manifest, change string) {
 	t.update()
 }
 
-func (t *tierTask) report(change string) {
-	t.r.log.Warn("repaired tiered storage", "partition", t.r.title(t.r.partition), "change", change)
+func (t *task) report(change string) {
+	t.r.config.Broker.Logger().Warn("repaired tiered storage", "partition", t.r.config.Broker.Title(t.r.partition), "change", change)
 	if t.repair.pending() {
 		t.repair.changes = append(t.repair.changes, change)
 	}
 }
 
-// endSweep stores the result of a sweep (see tierSweeps), and schedules the next one.
-func (t *tierTask) endSweep(problem error, until id.Offset, stopped bool) {
-	r, s, now := t.r, &t.r.sweeps, t.r.seams.Clock.Now().Elapsed
-	s.under, s.problem, s.until, s.stopped = tenure{}, problem, until, stopped
+// endSweep stores the result of a sweep (see sweeps), and schedules the next one.
+func (t *task) endSweep(problem error, until id.Offset, stopped bool) {
+	r, s, now := t.r, &t.r.sweeps, t.r.config.Broker.Now().Elapsed
+	s.under, s.problem, s.until, s.stopped = bucket.Tenure{}, problem, until, stopped
 	if t.denied == nil {
 		s.under = t.tenure
 	}
-	longest := maxSweepInterval
+	longest := bucket.MaxSweepInterval
 	if problem != nil {
 		longest = maxProblemInterval
 	}
-	s.at = now + min(max(3*(now-s.since), r.limits.TierSweepAfter), longest)
+	s.at = now + min(max(3*(now-s.since), r.config.Limits.TierSweepAfter), longest)
 	if !t.postponed {
 		r.tiering().Checked()
 	}
