@@ -53,9 +53,9 @@ type catalogActor struct {
 
 	loaded     bool // the catalog is loaded or being bootstrapped, and this broker follows it
 	stateValid bool // the local replica, if any, has settled, so the known state is a valid starting point
-	follower   catalogFollower
+	follower   *catalogFollower
 	awaited    []*decision // committed, but not yet visible in this broker's state
-	refresh    refreshing
+	refresher  *refresher
 	state      *catalog.State
 	hosted     map[id.Replica]*hostedReplica
 	routes     tableEdits
@@ -65,14 +65,13 @@ type catalogActor struct {
 	reserving                 bool
 	nextProducer, endProducer id.Producer
 
-	moves     replicaMoves
-	planning  planning
-	previews  previews
-	reporter  capacityReporter
-	slow      slowBrokers
-	rejoining rejoining
-	bucket    *bucket.Manager
-	deleted   deletedTopics
+	controller *controller
+	previews   previews
+	reporter   capacityReporter
+	slow       slowBrokers
+	rejoining  rejoining
+	bucket     *bucket.Controller
+	deleted    deletedTopics
 
 	kafka       catalog.Listener   // Options.Kafka
 	kafkaSetup  catalog.KafkaSetup // Options.KafkaSetup
@@ -116,27 +115,17 @@ func (c *catalogActor) Receive(ctx actor.Context) {
 		c.self = ctx.Self()
 		c.open()
 		c.serve()
-		c.startRounds()
+		c.controller.startRounds()
 	case *actor.Stopped:
 		c.rejectAll()
 	case wake:
 		c.serve()
 	case applied:
 		c.advance()
-	case catalogFetched:
-		c.applyUpdates(m.resp)
-	case catalogState:
-		c.restore(m)
-	case followAgain:
-		c.fetchUpdates()
 	case overdue:
 		c.overdue(m.decision)
 	case electing:
 		c.checkLeaders(m.topic)
-	case leaderVersion:
-		c.takeVersion(m.resp)
-	case refreshTimeout:
-		c.expire()
 	case settled:
 		c.replicaSettled(m)
 	case yield:
@@ -156,42 +145,49 @@ func (c *catalogActor) Receive(ctx actor.Context) {
 		c.announce(m.topic)
 	case retry:
 		c.retry()
-	case reached:
-		c.moves.reached[m.partition] = m.version
-		c.reportMoved()
-	case forgotten:
-		c.moves.forgotten[m.replica] = true
-		c.reportLostReplicas()
 	case catalogDiverged:
 		c.rejoining.diverged(c, m)
 	case bucket.Event:
 		m.Deliver()
 	case halt:
 		c.halt(m.done)
-	default:
-		c.receivePlacement(m)
-	}
-}
-
-// receivePlacement handles the messages that feed and run the planner.
-func (c *catalogActor) receivePlacement(message any) {
-	switch m := message.(type) {
-	case reported:
-		c.noteLostReplicas(m)
 	case diskMeasured:
 		c.reporter.diskMeasured(c, m)
 		c.deleted.round(c, m)
 	case rounds:
 		c.rounds()
-	case brokerJoined:
-		c.planSoon()
-	case planAgain:
-		c.planAgain()
-	case plannerResult:
-		c.planning.finish(c, m)
 	case previewed:
 		c.previews.finish(c, m)
+	default:
+		c.follower.receive(m)
+		c.refresher.receive(m)
+		c.controller.receive(m)
 	}
+}
+
+// rounds runs one periodic check of the cluster.
+func (c *catalogActor) rounds() {
+	if c.halting != nil || c.broken != nil {
+		return
+	}
+	c.sendAfter(c.limits.RoundsEvery, c.self, rounds{})
+	switch {
+	case c.own == nil:
+	case c.own.alone.Load():
+		c.follower.follow() // the local replica may have been removed from the group without learning of it
+	case c.state != nil:
+		c.follower.setWanted(c.ownIsLeaving())
+	}
+	if c.state == nil {
+		return
+	}
+	c.rejoining.round(c)
+	c.controller.observe()
+	c.slow.round(c)
+	c.controller.reportLostReplicas()
+	c.controller.reportMoved()
+	c.advertise()
+	c.controller.proposeMoves()
 }
 
 // open starts the local replica of the catalog's partition if there is one, and otherwise follows
@@ -205,7 +201,7 @@ func (c *catalogActor) open() {
 		c.hostCatalog(catalog.FirstReplica, []partitions.Placed{{Replica: catalog.FirstReplica, Node: c.shared.node}})
 	default:
 		c.stateValid = true
-		c.follow()
+		c.follower.follow()
 	}
 	c.publish(c.routing.published.Load().state)
 }
@@ -294,12 +290,12 @@ func (c *catalogActor) replicaSettled(m settled) {
 	c.stateValid = true
 	switch {
 	case m.serving:
-		c.follower.wanted = c.ownIsLeaving()
+		c.follower.setWanted(c.ownIsLeaving())
 	case c.seams.Peers == nil:
 		c.completeStart(fmt.Errorf("%w: catalog partition: %s", partitions.ErrUnavailable, c.own.readProblem()))
 		return
 	default:
-		c.follow() // the local replica or its quorum is unavailable, and other brokers may have a newer state
+		c.follower.follow() // the local replica or its quorum is unavailable, and other brokers may have a newer state
 	}
 	c.advance()
 }
@@ -338,7 +334,7 @@ func (c *catalogActor) advance() {
 	c.reconcile()
 	c.rejoining.propose(c)
 	c.conclude()
-	c.refreshed()
+	c.refresher.refreshed()
 	c.ready()
 }
 
@@ -413,7 +409,7 @@ func (c *catalogActor) rejectAll() {
 	for _, d := range c.awaited {
 		queued = append(queued, d)
 	}
-	for _, o := range c.refresh.requests {
+	for _, o := range c.refresher.takeAll() {
 		queued = append(queued, o)
 	}
 	for _, q := range slices.Concat(c.previews.serving, c.previews.waiting) {
@@ -423,7 +419,7 @@ func (c *catalogActor) rejectAll() {
 	if done := c.bucket.TakeChange(); done != nil {
 		queued = append(queued, &changeBucketRequest{done: done})
 	}
-	c.awaited, c.producerRequests, c.refresh.requests = nil, nil, nil
+	c.awaited, c.producerRequests = nil, nil
 	for _, o := range queued {
 		c.safely(func() { o.reject(why) })
 	}

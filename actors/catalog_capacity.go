@@ -98,7 +98,7 @@ func (r *capacityReporter) renew(c *catalogActor, m diskMeasured) {
 func (r *capacityReporter) send(c *catalogActor) {
 	leader, _ := c.leaders.leader(catalog.Partition())
 	var others []*peer
-	for _, m := range c.moves.members.View().Members() {
+	for _, m := range c.router.members.View().Members() {
 		switch {
 		case m.Node == c.shared.node || m.Level < catalog.Capacity || !c.linked(m.Node):
 		case m.Node != leader:

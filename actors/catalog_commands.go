@@ -3,6 +3,7 @@ package actors
 import (
 	"errors"
 	"fmt"
+	"slices"
 
 	"troupe/partitions"
 	"troupe/partitions/catalog"
@@ -118,4 +119,47 @@ func (d *decision) reject(err error) {
 	if req, waits := d.proposal.(catalogRequest); waits {
 		req.reject(err)
 	}
+}
+
+// overdue signals that a decision has timed out waiting to appear in this broker's state.
+type overdue struct {
+	unlogged
+	decision *decision
+}
+
+// await holds a decision until this broker's own state reflects it, because a client may read the
+// catalog right after the response. It returns false if there is nothing to wait for.
+func (c *catalogActor) await(d *decision, r catalog.Result) bool {
+	if known := c.routing.latest.Load(); known != nil && known.Version >= r.Version {
+		return false
+	}
+	c.awaited = append(c.awaited, d)
+	c.sendAfter(c.limits.ForwardWait, c.self, overdue{decision: d})
+	return true
+}
+
+// conclude completes the decisions that this broker's state now reflects.
+func (c *catalogActor) conclude() {
+	waiting := c.awaited
+	c.awaited = nil
+	for i, d := range waiting {
+		if r := d.result(); c.routing.latest.Load().Version < r.Version {
+			c.awaited = append(c.awaited, waiting[i])
+			continue
+		}
+		d.begin(c)
+	}
+}
+
+// overdue stops waiting for a decision. The command is committed, but this broker does not know its
+// result.
+func (c *catalogActor) overdue(d *decision) {
+	at := slices.Index(c.awaited, d)
+	if at < 0 {
+		return
+	}
+	c.awaited = slices.Delete(c.awaited, at, at+1)
+	d.proposal.conclude(c, catalog.Result{}, fmt.Errorf("the catalog processed the change, but this broker has not "+
+		"received the result yet: %w",
+		partitions.ErrOutcomeUnknown))
 }

@@ -3,7 +3,6 @@ package actors
 import (
 	"errors"
 	"fmt"
-	"slices"
 
 	"troupe/partitions"
 	"troupe/partitions/batch"
@@ -16,11 +15,27 @@ import (
 //
 // Invariant: at most one request is in flight.
 type catalogFollower struct {
+	*shared
+	host    followerHost
+	routing *routingTable
+
 	machine  *catalog.StateMachine
 	wanted   bool
 	inFlight bool
 	nextPeer int // index of the broker to try next while there is no leader
 	rollback rollbackWatch
+}
+
+// followerHost is what the follower needs from the catalog actor.
+type followerHost interface {
+	componentHost
+	// isLoaded reports whether the broker has a catalog that it may serve from.
+	isLoaded() bool
+	newStateMachine() *catalog.StateMachine
+	// advance applies the newest known state.
+	advance()
+	// diverged discards a state that belongs to another history.
+	diverged()
 }
 
 // followBytes is the max size of one fetch.
@@ -42,84 +57,83 @@ type (
 	}
 	// followAgain signals that the pause before the next request is over.
 	followAgain struct{ unlogged }
-	// overdue signals that a decision has timed out waiting to appear in this broker's state.
-	overdue struct {
-		unlogged
-		decision *decision
-	}
 )
 
 // follow starts fetching new records from the catalog's leader.
-func (c *catalogActor) follow() {
-	c.follower.wanted = true
+func (c *catalogFollower) follow() {
+	c.wanted = true
 	c.fetchUpdates()
 }
 
-// ownIsLeaving reports whether the catalog is moving off this broker's replica. Its leader will stop
-// replicating to it without notice, so the broker must already follow the catalog by then.
-func (c *catalogActor) ownIsLeaving() bool {
-	if c.own == nil || c.state == nil {
-		return false
+// receive handles the follower's messages, and ignores others.
+func (c *catalogFollower) receive(message any) {
+	switch m := message.(type) {
+	case catalogFetched:
+		c.applyUpdates(m.resp)
+	case catalogState:
+		c.restore(m)
+	case followAgain:
+		c.fetchUpdates()
 	}
-	a, _ := c.state.Assignment(catalog.Partition())
-	return slices.Contains(a.Leaving, partitions.Placed{Replica: c.own.replica, Node: c.shared.node})
 }
+
+// setWanted says whether to keep fetching once the current request has ended.
+func (c *catalogFollower) setWanted(wanted bool) { c.wanted = wanted }
 
 // fetchUpdates fetches the records after the newest known state. The fetch waits at the leader
 // until there are some.
-func (c *catalogActor) fetchUpdates() {
-	t := &c.follower
-	if !t.wanted || t.inFlight || c.halting != nil || c.broken != nil {
+func (c *catalogFollower) fetchUpdates() {
+	if !c.wanted || c.inFlight || c.host.Stopping() {
 		return
 	}
-	if t.machine == nil {
-		t.machine = c.newStateMachine()
+	if c.machine == nil {
+		c.machine = c.host.newStateMachine()
 	}
-	if known := c.routing.latest.Load(); known != nil && known.Version > t.machine.State().Version {
-		if err := t.machine.Restore(known.Snapshot()); err != nil {
+	if known := c.routing.latest.Load(); known != nil && known.Version > c.machine.State().Version {
+		if err := c.machine.Restore(known.Snapshot()); err != nil {
 			panic(&partitions.InvariantError{Invariant: "restoring a catalog snapshot must succeed",
 				Got: err, Want: nil})
 		}
-		t.rollback.suspect = true
+		c.rollback.suspect = true
 	}
-	t.inFlight = true
-	s, self := c.shared, c.self
+	c.inFlight = true
+	s, self := c.shared, c.host.Self()
 	c.router.Fetch(catalog.Partition(), partitions.Fetch{
-		Offset: t.machine.State().Version, MaxBytes: followBytes,
+		Offset: c.machine.State().Version, MaxBytes: followBytes,
 		Until: c.seams.Clock.Now().Elapsed + c.limits.CatalogWait,
 	}, func(a partitions.FetchAnswer) { s.send(self, catalogFetched{resp: a}) })
 }
 
 // applyUpdates handles the leader's response.
-func (c *catalogActor) applyUpdates(a partitions.FetchAnswer) {
-	c.follower.inFlight = false
+func (c *catalogFollower) applyUpdates(a partitions.FetchAnswer) {
+	c.inFlight = false
 	var bounds *partitions.RangeError
 	err := a.Err
-	if c.follower.rollback.fetched(c, err); c.broken != nil {
+	if c.rollback.fetched(c, err); c.host.failed() {
 		return
 	}
-	if err == nil && len(a.Batches) > 0 && c.follower.rollback.needsSnapshot(c) {
+	if err == nil && len(a.Batches) > 0 && c.rollback.needsSnapshot(c) {
 		c.requestState()
 		return
 	}
 	if err == nil {
-		if err = c.follower.apply(a.Batches); errors.Is(err, partitions.ErrNewer) {
+		if err = c.apply(a.Batches); errors.Is(err, partitions.ErrNewer) {
 			c.stopAsTooOld(err)
 			return
 		}
 	}
 	c.reportSearch(err)
 	switch {
-	case errors.As(err, &bounds) && c.follower.machine.State().Version < bounds.LogStart:
+	case errors.As(err, &bounds) && c.machine.State().Version < bounds.LogStart:
 		c.requestState()
-	case err != nil && !c.loaded:
+	case err != nil && !c.host.isLoaded():
 		c.requestAnyState()
 	case err != nil:
-		c.sendAfter(c.limits.CatalogRetry, c.self, followAgain{})
+		c.sendAfter(c.limits.CatalogRetry, c.host.Self(), followAgain{})
 	case len(a.Batches) == 0:
 		// Leaders of the first release respond at once after their clock was set back. This pause
 		// prevents a busy loop.
-		c.sendAfter(tickTime, c.self, followAgain{})
+		c.sendAfter(tickTime, c.host.Self(), followAgain{})
 	default:
 		c.publishFollowed()
 		c.fetchUpdates()
@@ -128,13 +142,13 @@ func (c *catalogActor) applyUpdates(a partitions.FetchAnswer) {
 
 // stopAsTooOld stops the actor's work. The catalog has records that this version does not
 // understand, and skipping them would be wrong.
-func (c *catalogActor) stopAsTooOld(err error) {
-	c.crash(fmt.Errorf("%w; upgrade this broker (its data is unchanged)", err))
+func (c *catalogFollower) stopAsTooOld(err error) {
+	c.host.crash(fmt.Errorf("%w; upgrade this broker (its data is unchanged)", err))
 }
 
 // reportSearch shows operators that a starting broker has not found the catalog yet.
-func (c *catalogActor) reportSearch(err error) {
-	if err == nil || c.loaded {
+func (c *catalogFollower) reportSearch(err error) {
+	if err == nil || c.host.isLoaded() {
 		return
 	}
 	problem := "cannot serve clients until another broker sends the catalog; retrying: " + err.Error()
@@ -144,18 +158,18 @@ func (c *catalogActor) reportSearch(err error) {
 }
 
 // publishFollowed publishes the follower's state.
-func (c *catalogActor) publishFollowed() {
-	if c.routing.noteState(c.follower.machine.State()) {
-		c.advance()
+func (c *catalogFollower) publishFollowed() {
+	if c.routing.noteState(c.machine.State()) {
+		c.host.advance()
 	}
 }
 
 // apply applies batches to the state machine, and skips those that were applied before. The first
 // may start below the requested offset.
-func (t *catalogFollower) apply(batches [][]byte) error {
+func (c *catalogFollower) apply(batches [][]byte) error {
 	for _, b := range batches {
 		h, err := batch.ParseHeader(b)
-		at := t.machine.State().Version
+		at := c.machine.State().Version
 		switch {
 		case err != nil:
 			return fmt.Errorf("catalog at offset %d: %w", at, err)
@@ -164,7 +178,7 @@ func (t *catalogFollower) apply(batches [][]byte) error {
 		case h.BaseOffset != at:
 			return &partitions.RangeError{Err: partitions.ErrOffsetOutOfRange, Asked: at, LogStart: h.BaseOffset, LogEnd: h.NextOffset()}
 		}
-		if err, failed := t.machine.Apply(h.BaseOffset, b).(error); failed {
+		if err, failed := c.machine.Apply(h.BaseOffset, b).(error); failed {
 			return err
 		}
 	}
@@ -172,11 +186,11 @@ func (t *catalogFollower) apply(batches [][]byte) error {
 }
 
 // requestState requests the leader's snapshot, because its log cannot continue the known state.
-func (c *catalogActor) requestState() { c.router.send(catalog.Partition(), c.newStateRequest(true)) }
+func (c *catalogFollower) requestState() { c.router.send(catalog.Partition(), c.newStateRequest(true)) }
 
-func (c *catalogActor) newStateRequest(leaders bool) *stateRequest {
-	c.follower.inFlight = true
-	s, self := c.shared, c.self
+func (c *catalogFollower) newStateRequest(leaders bool) *stateRequest {
+	c.inFlight = true
+	s, self := c.shared, c.host.Self()
 	return &stateRequest{done: func(snapshot []byte, err error) {
 		s.send(self, catalogState{snapshot: snapshot, err: err, leaders: leaders})
 	}}
@@ -185,19 +199,19 @@ func (c *catalogActor) newStateRequest(leaders bool) *stateRequest {
 // requestAnyState requests a snapshot of the catalog from each live broker in turn. A starting
 // broker must be able to open its partitions while the catalog has no leader. A stale state was
 // valid once, and the rest is fetched later.
-func (c *catalogActor) requestAnyState() {
+func (c *catalogFollower) requestAnyState() {
 	var others []id.Node
 	for _, m := range c.router.members.View().Members() {
-		if m.Alive && m.Node != c.shared.node {
+		if m.Alive && m.Node != c.node {
 			others = append(others, m.Node)
 		}
 	}
 	if len(others) == 0 {
-		c.sendAfter(c.limits.CatalogRetry, c.self, followAgain{})
+		c.sendAfter(c.limits.CatalogRetry, c.host.Self(), followAgain{})
 		return
 	}
-	c.follower.nextPeer++
-	p, q := c.peers.to(others[c.follower.nextPeer%len(others)]), c.newStateRequest(false)
+	c.nextPeer++
+	p, q := c.peers.to(others[c.nextPeer%len(others)]), c.newStateRequest(false)
 	f, err := p.prepare(catalog.Partition(), q)
 	if err != nil {
 		q.reject(err)
@@ -206,9 +220,9 @@ func (c *catalogActor) requestAnyState() {
 	p.submit(f)
 }
 
-func (c *catalogActor) restore(m catalogState) {
-	c.follower.inFlight = false
-	machine := c.newStateMachine()
+func (c *catalogFollower) restore(m catalogState) {
+	c.inFlight = false
+	machine := c.host.newStateMachine()
 	err := m.err
 	if err == nil {
 		if err = machine.Restore(m.snapshot); errors.Is(err, partitions.ErrNewer) {
@@ -218,49 +232,57 @@ func (c *catalogActor) restore(m catalogState) {
 	}
 	if err != nil {
 		c.reportSearch(err)
-		c.sendAfter(c.limits.CatalogRetry, c.self, followAgain{})
+		c.sendAfter(c.limits.CatalogRetry, c.host.Self(), followAgain{})
 		return
 	}
-	if machine.State().Version > c.follower.machine.State().Version {
-		c.follower.machine, c.follower.rollback.suspect = machine, !m.leaders
+	if machine.State().Version > c.machine.State().Version {
+		c.machine, c.rollback.suspect = machine, !m.leaders
 	}
 	c.publishFollowed()
 	c.fetchUpdates()
 }
 
-// await holds a decision until this broker's own state reflects it, because a client may read the
-// catalog right after the response. It returns false if there is nothing to wait for.
-func (c *catalogActor) await(d *decision, r catalog.Result) bool {
-	if known := c.routing.latest.Load(); known != nil && known.Version >= r.Version {
-		return false
-	}
-	c.awaited = append(c.awaited, d)
-	c.sendAfter(c.limits.ForwardWait, c.self, overdue{decision: d})
-	return true
+// rollbackWatch keeps a broker that fetches the catalog from applying the leader's records to the state of
+// another history. No leader compares that state with its log, and the catalog's majority may have been
+// restored while the broker could not reach it.
+type rollbackWatch struct {
+	// suspect is set if the state must be replaced by the leader's snapshot before records are applied to it.
+	suspect bool
+	ahead   int // consecutive fetches for which the leader's log was too short
 }
 
-// conclude completes the decisions that this broker's state now reflects.
-func (c *catalogActor) conclude() {
-	waiting := c.awaited
-	c.awaited = nil
-	for i, d := range waiting {
-		if r := d.result(); c.routing.latest.Load().Version < r.Version {
-			c.awaited = append(c.awaited, waiting[i])
-			continue
-		}
-		d.begin(c)
-	}
+// maxFetchesAhead take ten seconds, which is far longer than a deposed leader keeps responding.
+const maxFetchesAhead = 50
+
+// rolledBack tells the catalog's partition that its leader lacks records that it has applied.
+type rolledBack struct {
+	unlogged
+	err error
 }
 
-// overdue stops waiting for a decision. The command is committed, but this broker does not know its
-// result.
-func (c *catalogActor) overdue(d *decision) {
-	at := slices.Index(c.awaited, d)
-	if at < 0 {
+// fetched takes the error of a fetch. If the leader stays behind this broker, the broker discards its state.
+func (w *rollbackWatch) fetched(c *catalogFollower, err error) {
+	if c.level() < catalog.Integrity {
 		return
 	}
-	c.awaited = slices.Delete(c.awaited, at, at+1)
-	d.proposal.conclude(c, catalog.Result{}, fmt.Errorf("the catalog processed the change, but this broker has not "+
-		"received the result yet: %w",
-		partitions.ErrOutcomeUnknown))
+	w.suspect = w.suspect || err != nil
+	var bounds *partitions.RangeError
+	if !errors.As(err, &bounds) || bounds.Asked <= bounds.LogEnd || errors.Is(err, partitions.ErrDamaged) {
+		w.ahead = 0
+		return
+	}
+	if w.ahead++; w.ahead%maxFetchesAhead != 0 {
+		return
+	}
+	if c.host.own() == nil || isQuarantined(c.host.own().readProblem()) {
+		c.host.diverged()
+		return
+	}
+	c.send(c.host.own().pid, rolledBack{err: fmt.Errorf("%w, which ends at offset %d (this replica ends at offset %d)",
+		partitions.ErrDiverged, bounds.LogEnd, bounds.Asked)})
+}
+
+// needsSnapshot reports whether the records of a successful fetch may not be applied.
+func (w *rollbackWatch) needsSnapshot(c *catalogFollower) bool {
+	return w.suspect && c.level() >= catalog.Integrity && (c.host.own() == nil || c.host.own().alone.Load())
 }

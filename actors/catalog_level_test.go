@@ -88,7 +88,7 @@ func TestLevelIsHeld(t *testing.T) {
 // planned makes the catalog actor propose a step that was planned earlier.
 type planned struct{ planner.Step }
 
-func (p planned) begin(c *catalogActor) { planProposal(p).propose(c) }
+func (p planned) begin(c *catalogActor) { planProposal(p).propose(c.controller) }
 
 func (planned) reject(error) {}
 

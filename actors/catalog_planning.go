@@ -20,7 +20,7 @@ const (
 	usagePause = 200 * time.Microsecond
 )
 
-// planning is the catalog actor's state for running the planner. That happens on the pool, because
+// planning is the controller's state for running the planner. That happens on the pool, because
 // it visits every partition.
 //
 // Invariants:
@@ -48,19 +48,19 @@ type plannerResult struct {
 
 // proposeMoves starts the planner if this broker leads the catalog and has reconciled its newest
 // state.
-func (c *catalogActor) proposeMoves() {
+func (c *controller) proposeMoves() {
 	p := &c.planning
-	if !c.own.leading() {
+	if !c.host.own().leading() {
 		p.last = nil
 		return
 	}
 	p.again = p.running
-	if p.running || len(c.moves.steps) > 0 || c.state.Version != c.routing.latest.Load().Version {
+	if p.running || len(c.steps) > 0 || c.host.State().Version != c.routing.latest.Load().Version {
 		return
 	}
 	now, in := c.seams.Clock.Now().Elapsed, c.plannerInput()
 	// A broker that restarts with lost replicas may be on another disk than its last report describes.
-	if term := c.own.leads.Load(); term != p.term || p.waitUntil == 0 && len(in.Lost) > 0 {
+	if term := c.host.own().leads.Load(); term != p.term || p.waitUntil == 0 && len(in.Lost) > 0 {
 		p.term, p.waitUntil = term, now+reportWait
 	}
 	if c.hasCurrentReports(now) {
@@ -75,11 +75,11 @@ func (c *catalogActor) proposeMoves() {
 }
 
 // hasCurrentReports reports whether the disks of all brokers that could get replicas are known.
-func (c *catalogActor) hasCurrentReports(now time.Duration) bool {
-	if c.state.Level < catalog.Capacity || len(c.state.Nodes) < 2 {
+func (c *controller) hasCurrentReports(now time.Duration) bool {
+	if c.host.State().Level < catalog.Capacity || len(c.host.State().Nodes) < 2 {
 		return true
 	}
-	for n, node := range c.state.Nodes { // any order: all must have reported
+	for n, node := range c.host.State().Nodes { // any order: all must have reported
 		if node.State == catalog.Active && c.reachable(n) && !c.full(n) &&
 			!c.capacities.current(n, now, c.limits.SpaceEvery) {
 			return false
@@ -88,7 +88,7 @@ func (c *catalogActor) hasCurrentReports(now time.Duration) bool {
 	return true
 }
 
-func (p *planning) start(c *catalogActor, in *planner.Input, now time.Duration) {
+func (p *planning) start(c *controller, in *planner.Input, now time.Duration) {
 	renew := true
 	if last := p.last; last != nil {
 		in.Usage, renew = last.Usage, now >= p.renewAt || last.State != in.State || last.BalancingOff != in.BalancingOff
@@ -98,8 +98,8 @@ func (p *planning) start(c *catalogActor, in *planner.Input, now time.Duration) 
 		p.renewAt = now + time.Duration(count)*usagePause
 	}
 	p.running = true
-	s, self, reports := c.shared, c.self, c.capacities.reports(in.State)
-	m := plannerResult{input: in, planner: c.moves.planner}
+	s, self, reports := c.shared, c.host.Self(), c.capacities.reports(in.State)
+	m := plannerResult{input: in, planner: c.planner}
 	s.seams.Pool.Run(WorkPlan, func() {
 		defer func() { s.send(self, m) }()
 		defer s.RecoverPanic("planner", func(err error) { m.err = err })
@@ -119,17 +119,17 @@ func sameUsage(old, u *planner.Usage) bool {
 
 // finish proposes a run's steps, one at a time. If a step invalidates a later one, the catalog
 // rejects the later one.
-func (p *planning) finish(c *catalogActor, m plannerResult) {
-	p.running, p.last, c.moves.planner = false, m.input, m.planner
+func (p *planning) finish(c *controller, m plannerResult) {
+	p.running, p.last, c.planner = false, m.input, m.planner
 	if m.err != nil {
-		c.crash(m.err)
+		c.host.crash(m.err)
 	}
-	if c.halting != nil || c.broken != nil || !c.own.leading() || c.own.leads.Load() != p.term {
+	if c.host.Stopping() || !c.host.own().leading() || c.host.own().leads.Load() != p.term {
 		return
 	}
-	c.moves.steps = slices.DeleteFunc(m.steps, func(s planner.Step) bool { return !c.stillValid(s, m.input) })
-	if len(c.moves.steps) > 0 {
-		planProposal{c.moves.steps[0]}.propose(c)
+	c.steps = slices.DeleteFunc(m.steps, func(s planner.Step) bool { return !c.stillValid(s, m.input) })
+	if len(c.steps) > 0 {
+		planProposal{c.steps[0]}.propose(c)
 	} else if p.again || len(m.steps) > 0 {
 		c.planSoon()
 	}
@@ -137,17 +137,29 @@ func (p *planning) finish(c *catalogActor, m plannerResult) {
 
 // stillValid reports whether the reasons for a step have outlasted the planner's run. Unrelated
 // changes do not count, or a busy catalog would never move a replica.
-func (c *catalogActor) stillValid(s planner.Step, in *planner.Input) bool {
+func (c *controller) stillValid(s planner.Step, in *planner.Input) bool {
 	switch command := s.Command.(type) {
 	case catalog.Raise:
-		return c.state == in.State && c.peers.begun.Load() == in.LevelRise.Links
+		return c.host.State() == in.State && c.peers.begun.Load() == in.LevelRise.Links
 	case catalog.Assign:
 		before, _ := in.State.Assignment(command.Partition)
-		now, _ := c.state.Assignment(command.Partition)
+		now, _ := c.host.State().Assignment(command.Partition)
 		changed := func(n id.Node) bool { return c.reachable(n) != in.Linked(n) }
-		return now.Settled == before.Settled && c.state.Balances() == in.State.Balances() &&
+		return now.Settled == before.Settled && c.host.State().Balances() == in.State.Balances() &&
 			!slices.ContainsFunc(command.Nodes, changed) &&
 			!slices.ContainsFunc(before.All(), func(r partitions.Placed) bool { return changed(r.Node) })
 	}
 	return true
 }
+
+// previewInput returns copies of what a preview on the pool needs: the planner, its input, and the local
+// replicas that are lost.
+func (c *controller) previewInput() (planner.Planner, *planner.Input, map[id.Replica]bool) {
+	return c.planner, c.plannerInput(), maps.Clone(c.forgotten)
+}
+
+// hasLostReplicas reports whether any replica is known to have lost its log.
+func (c *controller) hasLostReplicas() bool { return len(c.lost)+len(c.forgotten) > 0 }
+
+// replaces reports whether a broker has been down long enough for its replicas to be replaced.
+func (c *controller) replaces(n id.Node) bool { return c.away[n] >= c.limits.ReplaceAfter }

@@ -21,7 +21,7 @@ func (r *Router) Refresh(done func(error)) {
 	r.submitToCatalog(&refreshRequest{done: done})
 }
 
-// refreshing is the catalog actor's state for Refresh. The actor queries the catalog's leader for
+// refresher serves Refresh in the catalog actor. It queries the catalog's leader for
 // its version, and waits until this broker has reached it.
 //
 // Invariants:
@@ -29,7 +29,11 @@ func (r *Router) Refresh(done func(error)) {
 //   - A request uses only a query that started after it, so requests that arrive meanwhile share
 //     the next one.
 //   - Requests succeed in order of arrival.
-type refreshing struct {
+type refresher struct {
+	*shared
+	host    componentHost
+	routing *routingTable
+
 	requests []*refreshRequest // in order of arrival
 	querying bool              // a query is in flight
 	timed    bool              // a timer limits the first request's wait to ForwardWait
@@ -43,9 +47,11 @@ type refreshRequest struct {
 	version id.Offset
 }
 
-func (o *refreshRequest) begin(c *catalogActor) {
+func (o *refreshRequest) begin(c *catalogActor) { c.refresher.add(o) }
+
+func (c *refresher) add(o *refreshRequest) {
 	o.since = c.seams.Clock.Now().Elapsed
-	c.refresh.requests = append(c.refresh.requests, o)
+	c.requests = append(c.requests, o)
 	c.requestVersion()
 	c.watchRefresh()
 }
@@ -65,32 +71,47 @@ type (
 	refreshTimeout struct{ unlogged }
 )
 
+// receive handles the refresher's messages, and ignores others.
+func (c *refresher) receive(message any) {
+	switch m := message.(type) {
+	case leaderVersion:
+		c.takeVersion(m.resp)
+	case refreshTimeout:
+		c.expire()
+	}
+}
+
+// takeAll removes and returns the requests that wait.
+func (c *refresher) takeAll() (all []*refreshRequest) {
+	all, c.requests = c.requests, nil
+	return all
+}
+
 // requestVersion queries the leader's version for all requests that have no query yet. The leader
 // confirms it with a quorum.
-func (c *catalogActor) requestVersion() {
-	r := &c.refresh
-	if n := len(r.requests); r.querying || n == 0 || r.requests[n-1].queried {
+func (c *refresher) requestVersion() {
+	if n := len(c.requests); c.querying || n == 0 || c.requests[n-1].queried {
 		return
 	}
-	for _, o := range r.requests {
+	for _, o := range c.requests {
 		o.queried = true
 	}
-	r.querying = true
-	s, self := c.shared, c.self
+	c.querying = true
+	s, self := c.shared, c.host.Self()
 	c.router.ListOffsets(catalog.Partition(), partitions.ListOffsets{At: partitions.OffsetLatest},
 		func(a partitions.OffsetAnswer) { s.send(self, leaderVersion{resp: a}) })
 }
 
 // takeVersion handles the leader's response. It includes an error only as text, because the error
 // could name the catalog's leader to a client that needs another partition's.
-func (c *catalogActor) takeVersion(a partitions.OffsetAnswer) {
-	c.refresh.querying = false
+func (c *refresher) takeVersion(a partitions.OffsetAnswer) {
+	c.querying = false
 	awaitsQuery := func(o *refreshRequest) bool { return o.queried && !o.known }
 	if a.Err != nil {
 		c.end(awaitsQuery, fmt.Errorf("%w: this broker's copy of the catalog may be stale: %v",
 			partitions.ErrNotReady, a.Err))
 	}
-	for _, o := range c.refresh.requests {
+	for _, o := range c.requests {
 		if awaitsQuery(o) {
 			o.known, o.version = true, a.Offset
 		}
@@ -100,16 +121,16 @@ func (c *catalogActor) takeVersion(a partitions.OffsetAnswer) {
 }
 
 // refreshed completes the requests whose version this broker has reached.
-func (c *catalogActor) refreshed() {
-	if len(c.refresh.requests) > 0 {
+func (c *refresher) refreshed() {
+	if len(c.requests) > 0 {
 		published := c.routing.published.Load().state.Version
 		c.end(func(o *refreshRequest) bool { return o.known && o.version <= published }, nil)
 	}
 }
 
 // expire rejects the requests that have timed out.
-func (c *catalogActor) expire() {
-	c.refresh.timed = false
+func (c *refresher) expire() {
+	c.timed = false
 	before := c.seams.Clock.Now().Elapsed - c.limits.ForwardWait
 	c.end(func(o *refreshRequest) bool { return o.since <= before },
 		fmt.Errorf("%w: this broker's copy of the catalog is stale, or the catalog is not responding",
@@ -118,27 +139,26 @@ func (c *catalogActor) expire() {
 }
 
 // watchRefresh starts the timer for the oldest request, unless it is running.
-func (c *catalogActor) watchRefresh() {
-	r := &c.refresh
-	if r.timed || len(r.requests) == 0 {
+func (c *refresher) watchRefresh() {
+	if c.timed || len(c.requests) == 0 {
 		return
 	}
-	r.timed = true
-	passed := c.seams.Clock.Now().Elapsed - r.requests[0].since
-	c.sendAfter(c.limits.ForwardWait-passed, c.self, refreshTimeout{})
+	c.timed = true
+	passed := c.seams.Clock.Now().Elapsed - c.requests[0].since
+	c.sendAfter(c.limits.ForwardWait-passed, c.host.Self(), refreshTimeout{})
 }
 
 // end completes the requests that match which.
-func (c *catalogActor) end(which func(*refreshRequest) bool, why error) {
+func (c *refresher) end(which func(*refreshRequest) bool, why error) {
 	var ended, rest []*refreshRequest
-	for _, o := range c.refresh.requests {
+	for _, o := range c.requests {
 		if which(o) {
 			ended = append(ended, o)
 		} else {
 			rest = append(rest, o)
 		}
 	}
-	c.refresh.requests = rest
+	c.requests = rest
 	for _, o := range ended {
 		c.safely(func() { o.reject(why) })
 	}

@@ -66,13 +66,13 @@ func (c *catalogActor) reconcile() {
 		c.deleted.update(c, topic, before.Deleted.At(topic))
 	}
 	if c.ownIsLeaving() {
-		c.follow()
+		c.follower.follow()
 	}
 	if !onlyCreated {
 		c.reportStrays()
-		c.planSoon()
+		c.controller.planSoon()
 	}
-	c.reportMoved()
+	c.controller.reportMoved()
 	c.leaders.forget(func(p id.Partition) bool {
 		return p.Topic < s.NextTopic && p.Topic != catalog.TopicID && s.StoredTopic(p.Topic) == nil
 	})
@@ -238,11 +238,21 @@ func (c *catalogActor) stopReplica(replica id.Replica) {
 	c.complete(t.address.partition.Topic)
 	if t.address == c.own {
 		c.own = nil
-		c.follow()
+		c.follower.follow()
 	}
 }
 
 // publish makes the state and the current table visible to the router.
 func (c *catalogActor) publish(s *catalog.State) {
 	c.routing.published.Store(newRoutingView(s, c.routes.publish()))
+}
+
+// ownIsLeaving reports whether the catalog is moving off this broker's replica. Its leader will stop
+// replicating to it without notice, so the broker must already follow the catalog by then.
+func (c *catalogActor) ownIsLeaving() bool {
+	if c.own == nil || c.state == nil {
+		return false
+	}
+	a, _ := c.state.Assignment(catalog.Partition())
+	return slices.Contains(a.Leaving, partitions.Placed{Replica: c.own.replica, Node: c.shared.node})
 }

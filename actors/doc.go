@@ -10,7 +10,8 @@
 //
 // Package partitions decides what a record means and which replica leads. Package planner decides
 // where replicas are placed. This package reads no clock, draws no random number and starts no
-// goroutine: see Seams. Only world.go and pool.go do, and simulations replace them.
+// goroutine: see Seams. Only the real seams in world.go and package env do, and simulations
+// replace them.
 //
 // # Files
 //
@@ -25,7 +26,20 @@
 // request_table.go has a row for each kind of request between brokers, and coordinator_table.go has
 // one for each kind of coordinator. Rows are declared beside their code, as in delete_request.go
 // and group_coordinator.go. partition_features.go lists the features of a partition's actor, such
-// as compaction and log repair.
+// as compaction and log repair. The catalog actor has components too: catalog_follow.go fetches the
+// catalog from its leader, and catalog_controller.go places replicas.
+//
+// # Internal packages
+//
+// The packages in internal/ import nothing of this one. They see it through the adapters in hosts.go.
+//
+//   - env: the clock, the pool, the store, and a component's views of its broker and partition.
+//   - slots: limits how many partitions do something at once.
+//   - scrub: verifies old segments.
+//   - catchup: reads for followers that lag.
+//   - bucket: confirms, changes and purges the bucket of tiered storage.
+//   - tiering: uploads, reads and repairs a partition's tiered records, with the cache in downloads.
+//   - capacity and demotion: the planner's input, and the detection of slow brokers.
 //
 // # Routing
 //
@@ -41,7 +55,7 @@
 //     separate queues, and then their actor holds them.
 //   - A replica, its log and all work started for them share one instance number. Messages with
 //     another number are dropped.
-//   - A limited number of partitions open, or delete their files, at once (slots.go). A partition
+//   - A limited number of partitions open, or delete their files, at once (internal/slots/slots.go). A partition
 //     never waits for another broker while it holds a slot.
 //   - A log is closed only after all its jobs on the pool have ended, and reopened only after it
 //     was closed.

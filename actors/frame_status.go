@@ -6,6 +6,7 @@ import (
 	"troupe/partitions"
 	"troupe/partitions/catalog"
 	"troupe/partitions/id"
+	"troupe/partitions/tier"
 )
 
 // The body of the response to a description:
@@ -29,7 +30,7 @@ import (
 //
 // A replica with transactions to report always sends that part, and then that of frame_isolation.go.
 // A replica with gaps always sends both, and then the part that appendGaps writes.
-// A tiered replica always sends all three, and then the part of frame_tier.go.
+// A tiered replica always sends all three, and then the part of appendTierStatus.
 const (
 	placedBytes     = 2 * 8
 	peerStatusBytes = placedBytes + 2 + 2*8 + 4
@@ -200,4 +201,34 @@ func (r *frameReader) gaps() (gaps id.Gaps) {
 	}
 	r.short = r.short || len(gaps) == 0 && len(r.rest) == 0 || !gaps.Valid()
 	return gaps
+}
+
+// appendTierStatus appends the part of a status that needs feature level 15. It is omitted if it is zero.
+//
+//	+---------+-----------+--------------+-------------+
+//	| end i64 | bytes i64 | segments i64 | backlog i64 |
+//	+---------+---------+-+-----------+--+-------------+-----------+
+//	| manifest term u64 | attempt u64 | problem: length u32, bytes |
+//	+-------------------+-------------+----------------------------+
+//
+// From level 16 on, the number of orphans follows as an i64, unless it is 0.
+func appendTierStatus(b []byte, s *partitions.TierStatus) []byte {
+	b = appendNumbers(b, int64(s.End), s.Bytes, s.Segments, s.Backlog, int64(s.Manifest.Term), int64(s.Manifest.Attempt))
+	if b = appendBytes(b, s.Problem); s.Orphans != 0 {
+		b = appendNumbers(b, s.Orphans)
+	}
+	return b
+}
+
+func (r *frameReader) tierStatus() partitions.TierStatus {
+	s := partitions.TierStatus{
+		End: id.Offset(r.u64()), Bytes: int64(r.u64()), Segments: int64(r.u64()), Backlog: int64(r.u64()),
+		Manifest: tier.Name{Term: id.Term(r.u64()), Attempt: r.u64()}, Problem: string(r.bytes()),
+	}
+	if len(r.rest) > 0 {
+		s.Orphans = int64(r.u64())
+		r.short = r.short || s.Orphans == 0
+	}
+	r.short = r.short || s == partitions.TierStatus{}
+	return s
 }

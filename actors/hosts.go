@@ -59,15 +59,49 @@ func (a *address) Actor() *actor.PID       { return a.pid }
 func (a *address) Opening() bool           { return a.opens.Load() != 0 }
 func (a *address) LogBytes() int64         { return a.logBytes.Load() }
 
+// componentHost is what every component of the catalog actor needs from it. See bucket.Host for the
+// exported methods.
+type componentHost interface {
+	Self() *actor.PID
+	State() *catalog.State
+	Stopping() bool
+	halting() bool
+	failed() bool
+	// own returns the local replica of the catalog's partition, or nil.
+	own() *address
+	// crash stops the actor's work permanently.
+	crash(error)
+}
+
 // catalogHost implements bucket.Host, and the hosts of the controller and the follower.
 type catalogHost struct{ c *catalogActor }
 
 func (h catalogHost) Self() *actor.PID         { return h.c.self }
 func (h catalogHost) State() *catalog.State    { return h.c.state }
-func (h catalogHost) Stopping() bool           { return h.c.halting != nil || h.c.broken != nil }
+func (h catalogHost) Stopping() bool           { return h.halting() || h.failed() }
 func (h catalogHost) Leading() bool            { return h.c.own.leading() }
 func (h catalogHost) Reconcile()               { h.c.reconcile() }
 func (h catalogHost) Refresh(done func(error)) { h.c.router.Refresh(done) }
+
+func (h catalogHost) halting() bool   { return h.c.halting != nil }
+func (h catalogHost) failed() bool    { return h.c.broken != nil }
+func (h catalogHost) own() *address   { return h.c.own }
+func (h catalogHost) crash(err error) { h.c.crash(err) }
+func (h catalogHost) isLoaded() bool  { return h.c.loaded }
+func (h catalogHost) advance()        { h.c.advance() }
+func (h catalogHost) rejoins() bool   { return h.c.rejoining.blocks(h.c) }
+
+func (h catalogHost) newStateMachine() *catalog.StateMachine { return h.c.newStateMachine() }
+
+func (h catalogHost) diverged() {
+	h.c.rejoining.diverged(h.c, catalogDiverged{applied: true, stored: true})
+}
+
+func (h catalogHost) hosts(r id.Replica) bool { return h.c.hosted[r] != nil && !h.c.hosted[r].leaving }
+
+func (h catalogHost) proposeAt(end id.Offset, p proposal, command catalog.Command) {
+	h.c.proposeAt(end, p, command)
+}
 
 func (h catalogHost) Propose(command catalog.Command, done func(error)) {
 	h.c.propose(command, proposalFunc(done))

@@ -198,12 +198,16 @@ func (n *Node) newCatalogActor(ready func(error)) *catalogActor {
 		shared: n.shared, routing: n.routing, requests: n.requests, router: n.router, cluster: n.options.Cluster, epoch: n.options.Epoch,
 		bootstrap: n.options.Bootstrap, level: n.options.Level, maxLevel: n.options.Knows,
 		replicaLimits: n.options.Replicas, node: n.pid, started: ready, slow: newSlowBrokers(n.shared.limits),
-		moves: newReplicaMoves(n.shared.limits, n.options.Members), kafka: n.options.Kafka, kafkaSetup: n.options.KafkaSetup,
+		kafka: n.options.Kafka, kafkaSetup: n.options.KafkaSetup,
 		hosted: map[id.Replica]*hostedReplica{}, creating: map[id.TopicID][]creation{}, erasing: map[id.Replica]bool{},
 		rejoining:   rejoining{rejoined: n.options.Rejoined, restart: n.options.Restart},
 		keepDeleted: n.options.KeepDeletedTopics, deleted: deletedTopics{watched: map[id.TopicID]*deletion{}},
 	}
-	c.bucket = bucket.NewManager(n.routing.bucket, catalogHost{c}, c.cluster, c.incarnation)
+	host := catalogHost{c}
+	c.follower = &catalogFollower{shared: n.shared, host: host, routing: n.routing}
+	c.refresher = &refresher{shared: n.shared, host: host, routing: n.routing}
+	c.controller = newController(n.shared, host, n.routing, n.options.Members)
+	c.bucket = bucket.NewController(n.routing.bucket, host, c.cluster, c.incarnation)
 	return c
 }
 

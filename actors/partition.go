@@ -173,9 +173,7 @@ func (p *partition) Receive(c actor.Context) {
 	case retain:
 		p.retain()
 	case tiering.UploadEarly:
-		if p.phase == phaseServing {
-			p.tier.runner.UploadEarly(m)
-		}
+		p.tier.uploadEarly(m)
 	case expireProducers:
 		if p.phase == phaseServing {
 			p.current.replica.ExpireProducers(p.seams.Clock.Now(), m.idle)

@@ -112,3 +112,9 @@ func (f *tierFeature) reset() {
 func (f *tierFeature) step()                         { f.runner.Step() }
 func (f *tierFeature) describe(s *partitions.Status) { f.runner.Describe(s) }
 func (f *tierFeature) stop()                         { f.runner.Stop() }
+
+func (f *tierFeature) uploadEarly(m tiering.UploadEarly) {
+	if f.host.p.serving() {
+		f.runner.UploadEarly(m)
+	}
+}

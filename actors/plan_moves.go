@@ -81,9 +81,10 @@ func (p *previews) start(c *catalogActor) {
 	_, count := c.state.Count()
 	p.checkAt = c.seams.Clock.Now().Elapsed + fillingEvery + time.Duration(count)*fillingPause
 	p.running, p.serving, p.waiting = true, p.waiting, nil
-	s, self, settings, in, reports := c.shared, c.self, c.moves.planner, c.plannerInput(), c.capacities.reports(c.state)
+	s, self, reports := c.shared, c.self, c.capacities.reports(c.state)
+	settings, in, lostHere := c.controller.previewInput()
 	leads := c.own.leading() // only the leader knows of lost replicas
-	lostHere, m := maps.Clone(c.moves.forgotten), previewed{drains: map[id.Node]planner.DrainRoom{}}
+	m := previewed{drains: map[id.Node]planner.DrainRoom{}}
 	for _, q := range p.serving {
 		if q.drain != 0 {
 			m.drains[q.drain] = planner.DrainRoom{}
@@ -127,9 +128,9 @@ func (p *previews) finish(c *catalogActor, m previewed) {
 
 // watchDisks keeps capacityTable.filling and unfit up to date.
 func (p *previews) watchDisks(c *catalogActor, disks map[id.Node]planner.DiskSpace) {
-	needsRoom := len(c.moves.lost)+len(c.moves.forgotten) > 0
+	needsRoom := c.controller.hasLostReplicas()
 	for n, node := range c.state.Nodes { // any order: one suffices
-		replaced := node.State == catalog.Active && c.moves.away[n] >= c.limits.ReplaceAfter
+		replaced := node.State == catalog.Active && c.controller.replaces(n)
 		needsRoom = needsRoom || disks[n].Crowded() || node.State == catalog.Draining || replaced
 	}
 	if !needsRoom {

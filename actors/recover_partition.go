@@ -68,7 +68,7 @@ func (o *recoverRequest) begin(c *catalogActor) {
 	var here []partitions.Placed
 	for _, p := range c.state.Survivors(a) {
 		switch node := c.state.Nodes[p.Node]; {
-		case c.present(p.Node):
+		case c.controller.present(p.Node):
 			here = append(here, p)
 		case (node == nil || node.State != catalog.Gone) && !slices.Contains(o.plan.Unreachable, p.Node):
 			o.plan.Unreachable = append(o.plan.Unreachable, p.Node)
@@ -90,16 +90,6 @@ func (o *recoverRequest) begin(c *catalogActor) {
 			}
 		})
 	}
-}
-
-// present reports whether gossip reports a broker alive or it has a link to this one, because
-// either alone may be wrong. It is false for a broker that was removed from the cluster.
-func (c *catalogActor) present(n id.Node) bool {
-	if node := c.state.Nodes[n]; node != nil && node.State == catalog.Gone {
-		return false
-	}
-	m, found := c.moves.members.View().Member(n)
-	return found && m.Alive || c.linked(n) || c.cutOff(n)
 }
 
 // statusRequest returns a request for the status of a specific replica. If its broker does not have

@@ -26,7 +26,7 @@ type Seams struct {
 	// Store holds tiered records. Without it, uploads and reads of tiered records fail.
 	Store Store
 	// Dispatcher and Mailbox are used for every actor. The defaults are protoactor's dispatcher and
-	// the mailbox of mailbox.go.
+	// the mailbox of internal/env/mailbox.go.
 	Dispatcher actor.Dispatcher
 	Mailbox    actor.MailboxProducer
 }

@@ -165,3 +165,18 @@ func isPermanent(err error) bool {
 func (l *Limits) delay(n int) time.Duration {
 	return min(l.RestartDelay<<min(n-1, 16), l.RestartDelayMost)
 }
+
+// level returns the cluster's feature level as known here. It never decreases, so other brokers can
+// only be ahead. Check it before sending another broker anything that the first release cannot
+// read: a new kind of frame or request, a new field, or a new error number (sentinelSince). A
+// broker drops what it cannot read, and never responds to it.
+//
+//	if s.level() >= catalog.NodeLevels { // every broker supports what that level added
+func (s *shared) level() id.Level {
+	if s.newest != nil {
+		if known := s.newest.Load(); known != nil {
+			return known.Level
+		}
+	}
+	return catalog.FirstLevel
+}

@@ -69,7 +69,7 @@ var plantedAmongSeveral = []bug{
 	},
 	{
 		name:    "a pace of catching up that is never renewed",
-		changes: []change{{"actors/catch_up_quota.go", "p.left.Store(left)", "p.left.Store(min(left, 0))"}},
+		changes: []change{{"actors/internal/catchup/quota.go", "p.left.Store(left)", "p.left.Store(min(left, 0))"}},
 		found:   []string{"not-live"},
 		nodes:   "3",
 	},

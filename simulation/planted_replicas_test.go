@@ -68,7 +68,7 @@ var plantedInReplicas = []bug{
 		name: "producer ids are given by each leader of the catalog",
 		changes: []change{
 			{"partitions/catalog/commands.go", "	next.NextProducer += id.Producer(c.Count)", "	next.NextProducer++"},
-			{"actors/producer_ids.go", "& producerSaltMask", "& 0"},
+			{"actors/catalog_producers.go", "& producerSaltMask", "& 0"},
 		},
 		found: []string{"producer-id-reused"},
 		nodes: "3",
@@ -99,7 +99,7 @@ var plantedInReplicas = []bug{
 	},
 	{
 		name:    "a peer gives back other entries",
-		changes: []change{{"actors/partition_repair.go", "entries, err = j.log.Entries(q.lo, min(q.hi, known+1), maxEntriesBytes)", "entries, err = j.log.Entries(q.lo, min(q.hi, known+1), maxEntriesBytes)\n\t\tfor i := range entries {\n\t\t\tentries[i].Type = partitions.EntryEmpty\n\t\t\tentries[i].Payload = nil\n\t\t}"}},
+		changes: []change{{"actors/partition_repair.go", "entries, err = j.Log.Entries(q.lo, min(q.hi, known+1), maxEntriesBytes)", "entries, err = j.Log.Entries(q.lo, min(q.hi, known+1), maxEntriesBytes)\n\t\tfor i := range entries {\n\t\t\tentries[i].Type = partitions.EntryEmpty\n\t\t\tentries[i].Payload = nil\n\t\t}"}},
 		found:   []string{"log-matching"},
 		nodes:   "3",
 		length:  "60s",

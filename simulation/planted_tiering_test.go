@@ -18,7 +18,7 @@ var plantedInTiering = []bug{
 		changes: []change{
 			{"partitions/tier/name.go", "fmt.Sprintf(nameFormat, n.Term, n.Attempt)", "fmt.Sprintf(nameFormat, 0, n.Attempt)"},
 			// Otherwise the first sweep misses the manifest, before two terms can collide.
-			{"actors/tier_sweep.go", "	t.sweeping, t.upload = true, false\n", "	if t.r != nil {\nt.endSweep(nil, 0, false)\nreturn\n}\n"},
+			{"actors/internal/tiering/sweep.go", "	t.sweeping, t.upload = true, false\n", "	if t.r != nil {\nt.endSweep(nil, 0, false)\nreturn\n}\n"},
 		},
 		found: []string{"key-reused"}, workloads: "tiering",
 	},
@@ -30,23 +30,23 @@ var plantedInTiering = []bug{
 	},
 	{
 		name:    "a failed upload is committed",
-		changes: []change{{"actors/tier_update.go", "	case err != nil:\n		t.fail(err)", "	case err != nil && t.putSince == 0:\n		t.fail(err)"}},
+		changes: []change{{"actors/internal/tiering/update.go", "	case err != nil:\n		t.fail(err)", "	case err != nil && t.putSince == 0:\n		t.fail(err)"}},
 		found:   []string{"tiered-missing"}, workloads: "tiering",
 	},
 	{
 		name: "a deposed leader sweeps its successor's objects",
 		changes: []change{
-			{"actors/tier_sweep.go", "t.confirmLeader(t.checkNewer)",
+			{"actors/internal/tiering/sweep.go", "t.confirmLeader(t.checkNewer)",
 				"t.loadManifest(func() { t.checkSurplus(l.Surplus(t.manifest)) })"},
-			{"actors/tier_update.go", "case !t.r.leadsIn(t.term):", "case !t.sweeping && !t.r.leadsIn(t.term):"},
-			{"actors/tier_sweep.go", " && t.r.tiering().Unused(t.tenure.owner).After(n)", ""},
+			{"actors/internal/tiering/update.go", "case !t.r.leadsIn(t.term):", "case !t.sweeping && !t.r.leadsIn(t.term):"},
+			{"actors/internal/tiering/sweep.go", " && t.r.tiering().Unused(t.tenure.Owner).After(n)", ""},
 		},
 		found: []string{"tiered-deleted", "tiered-missing"}, workloads: "tiering", nodes: "3",
 		faults: "store-hang,cut-leader,oversleep,clog-leader,move", // a listing must outlast an election
 	},
 	{
 		name:    "a sweep misses segments",
-		changes: []change{{"actors/tier_sweep.go", "t.checkSurplus(surplus)", "t.checkSurplus(surplus[:0])"}},
+		changes: []change{{"actors/internal/tiering/sweep.go", "t.checkSurplus(surplus)", "t.checkSurplus(surplus[:0])"}},
 		found:   []string{"not-live"}, workloads: "tiering", nodes: "1",
 	},
 	{
@@ -56,19 +56,19 @@ var plantedInTiering = []bug{
 	},
 	{
 		name: "a failed download counts as damage",
-		changes: []change{{"actors/tier_read.go", `fmt.Errorf("%w: %v", partitions.ErrObjectStore, err)`,
+		changes: []change{{"actors/internal/tiering/read.go", `fmt.Errorf("%w: %v", partitions.ErrObjectStore, err)`,
 			`fmt.Errorf("%w: %v", partitions.ErrDamaged, err)`}},
 		found: []string{"false-damage"}, workloads: "tiering",
 	},
 	{
 		name: "a failed download resets the consumer's offset",
-		changes: []change{{"actors/tier_read.go", `fmt.Errorf("%w: %v", partitions.ErrObjectStore, err)`,
+		changes: []change{{"actors/internal/tiering/read.go", `fmt.Errorf("%w: %v", partitions.ErrObjectStore, err)`,
 			`fmt.Errorf("%w: %v", partitions.ErrOffsetOutOfRange, err)`}},
 		found: []string{"tiered-out-of-range"}, workloads: "tiering",
 	},
 	{
 		name:    "a read has no reference to the chunk that it waited for",
-		changes: []change{{"actors/tier_read.go", "part.Retain()", ""}},
+		changes: []change{{"actors/internal/tiering/read.go", "part.Retain()", ""}},
 		found:   []string{"panic"}, workloads: "tiering",
 	},
 }

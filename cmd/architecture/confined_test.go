@@ -50,7 +50,7 @@ var confined = []struct {
 		// The text is what is checked: it must tell the operator the cause.
 		"simulation/disaster_checker.go",
 		// The text is only shortened or reworded for display. No decision depends on it.
-		"actors/node.go", "actors/request.go", "actors/tier_problem.go", "cmd/troupe/broker/joining.go",
+		"actors/node.go", "actors/request.go", "actors/internal/tiering/problem.go", "cmd/troupe/broker/joining.go",
 		"cmd/troupe/broker/links.go", "cmd/troupe/console/produce.go", "cmd/troupe/internal/cli/errors.go",
 		"cmd/troupe/internal/cli/notices.go", "cmd/troupe/internal/command/migrate/migrate.go",
 		"cmd/troupe/internal/command/queue/settings.go", "cmd/troupe-sim/serve.go", "cmd/troupe-sim/summary.go",

@@ -19,7 +19,7 @@ type Limits struct {
 	Backoff func(n int) time.Duration
 }
 
-// Access says whether one broker may change the bucket. Its [Manager] writes the grant, and
+// Access says whether one broker may change the bucket. Its [Controller] writes the grant, and
 // partitions report what they find. It is safe for concurrent use.
 type Access struct {
 	broker  env.Broker

@@ -18,7 +18,7 @@ const claimText = "This object tells Troupe which copy of a cluster may change t
 // calls makes the calls that concern the ownership of one bucket. Their completions run in the
 // catalog actor, unless that has stopped.
 type calls struct {
-	c   *Manager
+	c   *Controller
 	url string
 }
 

@@ -40,7 +40,7 @@ type bucketChange struct {
 }
 
 // Change implements [troupe/actors.Router.ChangeBucket]. done must ignore every call but the first.
-func (c *Manager) Change(change partitions.BucketChange, done func(error)) {
+func (c *Controller) Change(change partitions.BucketChange, done func(error)) {
 	b := &bucketChange{BucketChange: change, done: done}
 	if c.change != nil || c.host.State() == nil {
 		done(fmt.Errorf("%w: another change of the bucket is in progress", partitions.ErrNotReady))

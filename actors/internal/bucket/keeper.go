@@ -55,7 +55,7 @@ type grant struct {
 //	request ──┼── no response: this broker claims ──────────┴──► confirmed: polls, and responds to requests
 //	          └── another cluster claims ──► denied
 //
-// A broker that has moved takes only the first or the last path (bucket_site.go).
+// A broker that has moved takes only the first or the last path (site.go).
 type keeper struct {
 	calls
 	busy   bool
@@ -98,7 +98,7 @@ type heldClaim struct {
 }
 
 // keepBucket makes the keeper follow the catalog.
-func (c *Manager) keepBucket() {
+func (c *Controller) keepBucket() {
 	url := c.host.State().TierBucket()
 	if c.host.State().Level < catalog.Safeguards {
 		return

@@ -72,17 +72,17 @@ func (t *topicPurge) due(now time.Duration) bool {
 
 // schedulePurges keeps checkPurges running while there is anything to purge. Every broker does that,
 // because it may become the catalog's leader.
-func (c *Manager) schedulePurges() {
+func (c *Controller) schedulePurges() {
 	if p := &c.purger; !p.scheduled && len(c.host.State().Purging) > 0 {
 		p.scheduled = true
 		c.broker.SendAfter(c.access.limits.RoundsEvery, c.host.Self(), Event{run: c.checkPurges})
 	}
 }
 
-func (c *Manager) mayPurge() bool { return !c.host.Stopping() && c.host.Leading() }
+func (c *Controller) mayPurge() bool { return !c.host.Stopping() && c.host.Leading() }
 
 // checkPurges does the purger's periodic work.
-func (c *Manager) checkPurges() {
+func (c *Controller) checkPurges() {
 	p, now := &c.purger, c.broker.Now().Elapsed
 	p.scheduled = false
 	if c.mayPurge() {
@@ -150,7 +150,7 @@ func (p *purger) next(now time.Duration) *topicPurge {
 
 // purgePass is one listing, and the deletion of its objects. Its methods run in the catalog actor.
 type purgePass struct {
-	c       *Manager
+	c       *Controller
 	topic   *topicPurge
 	prefix  string
 	whole   bool // prefix is the topic's
@@ -162,7 +162,7 @@ type purgePass struct {
 	err      error
 }
 
-func (c *Manager) startPurgePass() {
+func (c *Controller) startPurgePass() {
 	p := &c.purger
 	t := p.next(c.broker.Now().Elapsed)
 	if t == nil || !c.mayPurge() {
@@ -246,7 +246,7 @@ func (p *purgePass) succeed(now time.Duration) {
 }
 
 // reportPurged tells the catalog which topics are done.
-func (c *Manager) reportPurged() {
+func (c *Controller) reportPurged() {
 	var done []id.TopicID
 	recheck := &purgeRecheck{c: c, bucket: c.host.State().TierBucket()}
 	for _, t := range c.purger.topics {
@@ -268,7 +268,7 @@ func (c *Manager) reportPurged() {
 }
 
 // purgeReported takes the result of a report. After a failure, the next check retries it.
-func (c *Manager) purgeReported(topics []id.TopicID, err error) {
+func (c *Controller) purgeReported(topics []id.TopicID, err error) {
 	c.purger.reporting = false
 	if err == nil {
 		c.broker.Logger().Info("the objects of deleted topics were removed from the bucket", "ids", topics)
@@ -289,7 +289,7 @@ func (t *topicPurge) problem(now time.Duration) string {
 }
 
 // publishPurgeProblem publishes the first problem, and logs when there begins to be one.
-func (c *Manager) publishPurgeProblem(now time.Duration) {
+func (c *Controller) publishPurgeProblem(now time.Duration) {
 	for _, t := range c.purger.topics {
 		if reason := t.problem(now); reason != "" {
 			problem := fmt.Sprintf("tiered storage: the removal of a deleted topic's objects from %s %s",
@@ -311,7 +311,7 @@ func (c *Manager) publishPurgeProblem(now time.Duration) {
 // It makes one call at a time, in the catalog actor, and needs no leadership. After an error, the next
 // round tries again. It is not persisted, so it ends when the broker stops.
 type purgeRecheck struct {
-	c        *Manager
+	c        *Controller
 	bucket   string
 	prefixes []string
 	interval time.Duration // before the current round

@@ -15,8 +15,8 @@ import (
 )
 
 // Runner does the I/O of tiered storage for one instance of a partition. Any replica reads tiered
-// records (tier_read.go). A leader also changes the manifest (tier_update.go) and compares it with
-// the bucket (tier_sweep.go).
+// records (read.go). A leader also changes the manifest (update.go) and compares it with
+// the bucket (sweep.go).
 //
 // Invariant: at most one task runs, from its first step until its state is applied or it has failed.
 // So each manifest follows the committed one, and a listing never shows an upload in progress.

@@ -41,7 +41,7 @@ func NewServices(c Config) *Services { return &Services{config: c} }
 
 // runningPuts counts each replica's calls of Store.Put that have not completed. They outlive the
 // replica's actor. A doomed replica is not reported as erased while it has one, so that the purge of a
-// deleted topic (catalog_purge.go) sees the object.
+// deleted topic (actors/internal/bucket/purge.go) sees the object.
 type runningPuts struct {
 	mu     sync.Mutex
 	counts map[id.Replica]int

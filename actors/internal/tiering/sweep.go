@@ -60,8 +60,8 @@ const (
 // sweeps has the schedule and the last result of a leader's sweeps. A sweep lists the partition's
 // objects, and compares them both ways with the committed state:
 //
-//	a newer manifest          adopt it, or stop (tier_adopt.go)
-//	no committed manifest     rebuild it, or stop (tier_rebuild.go)
+//	a newer manifest          adopt it, or stop (adopt.go)
+//	no committed manifest     rebuild it, or stop (sweep.go)
 //	missing segments          report them
 //	surplus objects           delete them if they are provably garbage, and otherwise report them
 //

@@ -15,7 +15,7 @@ import (
 	"troupe/partitions/tier"
 )
 
-// task is one change of a partition's manifest, or one sweep (tier_sweep.go), which may end with one.
+// task is one change of a partition's manifest, or one sweep (sweep.go), which may end with one.
 // Its methods run in the partition's actor. A change goes through these steps, of which those for a
 // segment are skipped if it only drops expired ones:
 //

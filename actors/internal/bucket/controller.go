@@ -9,7 +9,7 @@ import (
 	"troupe/partitions/id"
 )
 
-// Host is what a Manager needs from the catalog actor. Call it only in that actor.
+// Host is what a Controller needs from the catalog actor. Call it only in that actor.
 type Host interface {
 	// Self returns the actor, which must run each Event that it receives.
 	Self() *actor.PID
@@ -28,8 +28,8 @@ type Host interface {
 	RepairTier(p id.Partition, q partitions.TierRepair, done func(partitions.TierRepairAnswer))
 }
 
-// Manager is one broker's work on the bucket as a whole. It runs in the catalog actor.
-type Manager struct {
+// Controller is one broker's work on the bucket as a whole. It runs in the catalog actor.
+type Controller struct {
 	access      *Access
 	broker      env.Broker
 	host        Host
@@ -41,19 +41,19 @@ type Manager struct {
 	purger purger
 }
 
-// NewManager returns a manager that does nothing until it follows the catalog.
-func NewManager(a *Access, host Host, cluster id.Cluster, incarnation uint64) *Manager {
-	return &Manager{access: a, broker: a.broker, host: host, cluster: cluster, incarnation: incarnation}
+// NewController returns a controller that does nothing until it follows the catalog.
+func NewController(a *Access, host Host, cluster id.Cluster, incarnation uint64) *Controller {
+	return &Controller{access: a, broker: a.broker, host: host, cluster: cluster, incarnation: incarnation}
 }
 
 // Follow takes a new state of the catalog.
-func (c *Manager) Follow() {
+func (c *Controller) Follow() {
 	c.schedulePurges()
 	c.keepBucket()
 }
 
 // TakeChange ends the change that is in progress, and returns its completion, or nil.
-func (c *Manager) TakeChange() (done func(error)) {
+func (c *Controller) TakeChange() (done func(error)) {
 	if c.change != nil {
 		done, c.change = c.change.done, nil
 	}

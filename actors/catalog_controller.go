@@ -13,14 +13,19 @@ import (
 	"troupe/partitions/id"
 )
 
-// replicaMoves is the catalog actor's state for replica placement. Every broker reports the
+// controller places replicas, in the catalog actor. Every broker reports the
 // assignments that its leaders have reached and the replicas that it has lost. The catalog's leader
 // also runs the planner and proposes its steps.
 //
 // Invariants:
 //   - At most one planner command is in flight, and at most one Moved per partition.
 //   - A replica enters lost only if the catalog assigns it to the broker that reported it.
-type replicaMoves struct {
+type controller struct {
+	*shared
+	host     controllerHost
+	routing  *routingTable
+	planning planning
+
 	planner planner.Planner
 	members membership.Feed
 
@@ -39,8 +44,21 @@ type replicaMoves struct {
 	soon      bool           // planAgain is scheduled
 }
 
-func newReplicaMoves(l Limits, m membership.Feed) replicaMoves {
-	return replicaMoves{
+// controllerHost is what the controller needs from the catalog actor.
+type controllerHost interface {
+	componentHost
+	Reconcile()
+	proposeAt(end id.Offset, p proposal, command catalog.Command)
+	// hosts reports whether a replica runs here, and is not leaving.
+	hosts(id.Replica) bool
+	// rejoins reports whether the broker may not change the catalog yet, after a restore.
+	rejoins() bool
+}
+
+func newController(s *shared, host controllerHost, routing *routingTable, m membership.Feed) *controller {
+	l := &s.limits
+	return &controller{
+		shared: s, host: host, routing: routing,
 		planner: planner.Planner{Moves: l.Moves, CancelAfter: l.CancelAfter, ReplaceAfter: l.ReplaceAfter, RaiseAfter: l.RaiseAfter}, members: m,
 		reached: map[id.Partition]id.Offset{}, reporting: map[id.Partition]bool{}, forgotten: map[id.Replica]bool{},
 		lost: map[id.Replica]bool{}, away: map[id.Node]time.Duration{}, disks: map[id.Node]planner.DiskFull{},
@@ -75,40 +93,40 @@ type (
 	}
 )
 
-// startRounds starts the periodic checks, unless the broker has no peers.
-func (c *catalogActor) startRounds() {
-	if c.seams.Peers != nil && !c.moves.began {
-		c.moves.began = true
-		c.sendAfter(c.limits.RoundsEvery, c.self, rounds{})
+// receive handles the controller's messages, and ignores others.
+func (c *controller) receive(message any) {
+	switch m := message.(type) {
+	case reached:
+		c.reached[m.partition] = m.version
+		c.reportMoved()
+	case forgotten:
+		c.forgotten[m.replica] = true
+		c.reportLostReplicas()
+	case reported:
+		c.noteLostReplicas(m)
+	case brokerJoined:
+		c.planSoon()
+	case planAgain:
+		c.planAgain()
+	case plannerResult:
+		c.planning.finish(c, m)
 	}
 }
 
-// rounds runs one periodic check of the cluster.
-func (c *catalogActor) rounds() {
-	if c.halting != nil || c.broken != nil {
-		return
-	}
-	c.sendAfter(c.limits.RoundsEvery, c.self, rounds{})
-	switch {
-	case c.own == nil:
-	case c.own.alone.Load():
-		c.follow() // the local replica may have been removed from the group without learning of it
-	case c.state != nil:
-		c.follower.wanted = c.ownIsLeaving()
-	}
-	if c.state == nil {
-		return
-	}
-	c.rejoining.round(c)
+// observe advances the timeouts by one round.
+func (c *controller) observe() {
 	c.watchBrokers()
 	c.watchDisks()
 	c.dropReplacedReplicas()
 	c.watchLevel()
-	c.slow.round(c)
-	c.reportLostReplicas()
-	c.reportMoved()
-	c.advertise()
-	c.proposeMoves()
+}
+
+// startRounds starts the periodic checks, unless the broker has no peers.
+func (c *controller) startRounds() {
+	if c.seams.Peers != nil && !c.began {
+		c.began = true
+		c.sendAfter(c.limits.RoundsEvery, c.host.Self(), rounds{})
+	}
 }
 
 const (
@@ -121,22 +139,21 @@ const (
 
 // planSoon runs the planner before the next round, so that a new broker is enlisted, and the next
 // step of a move starts, without delay. A burst of changes causes one run.
-func (c *catalogActor) planSoon() {
-	p := &c.moves
-	if p.soon || !p.began || c.own == nil || !c.own.leading() {
+func (c *controller) planSoon() {
+	if c.soon || !c.began || !c.host.own().leading() {
 		return
 	}
-	p.soon = true
+	c.soon = true
 	_, partitions := c.routing.published.Load().state.Count()
 	pause := c.limits.RoundsEvery/planShare + time.Duration(partitions)*planPause
-	c.sendAfter(min(pause, c.limits.RoundsEvery), c.self, planAgain{})
+	c.sendAfter(min(pause, c.limits.RoundsEvery), c.host.Self(), planAgain{})
 }
 
 // planAgain runs the planner for planSoon. Only the rounds advance timeouts, such as that for
 // replacing a broker.
-func (c *catalogActor) planAgain() {
-	c.moves.soon = false
-	if c.halting == nil && c.broken == nil && c.state != nil {
+func (c *controller) planAgain() {
+	c.soon = false
+	if !c.host.Stopping() && c.host.State() != nil {
 		c.proposeMoves()
 	}
 }
@@ -144,19 +161,19 @@ func (c *catalogActor) planAgain() {
 // watchBrokers tracks how long brokers have been down. A broker counts as down only if gossip does
 // not report it alive and no link to it is up, because either alone may be wrong. Time is counted
 // in rounds: the clock may be set, and a broker that was paused has observed nothing.
-func (c *catalogActor) watchBrokers() {
-	p, view := &c.moves, c.moves.members.View()
-	watched := append(c.state.NodeIDs(), p.targets.list(c.state)...)
-	maps.DeleteFunc(p.away, func(n id.Node, _ time.Duration) bool { return !slices.Contains(watched, n) })
+func (c *controller) watchBrokers() {
+	view := c.members.View()
+	watched := append(c.host.State().NodeIDs(), c.targets.list(c.host.State())...)
+	maps.DeleteFunc(c.away, func(n id.Node, _ time.Duration) bool { return !slices.Contains(watched, n) })
 	for _, n := range watched {
 		m, found := view.Member(n)
-		switch _, away := p.away[n]; {
+		switch _, away := c.away[n]; {
 		case found && m.Alive || c.linked(n) || c.cutOff(n):
-			delete(p.away, n)
+			delete(c.away, n)
 		case !away:
-			p.away[n] = 0
+			c.away[n] = 0
 		default:
-			p.away[n] += c.limits.RoundsEvery
+			c.away[n] += c.limits.RoundsEvery
 		}
 	}
 }
@@ -186,32 +203,32 @@ func (u *unregisteredTargets) list(s *catalog.State) []id.Node {
 }
 
 // plannerInput returns a copy of this broker's current view of the cluster, without the usage.
-func (c *catalogActor) plannerInput() *planner.Input {
-	p, linked := &c.moves, map[id.Node]bool{c.shared.node: true}
+func (c *controller) plannerInput() *planner.Input {
+	linked := map[id.Node]bool{c.node: true}
 	for _, peer := range c.peers.all() {
 		linked[peer.node] = c.reachable(peer.node)
 	}
 	return &planner.Input{
-		State: c.state, View: p.members.View(), Away: maps.Clone(p.away), Disks: maps.Clone(p.disks),
-		Lost: maps.Clone(p.lost), Leaderless: c.leaderlessWithLostReplicas(), LevelRise: p.levelRise,
-		Linked: func(n id.Node) bool { return linked[n] }, BalancingOff: !c.state.Balances(),
+		State: c.host.State(), View: c.members.View(), Away: maps.Clone(c.away), Disks: maps.Clone(c.disks),
+		Lost: maps.Clone(c.lost), Leaderless: c.leaderlessWithLostReplicas(), LevelRise: c.levelRise,
+		Linked: func(n id.Node) bool { return linked[n] }, BalancingOff: !c.host.State().Balances(),
 	}
 }
 
 // leaderlessWithLostReplicas returns planner.Input.Leaderless. A broker whose replica is lost does
 // not count as the leader, even if it is the last one heard of.
-func (c *catalogActor) leaderlessWithLostReplicas() map[id.Partition]bool {
-	if len(c.moves.lost) == 0 {
+func (c *controller) leaderlessWithLostReplicas() map[id.Partition]bool {
+	if len(c.lost) == 0 {
 		return nil
 	}
 	all := map[id.Partition]bool{}
-	for _, at := range c.moves.lostIn { // any order: into a map
-		a, _ := c.state.Assignment(at)
-		if !slices.ContainsFunc(a.Replicas, func(r partitions.Placed) bool { return c.moves.lost[r.Replica] }) {
+	for _, at := range c.lostIn { // any order: into a map
+		a, _ := c.host.State().Assignment(at)
+		if !slices.ContainsFunc(a.Replicas, func(r partitions.Placed) bool { return c.lost[r.Replica] }) {
 			continue
 		}
 		leader, _ := c.leaders.leader(at)
-		leads := func(r partitions.Placed) bool { return r.Node == leader && !c.moves.lost[r.Replica] }
+		leads := func(r partitions.Placed) bool { return r.Node == leader && !c.lost[r.Replica] }
 		if !slices.ContainsFunc(a.Whole(), leads) || !c.present(leader) {
 			all[at] = true
 		}
@@ -224,45 +241,49 @@ type planProposal struct{ planner.Step }
 
 // propose sends the command to the catalog. A raise of the feature level is conditional on the
 // catalog's version, because a broker that does not support the level may be enlisted in between.
-func (o planProposal) propose(c *catalogActor) {
+func (o planProposal) propose(c *controller) {
+	end := partitions.NoExpectation
 	if _, raises := o.Command.(catalog.Raise); raises {
-		c.proposeAt(c.state.Version, o, o.Command)
-		return
+		end = c.host.State().Version
 	}
-	c.propose(o.Command, o)
+	c.host.proposeAt(end, o, o.Command)
 }
 
 func (o planProposal) conclude(c *catalogActor, _ catalog.Result, err error) {
+	c.controller.stepEnded(o, err)
+}
+
+func (c *controller) stepEnded(o planProposal, err error) {
 	if err != nil {
 		c.log.Info("the catalog rejected a planned change; planning again", "plan", o.Why, "reason", err)
-		c.moves.steps = nil
+		c.steps = nil
 		return
 	}
 	c.log.Info("planned", "plan", o.Why)
-	c.reconcile()
-	if p := &c.moves; len(p.steps) > 0 {
-		p.steps = p.steps[1:]
-		if len(p.steps) > 0 && c.own.leading() {
-			planProposal{p.steps[0]}.propose(c)
+	c.host.Reconcile()
+	if len(c.steps) > 0 {
+		c.steps = c.steps[1:]
+		if len(c.steps) > 0 && c.host.own().leading() {
+			planProposal{c.steps[0]}.propose(c)
 			return
 		}
-		p.steps = nil
+		c.steps = nil
 		c.planSoon()
 	}
 }
 
 // reportMoved tells the catalog which assignments local leaders have reached.
-func (c *catalogActor) reportMoved() {
-	p := &c.moves
-	for _, at := range slices.SortedFunc(maps.Keys(p.reached), comparePartitions) {
-		a, found := c.state.Assignment(at)
-		switch version := p.reached[at]; {
-		case c.halting != nil || p.reporting[at] || found && a.Version < version: // the local catalog is behind
+func (c *controller) reportMoved() {
+	for _, at := range slices.SortedFunc(maps.Keys(c.reached), comparePartitions) {
+		a, found := c.host.State().Assignment(at)
+		switch version := c.reached[at]; {
+		case c.host.halting() || c.reporting[at] || found && a.Version < version: // the local catalog is behind
 		case !found || a.Version > version || !a.Moving():
-			delete(p.reached, at)
+			delete(c.reached, at)
 		default:
-			p.reporting[at] = true
-			movedProposal{a.Moved(at)}.propose(c)
+			c.reporting[at] = true
+			moved := a.Moved(at)
+			c.host.proposeAt(partitions.NoExpectation, movedProposal{moved}, moved)
 		}
 	}
 }
@@ -275,28 +296,29 @@ func comparePartitions(a, b id.Partition) int {
 // retries it.
 type movedProposal struct{ command catalog.Moved }
 
-func (o movedProposal) propose(c *catalogActor) { c.propose(o.command, o) }
-
 func (o movedProposal) conclude(c *catalogActor, _ catalog.Result, err error) {
-	delete(c.moves.reporting, o.command.Partition)
+	c.controller.movedEnded(o, err)
+}
+
+func (c *controller) movedEnded(o movedProposal, err error) {
+	delete(c.reporting, o.command.Partition)
 	if err == nil {
 		c.log.Info("partition reassignment completed",
-			"partition", c.state.Name(o.command.Partition), "gone", o.command.Gone)
+			"partition", c.host.State().Name(o.command.Partition), "gone", o.command.Gone)
 	}
-	c.reconcile()
+	c.host.Reconcile()
 }
 
 // reportLostReplicas tells the catalog's leader which local replicas have lost their logs, until
 // the catalog has replaced them.
-func (c *catalogActor) reportLostReplicas() {
-	p := &c.moves
-	if len(p.forgotten) == 0 || c.state == nil || c.seams.Peers == nil || c.rejoining.blocks(c) {
+func (c *controller) reportLostReplicas() {
+	if len(c.forgotten) == 0 || c.host.State() == nil || c.seams.Peers == nil || c.host.rejoins() {
 		return
 	}
 	var all []id.Replica
-	for _, r := range slices.Sorted(maps.Keys(p.forgotten)) {
-		if t := c.hosted[r]; t == nil || t.leaving {
-			delete(p.forgotten, r)
+	for _, r := range slices.Sorted(maps.Keys(c.forgotten)) {
+		if !c.host.hosts(r) {
+			delete(c.forgotten, r)
 			continue
 		}
 		all = append(all, r)
@@ -304,32 +326,31 @@ func (c *catalogActor) reportLostReplicas() {
 	leader, _ := c.leaders.leader(catalog.Partition())
 	switch {
 	case len(all) == 0:
-	case c.own.leading():
-		c.noteLostReplicas(reported{from: c.shared.node, replicas: all})
-	case leader != 0 && leader != c.shared.node:
+	case c.host.own().leading():
+		c.noteLostReplicas(reported{from: c.node, replicas: all})
+	case leader != 0 && leader != c.node:
 		c.peers.to(leader).post(encodedFrame(lostFrame(all)))
 	}
 }
 
 // dropReplacedReplicas forgets the lost replicas that are no longer assigned.
-func (c *catalogActor) dropReplacedReplicas() {
-	for lost, at := range c.moves.lostIn { // any order: each on its own
-		a, _ := c.state.Assignment(at)
+func (c *controller) dropReplacedReplicas() {
+	for lost, at := range c.lostIn { // any order: each on its own
+		a, _ := c.host.State().Assignment(at)
 		if !slices.ContainsFunc(a.Replicas, func(r partitions.Placed) bool { return r.Replica == lost }) {
-			delete(c.moves.lost, lost)
-			delete(c.moves.lostIn, lost)
+			delete(c.lost, lost)
+			delete(c.lostIn, lost)
 		}
 	}
 }
 
 // noteLostReplicas records a broker's lost replicas, if the catalog assigns them to that broker.
-func (c *catalogActor) noteLostReplicas(m reported) {
-	p := &c.moves
-	if c.state == nil || !slices.ContainsFunc(m.replicas, func(r id.Replica) bool { return !p.lost[r] }) {
+func (c *controller) noteLostReplicas(m reported) {
+	if c.host.State() == nil || !slices.ContainsFunc(m.replicas, func(r id.Replica) bool { return !c.lost[r] }) {
 		return
 	}
 	assigned := map[id.Replica]id.Partition{}
-	for t := range c.state.StoredTopics() {
+	for t := range c.host.State().StoredTopics() {
 		for number := range t.Partitions {
 			for _, r := range t.Partitions[number].Replicas {
 				if r.Node == m.from {
@@ -339,9 +360,47 @@ func (c *catalogActor) noteLostReplicas(m reported) {
 		}
 	}
 	for _, r := range m.replicas {
-		if at, found := assigned[r]; found && !p.lost[r] {
-			p.lost[r], p.lostIn[r] = true, at
+		if at, found := assigned[r]; found && !c.lost[r] {
+			c.lost[r], c.lostIn[r] = true, at
 			c.log.Warn("replica lost its log; it is replaced once its partition has a leader", "replica", uint64(r), "broker", m.from.String())
 		}
 	}
+}
+
+// watchDisks updates, in each round, how long disks have been full or have had free space again.
+func (c *controller) watchDisks() {
+	disks := c.disks
+	for _, n := range c.host.State().NodeIDs() {
+		d, known := disks[n]
+		full := c.full(n)
+		if !known && !full {
+			continue
+		}
+		d = d.After(c.limits.RoundsEvery, full, c.limits.CancelAfter)
+		if d.RoomFor >= c.limits.RoomAfter {
+			delete(disks, n)
+		} else {
+			disks[n] = d
+		}
+	}
+}
+
+// watchLevel tracks, in each round, how long the cluster has been ready for a higher feature level.
+func (c *controller) watchLevel() {
+	seen := planner.Input{State: c.host.State(), View: c.members.View(), Linked: c.reachable}
+	now := planner.LevelRise{To: seen.AttainableLevel(), Links: c.peers.begun.Load()}
+	if last := c.levelRise; last.To == now.To && last.Links == now.Links {
+		now.For = last.For + c.limits.RoundsEvery
+	}
+	c.levelRise = now
+}
+
+// present reports whether gossip reports a broker alive or it has a link to this one, because
+// either alone may be wrong. It is false for a broker that was removed from the cluster.
+func (c *controller) present(n id.Node) bool {
+	if node := c.host.State().Nodes[n]; node != nil && node.State == catalog.Gone {
+		return false
+	}
+	m, found := c.members.View().Member(n)
+	return found && m.Alive || c.linked(n) || c.cutOff(n)
 }
