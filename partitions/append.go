@@ -392,7 +392,7 @@ func (r *Replica) resign(err error) {
 	r.buffers.abandon()
 	r.leading, r.ready, r.log.baseMissing = leading{}, false, false
 	r.reconfiguration.proposed, r.peers.snapshots = 0, nil
-	r.abandonStarts()
+	r.retainer.abandonStarts()
 	r.compactor.resign(err)
 	r.tiering.leader = tierLeader{}
 	r.unpark(err)

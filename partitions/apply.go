@@ -183,7 +183,7 @@ func (r *Replica) applyEntry(e Entry) {
 	case EntryBatch:
 		r.applyBatch(e, base)
 	case EntryLogStart:
-		r.applyStart(e, start)
+		r.retainer.applyStart(e, start)
 	case EntryConfiguration:
 		r.applyConfiguration(e, nodes, configuration)
 	case EntryGap:
@@ -227,7 +227,8 @@ func (r *Replica) becomeReady(term id.Term) {
 	if r.applied.next < r.segmentsEnd() {
 		return // see skipToSegmentsEnd
 	}
-	r.ready, r.trimming.compacted.elected = true, r.peers.ticks
+	r.ready = true
+	r.trimmer.elected()
 	r.applied.findLargeGaps(r.options.Log) // a snapshot may have omitted them
 	r.reconfiguration.transferDelay = preferAfterTicks
 	if r.choice.noticed = r.choice.own(); r.choice.noticed != NotDemoted {
@@ -265,9 +266,9 @@ func (r *Replica) CheckpointSaved(index id.Index) {
 	r.counts.Checkpoints++
 	r.aborted.saved(index)
 	r.tiering.durable = r.tiering.durable.Newer(r.tiering.saving)
-	r.considerTrim()
+	r.trimmer.considerTrim()
 	r.considerCheckpoint()
-	r.checkpointForTrim()
+	r.trimmer.checkpointForTrim()
 }
 
 func (r *Replica) considerCheckpoint() {
@@ -286,7 +287,7 @@ func (r *Replica) considerCheckpoint() {
 		r.submit(Write{}, pendingWrite{}) // a checkpoint must cover only entries on disk
 	}
 	next := r.applied.checkpoint()
-	next.FreesDisk = r.full != nil && (r.trimming.erasure.index != 0 || r.startFreesFile())
+	next.FreesDisk = r.full != nil && r.trimmer.freesDisk()
 	c.pending, c.start = r.applied.index, r.applied.logStart
 	next.Aborted, r.tiering.saving = r.aborted, next.Tier
 	if r.extendsCheckpoints() {

@@ -25,10 +25,23 @@ type Assignment struct {
 // preferred leader, and between attempts. A change of the preferred leader ends the wait.
 const preferAfterTicks = 100
 
-// reconfiguration tracks a leader's progress toward the assignment.
+// reconfiguration moves a leader's configuration toward the assignment.
 //
 // Invariant: proposed is the index of the only unapplied change, or 0.
 type reconfiguration struct {
+	*replicaState
+	host    reconfigurationHost
+	node    *raftNode
+	leading *leading
+
+	// These are only read.
+	choice    *leaderChoice
+	compactor *compactor
+	leader    *id.Replica
+	peers     *peers
+	restored  *restoredElection
+	trimming  *trimming
+
 	want          Assignment
 	proposed      id.Index
 	sealed        bool // the last applied change is a seal, or the configuration never changed
@@ -36,21 +49,38 @@ type reconfiguration struct {
 	lastCopy      lastCopy
 }
 
+// reconfigurationHost is what a reconfiguration needs its replica to do.
+type reconfigurationHost interface {
+	step(f func() error) error
+	drain()
+	nextIndex() id.Index
+	votesAlone() bool
+	keepFormerMembers(before []Placed)
+
+	caughtUp() []id.Replica
+	finishing(follower id.Replica) bool
+	successor(voters []id.Replica) id.Replica
+	startTransfer(to id.Replica) bool
+	transferLeadership(voters []id.Replica)
+}
+
 // Assign sets the catalog's assignment. It ignores one that is older than the current one.
-func (r *Replica) Assign(a Assignment) {
-	if a.Version < r.reconfiguration.want.Version || r.failure != nil {
+func (r *Replica) Assign(a Assignment) { r.reconfiguration.assign(a) }
+
+func (s *reconfiguration) assign(a Assignment) {
+	if a.Version < s.want.Version || s.failure != nil {
 		return
 	}
-	if a.Version != r.reconfiguration.want.Version {
-		r.reconfiguration.lastCopy.verified = false
+	if a.Version != s.want.Version {
+		s.lastCopy.verified = false
 	}
-	before := r.reconfiguration.want.Replicas
-	r.reconfiguration.want = Assignment{Version: a.Version, Replicas: slices.Clone(a.Replicas), Moving: a.Moving}
+	before := s.want.Replicas
+	s.want = Assignment{Version: a.Version, Replicas: slices.Clone(a.Replicas), Moving: a.Moving}
 	if len(before) > 0 && len(a.Replicas) > 0 && before[0].Replica != a.Replicas[0].Replica {
-		r.reconfiguration.transferDelay = 0
+		s.transferDelay = 0
 	}
-	r.keepFormerMembers(before)
-	r.stepReconfiguration()
+	s.host.keepFormerMembers(before)
+	s.stepReconfiguration()
 }
 
 // Transfer starts to transfer leadership to a voter that has caught up, if possible the preferred
@@ -73,29 +103,28 @@ func (r *Replica) Transfer() {
 // even if they lose their commit index.
 func (r *Replica) Reached() (version id.Offset, ok bool) {
 	s := &r.reconfiguration
-	return s.want.Version, r.ready && r.failure == nil && len(s.want.Replicas) > 0 && r.settled() && r.sealed()
+	return s.want.Version, r.ready && r.failure == nil && len(s.want.Replicas) > 0 && s.settled() && s.isSealed()
 }
 
-// sealed reports whether the configuration needs no further seal.
+// isSealed reports whether the configuration needs no further seal.
 //
 // A cancelled move needs one even if this log shows no change: this leader may be deposed, and its
 // successor may have begun the move. The seal commits the assignment's version, which proves that
 // no leader has done so, and keeps later ones from doing it.
-func (r *Replica) sealed() bool {
-	s := &r.reconfiguration
-	return s.sealed && (!s.want.Moving || s.want.Version <= r.applied.assignment)
+func (s *reconfiguration) isSealed() bool {
+	return s.sealed && (!s.want.Moving || s.want.Version <= s.applied.assignment)
 }
 
 // seal proposes a seal unless the configuration has one.
-func (r *Replica) seal() {
-	if !r.sealed() {
-		r.reconfigure(pb.ConfChangeTransitionAuto, change(pb.ConfChangeUpdateNode, r.options.Replica))
+func (s *reconfiguration) seal() {
+	if !s.isSealed() {
+		s.reconfigure(pb.ConfChangeTransitionAuto, change(pb.ConfChangeUpdateNode, s.options.Replica))
 	}
 }
 
 // settled reports whether the applied configuration matches the assignment.
-func (r *Replica) settled() bool {
-	c, want := &r.applied.configuration, r.reconfiguration.want.Replicas
+func (s *reconfiguration) settled() bool {
+	c, want := &s.applied.configuration, s.want.Replicas
 	if len(want) == 0 {
 		return true // no assignment is known
 	}
@@ -111,69 +140,68 @@ func (r *Replica) settled() bool {
 }
 
 // stepReconfiguration takes the next step toward the assignment, if that is possible now.
-func (r *Replica) stepReconfiguration() {
-	s := &r.reconfiguration
+func (s *reconfiguration) stepReconfiguration() {
 	if s.transferDelay > 0 {
 		s.transferDelay--
 	}
-	r.campaignIfNew()
+	s.campaignIfNew()
 	// Raft replaces a change that it cannot accept yet with an empty entry, without an error, so
 	// that change must be retried.
-	if s.proposed <= r.applied.index {
+	if s.proposed <= s.applied.index {
 		s.proposed = 0
 	}
-	if !r.ready || r.failure != nil || s.proposed != 0 || len(s.want.Replicas) == 0 || s.want.Version < r.applied.assignment {
+	if !s.ready || s.failure != nil || s.proposed != 0 || len(s.want.Replicas) == 0 || s.want.Version < s.applied.assignment {
 		return
 	}
-	if r.choice.worsened() {
+	if s.choice.worsened() {
 		s.transferDelay = 0
 	}
 	switch {
-	case r.log.baseMissing && s.transferDelay == 0:
-		r.log.baseMissing, s.transferDelay = false, preferAfterTicks
-		r.transferToNext()
-	case s.transferDelay == 0 && r.lastVoter() != r.options.Replica && r.startTransfer(r.choice.replacement()):
+	case s.log.baseMissing && s.transferDelay == 0:
+		s.log.baseMissing, s.transferDelay = false, preferAfterTicks
+		s.transferToNext()
+	case s.transferDelay == 0 && s.lastVoter() != s.options.Replica && s.host.startTransfer(s.choice.replacement()):
 		s.transferDelay = preferAfterTicks
-	case r.awaitsLastCopy():
-	case len(r.applied.configuration.Outgoing) > 0:
-		r.leaveJoint()
-	case r.settled():
-		r.seal()
-		r.transferToPreferred()
+	case s.awaitsLastCopy():
+	case len(s.applied.configuration.Outgoing) > 0:
+		s.leaveJoint()
+	case s.settled():
+		s.seal()
+		s.transferToPreferred()
 	default:
-		r.proposeNextChange()
+		s.proposeNextChange()
 	}
 }
 
 // campaignIfNew makes the intended leader of a new partition campaign at once, so that topic
 // creation does not wait for an election timeout. The other replicas may not exist yet, so it
 // retries for a while.
-func (r *Replica) campaignIfNew() {
-	neverLed := r.term == initialTerm && r.log.last == initialIndex && r.leader == 0 && !r.restored.holdsSoleVoter()
-	if neverLed && r.peers.ticks < ElectionTicks && r.choice.founder() == r.options.Replica {
-		r.step(r.node.Campaign)
+func (s *reconfiguration) campaignIfNew() {
+	neverLed := s.term == initialTerm && s.log.last == initialIndex && *s.leader == 0 && !s.restored.holdsSoleVoter()
+	if neverLed && s.peers.ticks < ElectionTicks && s.choice.founder() == s.options.Replica {
+		s.host.step(s.node.Campaign)
 	}
 }
 
 // proposeNextChange proposes one configuration change. Learners are added and removed one at a
 // time. Once all new replicas have caught up, one joint change promotes them and removes the
 // unassigned voters.
-func (r *Replica) proposeNextChange() {
-	c, want := &r.applied.configuration, r.reconfiguration.want.Replicas
+func (s *reconfiguration) proposeNextChange() {
+	c, want := &s.applied.configuration, s.want.Replicas
 	for _, l := range c.Learners {
 		if !wanted(want, l) {
-			r.reconfigure(pb.ConfChangeTransitionAuto, change(pb.ConfChangeRemoveNode, l))
+			s.reconfigure(pb.ConfChangeTransitionAuto, change(pb.ConfChangeRemoveNode, l))
 			return
 		}
 	}
 	for _, w := range want {
 		if !c.holds(w.Replica) {
-			r.reconfigure(pb.ConfChangeTransitionAuto, change(pb.ConfChangeAddLearnerNode, w.Replica))
+			s.reconfigure(pb.ConfChangeTransitionAuto, change(pb.ConfChangeAddLearnerNode, w.Replica))
 			return
 		}
 	}
 	var changes []*pb.ConfChangeSingle
-	caughtUp, able := r.caughtUp(), 0
+	caughtUp, able := s.host.caughtUp(), 0
 	for _, w := range want {
 		at, _ := slices.BinarySearch(caughtUp, w.Replica)
 		ready := at < len(caughtUp) && caughtUp[at] == w.Replica
@@ -195,45 +223,44 @@ func (r *Replica) proposeNextChange() {
 			changes = append(changes, change(pb.ConfChangeRemoveNode, v))
 		}
 	}
-	r.reconfigure(pb.ConfChangeTransitionJointExplicit, changes...)
+	s.reconfigure(pb.ConfChangeTransitionJointExplicit, changes...)
 }
 
 // leaveJoint completes a joint change. A leader that is being removed transfers leadership instead,
 // and its successor completes the change.
-func (r *Replica) leaveJoint() {
-	c := &r.applied.configuration
-	if slices.Contains(c.Voters, r.options.Replica) {
-		r.reconfigure(pb.ConfChangeTransitionAuto)
+func (s *reconfiguration) leaveJoint() {
+	c := &s.applied.configuration
+	if slices.Contains(c.Voters, s.options.Replica) {
+		s.reconfigure(pb.ConfChangeTransitionAuto)
 		return
 	}
-	r.transferLeadership(c.Voters)
+	s.host.transferLeadership(c.Voters)
 }
 
 // transferToPreferred transfers leadership to the preferred leader, if that is able to lead.
 //
 // Raft aborts a transfer after an election timeout, and a slow or overloaded replica can need longer
 // for the rest of the log. So the transfer is renewed while that replica keeps its pace.
-func (r *Replica) transferToPreferred() {
-	s := &r.reconfiguration
+func (s *reconfiguration) transferToPreferred() {
 	first := s.want.Replicas[0].Replica
-	draining := r.leading.transferAt == r.log.last && r.finishing(first)
-	if first == r.options.Replica || s.transferDelay > 0 && !draining || !r.choice.accepts(first) ||
-		r.compactor.followerBehindSettled(first) {
+	draining := s.leading.transferAt == s.log.last && s.host.finishing(first)
+	if first == s.options.Replica || s.transferDelay > 0 && !draining || !s.choice.accepts(first) ||
+		s.compactor.followerBehindSettled(first) {
 		return
 	}
 	s.transferDelay = preferAfterTicks
-	if r.startTransfer(r.successor([]id.Replica{first})) && r.ready {
-		r.leading.transferAt = r.log.last
+	if s.host.startTransfer(s.host.successor([]id.Replica{first})) && s.ready {
+		s.leading.transferAt = s.log.last
 	}
 }
 
 // transferToNext transfers leadership to the next caught-up voter, round-robin. The next one may
 // also lack the base checkpoint, so this eventually reaches one that has it.
-func (r *Replica) transferToNext() {
-	candidates := slices.DeleteFunc(r.caughtUp(), func(m id.Replica) bool { return !slices.Contains(r.applied.configuration.Voters, m) })
-	if i, _ := slices.BinarySearch(candidates, r.options.Replica+1); len(candidates) > 0 {
-		if next := candidates[i%len(candidates)]; next != r.options.Replica {
-			r.startTransfer(next)
+func (s *reconfiguration) transferToNext() {
+	candidates := slices.DeleteFunc(s.host.caughtUp(), func(m id.Replica) bool { return !slices.Contains(s.applied.configuration.Voters, m) })
+	if i, _ := slices.BinarySearch(candidates, s.options.Replica+1); len(candidates) > 0 {
+		if next := candidates[i%len(candidates)]; next != s.options.Replica {
+			s.host.startTransfer(next)
 		}
 	}
 }
@@ -252,16 +279,16 @@ func (r *Replica) startTransfer(to id.Replica) bool {
 }
 
 // reconfigure proposes a change of the configuration.
-func (r *Replica) reconfigure(how pb.ConfChangeTransition, changes ...*pb.ConfChangeSingle) {
-	proposal := &pb.ConfChangeV2{Transition: how.Enum(), Changes: changes, Context: r.reconfiguration.want.appendTo(nil)}
-	if r.node.ProposeConfChange(proposal) != nil {
+func (s *reconfiguration) reconfigure(how pb.ConfChangeTransition, changes ...*pb.ConfChangeSingle) {
+	proposal := &pb.ConfChangeV2{Transition: how.Enum(), Changes: changes, Context: s.want.appendTo(nil)}
+	if s.node.ProposeConfChange(proposal) != nil {
 		return // a transfer is in progress; the next tick retries
 	}
-	if r.votesAlone() {
-		r.leading.commits = commitHistory{} // it gets no ticks while it is Idle
+	if s.host.votesAlone() {
+		s.leading.commits = commitHistory{} // it gets no ticks while it is Idle
 	}
-	r.reconfiguration.proposed = r.nextIndex()
-	r.drain()
+	s.proposed = s.host.nextIndex()
+	s.host.drain()
 }
 
 func change(what pb.ConfChangeType, replica id.Replica) *pb.ConfChangeSingle {

@@ -105,7 +105,7 @@ func (r *Replica) SendBacklog(b *BacklogRead, err error) (last id.Index, bytes i
 		return 0, 0
 	}
 	if err != nil {
-		if !r.trimming.pending || errors.Is(err, ErrDamaged) { // a trim may have removed the entries
+		if !r.trimmer.pending || errors.Is(err, ErrDamaged) { // a trim may have removed the entries
 			r.fail(err)
 		}
 		return 0, 0

@@ -42,9 +42,15 @@ func (r *Replica) wantCheckpointSoon() {
 // a crashed broker many gigabytes to read. It skips state machines, whose checkpoints can be large.
 // It also requests one if a file can go, which bounds how long a busy partition keeps deleted records.
 func (r *Replica) LimitReplay() {
-	if r.stateMachine == nil && r.checkpoint.bytes >= r.limits.CheckpointBytes/16 || r.startFreesFile() {
+	if r.stateMachine == nil && r.checkpoint.bytes >= r.limits.CheckpointBytes/16 || r.trimmer.startFreesFile() {
 		r.wantCheckpointSoon()
 		r.considerCheckpoint()
 	}
-	r.checkErasure()
+	r.trimmer.checkErasure()
+}
+
+// checkpointNow starts a checkpoint without waiting for its turn.
+func (r *Replica) checkpointNow() {
+	r.checkpoint.wanted = true
+	r.considerCheckpoint()
 }

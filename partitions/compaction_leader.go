@@ -132,7 +132,7 @@ func (c *compactor) tick(now Moment, agreed bool) {
 	l.comparisons.tick(now.Elapsed, time.Duration(c.limits.ComparisonHoldSeconds)*time.Second, now.Elapsed < l.holdUntil)
 	if c.manifest.Start > c.applied.logStart {
 		// A recovery has kept a manifest from a peer, but lost the entry that deleted its front.
-		c.host.raiseLogStart(c.manifest.Start, now)
+		c.retainer.raiseLogStart(c.manifest.Start, now)
 	}
 	settled := c.pollFollowers()
 	if c.behindSettled() {

@@ -15,8 +15,9 @@ import (
 type compactor struct {
 	*replicaState
 	host     compactionHost
-	trimming *trimming // read only
-	peers    *peers    // read only
+	trimmer  *trimmer
+	retainer *retainer
+	peers    *peers // read only
 
 	store CompactedStore // nil if the log cannot have compacted segments
 	// manifest is the store's, as of the last ManifestChanged. It is never nil.
@@ -35,8 +36,6 @@ type compactionHost interface {
 	entryTime(now Moment) id.Timestamp
 	proposeEntry(t EntryType, at id.Timestamp, payload []byte) (id.Index, error)
 	drain()
-	raiseLogStart(to id.Offset, now Moment)
-	considerTrim()
 	transferLeadership(voters []id.Replica)
 	Step(from id.Node, m Message)
 }
@@ -106,7 +105,7 @@ func (c *compactor) needsPass() bool {
 		return false
 	}
 	// After a snapshot, the log may begin above the log start until later entries are applied.
-	return c.trimming.base == nil || c.trimming.base.NextOffset <= c.firstDirty()
+	return c.trimmer.base == nil || c.trimmer.base.NextOffset <= c.firstDirty()
 }
 
 // firstDirty returns the first offset that a pass reads from the log.
@@ -116,7 +115,7 @@ func (c *compactor) firstDirty() id.Offset {
 
 func (c *compactor) startPass(aborted AbortedRanges) *CompactionJob {
 	point := &c.applied.compaction
-	if !c.needsPass() || c.job != nil || c.trimming.pending {
+	if !c.needsPass() || c.job != nil || c.trimmer.pending {
 		return nil
 	}
 	c.job = &CompactionJob{
@@ -135,7 +134,7 @@ func (c *compactor) startPass(aborted AbortedRanges) *CompactionJob {
 // startDrop returns a job that removes the segments below start, the log start of the last checkpoint.
 func (c *compactor) startDrop(start id.Offset) *CompactionJob {
 	m := c.manifest
-	if len(m.Segments) == 0 || m.Segments[0].Next > start || c.job != nil || c.trimming.pending || c.failure != nil {
+	if len(m.Segments) == 0 || m.Segments[0].Next > start || c.job != nil || c.trimmer.pending || c.failure != nil {
 		return nil
 	}
 	c.job = &CompactionJob{store: c.store, options: compaction.Options{From: m, Start: start}}
@@ -159,7 +158,7 @@ func (c *compactor) manifestChanged() {
 		c.snapshot = nil
 		c.host.Step(s.from, s.message)
 	}
-	c.host.considerTrim()
+	c.trimmer.considerTrim()
 }
 
 // holdsSnapshot reports whether m is a snapshot that relies on compacted segments that this replica

@@ -59,7 +59,7 @@ func (r *Replica) epochStart(run int) (id.Offset, error) {
 // compacted or tiered partition still serves their records, and a consumer positioned among them
 // would mistake a lower bound for a truncation.
 func (r *Replica) firstEpochStart() id.Offset {
-	switch base, end := r.trimming.base, r.segmentsEnd(); {
+	switch base, end := r.trimmer.base, r.segmentsEnd(); {
 	case end <= r.applied.logStart:
 		return r.applied.logStart
 	case base == nil:

@@ -80,7 +80,7 @@ func (f *followerReads) serves(now time.Duration) bool {
 // records. They may not around a snapshot.
 func (f *followerReads) complete() bool {
 	c := f.compactor
-	base, tiered := c.trimming.base, f.applied.tier.End
+	base, tiered := c.trimmer.base, f.applied.tier.End
 	return c.snapshot == nil && max(c.manifest.Through, tiered) <= f.applied.next &&
 		(base == nil || base.NextOffset <= max(c.firstDirty(), tiered))
 }

@@ -23,7 +23,7 @@ func (r *Replica) Check() {
 		end := r.readEnd(f.Isolation)
 		holds(f.Offset >= end, "a fetch must wait only if no records are available for it", f.Offset, end)
 	}
-	holds(r.trimming.base == nil || r.log.first == r.trimming.base.Index+1, "the log must start directly after its base checkpoint", r.log.first, r.trimming.base)
+	holds(r.trimmer.base == nil || r.log.first == r.trimmer.base.Index+1, "the log must start directly after its base checkpoint", r.log.first, r.trimmer.base)
 	sequence := r.writes.persisted
 	for _, p := range r.writes.pending {
 		holds(p.sequence == sequence+1, "writes must become durable in order", p.sequence, sequence+1)

@@ -20,7 +20,7 @@ func (r *Replica) RequireVerification() { r.reconfiguration.lastCopy.required = 
 // of the replica's records from disk, and call Verified if they are intact.
 func (r *Replica) VerificationDue() (version id.Offset, due bool) {
 	s := &r.reconfiguration
-	return s.want.Version, !s.lastCopy.verified && r.lastVoter() == r.options.Replica
+	return s.want.Version, !s.lastCopy.verified && s.lastVoter() == r.options.Replica
 }
 
 // Verified reports that a verification that began at a version of the assignment found no damage.
@@ -32,8 +32,8 @@ func (r *Replica) Verified(version id.Offset) {
 
 // lastVoter returns the one of several voters that the assignment keeps. It returns 0 for any other
 // change, and if no verification is required.
-func (r *Replica) lastVoter() id.Replica {
-	s, c := &r.reconfiguration, &r.applied.configuration
+func (s *reconfiguration) lastVoter() id.Replica {
+	c := &s.applied.configuration
 	if !s.lastCopy.required || len(s.want.Replicas) != 1 || len(c.Voters)+len(c.Outgoing) < 2 {
 		return 0
 	}
@@ -45,19 +45,19 @@ func (r *Replica) lastVoter() id.Replica {
 
 // awaitsLastCopy reports whether the leader has to hold back the next configuration change. If
 // another voter has to make it, it transfers leadership.
-func (r *Replica) awaitsLastCopy() bool {
-	s, c := &r.reconfiguration, &r.applied.configuration
-	last := r.lastVoter()
+func (s *reconfiguration) awaitsLastCopy() bool {
+	c := &s.applied.configuration
+	last := s.lastVoter()
 	switch {
 	case last == 0:
 		return false
 	case len(c.Outgoing) > 0: // it may be the change for an earlier assignment
-		return last == r.options.Replica && len(c.Voters) == 1 && c.Voters[0] == last && !s.lastCopy.verified
-	case last == r.options.Replica:
+		return last == s.options.Replica && len(c.Voters) == 1 && c.Voters[0] == last && !s.lastCopy.verified
+	case last == s.options.Replica:
 		// Without a base checkpoint, it could never delete old data or be copied again.
-		return !s.lastCopy.verified || r.trimming.base == nil
+		return !s.lastCopy.verified || s.trimming.base == nil
 	}
-	if s.transferDelay == 0 && r.startTransfer(r.choice.best([]id.Replica{last}, r.caughtUp())) {
+	if s.transferDelay == 0 && s.host.startTransfer(s.choice.best([]id.Replica{last}, s.host.caughtUp())) {
 		s.transferDelay = preferAfterTicks
 	}
 	return true

@@ -15,74 +15,90 @@ type pendingStart struct {
 
 // DeleteRecords proposes a new log start. The response comes through an Outbox when that is
 // applied, or at once if nothing would change. It works on a full disk, because it frees space.
-func (r *Replica) DeleteRecords(d DeleteRecords, now Moment) {
-	if err := r.proposeStart(d, now); err != nil || d.Before <= r.applied.logStart && d.Before != EverythingSoFar {
-		r.respondDelete(d.Request, err)
+func (r *Replica) DeleteRecords(d DeleteRecords, now Moment) { r.retainer.deleteRecords(d, now) }
+
+func (k *retainer) deleteRecords(d DeleteRecords, now Moment) {
+	if err := k.proposeStart(d, now); err != nil || d.Before <= k.applied.logStart && d.Before != EverythingSoFar {
+		k.respondDelete(d.Request, err)
 	}
 }
 
 // raiseLogStart proposes a new log start, unless such a proposal is already pending.
-func (r *Replica) raiseLogStart(to id.Offset, now Moment) {
-	if len(r.starts) == 0 {
-		r.DeleteRecords(DeleteRecords{Before: to}, now)
+func (k *retainer) raiseLogStart(to id.Offset, now Moment) {
+	if len(k.starts) == 0 {
+		k.deleteRecords(DeleteRecords{Before: to}, now)
 	}
 }
 
-func (r *Replica) proposeStart(d DeleteRecords, now Moment) error {
-	if err := r.serving(); err != nil {
+func (k *retainer) proposeStart(d DeleteRecords, now Moment) error {
+	if err := k.host.serving(); err != nil {
 		return err
 	}
 	before := d.Before
 	if before == EverythingSoFar {
-		before = r.applied.next
+		before = k.applied.next
 	}
 	// If the leader's disk is the slowest, followers apply and serve committed records before it does.
-	if before > r.applied.next && before <= r.leading.next && id.Index(r.node.BasicStatus().GetCommit()) > r.applied.index {
+	if before > k.applied.next && before <= k.leading.next && id.Index(k.node.BasicStatus().GetCommit()) > k.applied.index {
 		return fmt.Errorf("the leader has not written the records before offset %d yet: %w", before, ErrNotReady)
 	}
-	if before < 0 || before > r.applied.next {
-		return r.Bounds().OutOfRange(before)
+	if before < 0 || before > k.applied.next {
+		return k.host.Bounds().OutOfRange(before)
 	}
-	if before <= r.applied.logStart && d.Before != EverythingSoFar {
+	if before <= k.applied.logStart && d.Before != EverythingSoFar {
 		return nil
 	}
-	return r.proposeStartEntry(d.Request, before, r.entryTime(now))
+	return k.proposeStartEntry(d.Request, before, k.host.entryTime(now))
 }
 
-func (r *Replica) proposeStartEntry(q Request, before id.Offset, at id.Timestamp) error {
+func (k *retainer) proposeStartEntry(q Request, before id.Offset, at id.Timestamp) error {
 	payload := binary.LittleEndian.AppendUint64(nil, uint64(before))
-	index, err := r.proposeEntry(EntryLogStart, at, payload)
+	index, err := k.host.proposeEntry(EntryLogStart, at, payload)
 	if err != nil {
 		return err
 	}
-	r.starts = append(r.starts, pendingStart{request: q, index: index})
-	r.drain()
+	k.starts = append(k.starts, pendingStart{request: q, index: index})
+	k.host.drain()
 	return nil
 }
 
 // applyStart follows an EntryLogStart. Files may be removed only after a checkpoint has recorded the
 // new log start. A client's deletion always gets one at the leader, so that it outlasts damage to the entry.
-func (r *Replica) applyStart(e Entry, before id.Offset) {
-	own := len(r.starts) > 0 && r.starts[0].index == e.Index
-	if r.applied.logStart > before && (own && r.starts[0].request != 0 || r.trimDue()) {
-		r.wantCheckpointSoon()
+func (k *retainer) applyStart(e Entry, before id.Offset) {
+	own := len(k.starts) > 0 && k.starts[0].index == e.Index
+	if k.applied.logStart > before && (own && k.starts[0].request != 0 || k.trimmer.trimDue()) {
+		k.host.wantCheckpointSoon()
 	}
 	if own {
-		r.respondDelete(r.starts[0].request, nil)
-		r.starts = r.starts[1:]
+		k.respondDelete(k.starts[0].request, nil)
+		k.starts = k.starts[1:]
 	}
 }
 
-func (r *Replica) respondDelete(q Request, err error) {
-	r.outbox.Deleted = append(r.outbox.Deleted, DeleteAnswer{
-		Request: q, Err: err, LogStart: r.applied.logStart, HighWatermark: r.applied.next, Term: r.term,
+func (k *retainer) respondDelete(q Request, err error) {
+	k.outbox.Deleted = append(k.outbox.Deleted, DeleteAnswer{
+		Request: q, Err: err, LogStart: k.applied.logStart, HighWatermark: k.applied.next, Term: k.term,
 	})
 }
 
-func (r *Replica) abandonStarts() {
-	for _, s := range r.starts {
-		r.respondDelete(s.request, fmt.Errorf("this replica is no longer the leader of term %d: %w", r.term,
+func (k *retainer) abandonStarts() {
+	for _, s := range k.starts {
+		k.respondDelete(s.request, fmt.Errorf("this replica is no longer the leader of term %d: %w", k.term,
 			ErrOutcomeUnknown))
 	}
-	r.starts = nil
+	k.starts = nil
+}
+
+// lostStart reports whether the log of a ready leader begins above its log start, with no compacted or tiered
+// records in between. A recovery has then lost the entry that deleted those offsets.
+func (k *retainer) lostStart() bool {
+	base, start := k.trimmer.base, k.applied.logStart
+	return base != nil && base.NextOffset > start && max(k.host.segmentsEnd(), base.RequiredEnd) <= start
+}
+
+// restoreLostStart proposes the beginning of such a log as the log start.
+func (k *retainer) restoreLostStart() {
+	if k.lostStart() && len(k.starts) == 0 && k.host.serving() == nil {
+		_ = k.proposeStartEntry(0, k.trimmer.base.NextOffset, k.leading.clock) // the next tick tries again
+	}
 }

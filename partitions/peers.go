@@ -93,7 +93,7 @@ func (r *Replica) Step(from id.Node, m Message) {
 		return
 	}
 	m, admitted := r.logCheck.admit(m)
-	if !admitted || r.compactor.holdsSnapshot(from, m) || r.trimsBefore(m) {
+	if !admitted || r.compactor.holdsSnapshot(from, m) || r.trimmer.trimsBefore(m) {
 		return
 	}
 	if routine {
@@ -228,7 +228,7 @@ func (r *Replica) send(m *pb.Message) {
 // a learner if it is not a member there. Raft ignores a snapshot that does not list its recipient.
 // The entries after the base replay how it joined.
 func (r *Replica) fillSnapshot(m *pb.Message) *pb.Message {
-	c, to := *r.trimming.base, id.Replica(m.GetTo())
+	c, to := *r.trimmer.base, id.Replica(m.GetTo())
 	if !c.Configuration.holds(to) {
 		c.Configuration.Learners = sorted(append(slices.Clone(c.Configuration.Learners), to))
 		c.Nodes = placedSorted(append(slices.Clone(c.Nodes), Placed{Replica: to, Node: r.nodeOf(to)}))
@@ -280,7 +280,7 @@ func (r *Replica) install(s *pb.Snapshot) *Checkpoint {
 	r.keepFormerMembers(before)
 	r.log.reset(c)
 	r.logCheck.progress.complete = true
-	r.trimming = trimming{base: c, start: c.LogStart, pending: r.trimming.pending}
+	r.trimmer.rebase(c)
 	r.checkpoint.saved, r.checkpoint.start, r.checkpoint.bytes = c.Index, c.LogStart, 0
 	r.compactor.snapshotInstalled()
 	r.followerReads.reset()

@@ -12,7 +12,7 @@ const maxQuietParked = 8
 // A follower that receives heartbeats needs no tick of its own, and a leader one for each
 // heartbeat.
 func (r *Replica) QuietTicks(now time.Duration) int {
-	if r.failure != nil || r.stateMachine != nil || !r.sealed() || !r.settled() || r.checkpoint.turn.waiting {
+	if r.failure != nil || r.stateMachine != nil || !r.reconfiguration.isSealed() || !r.reconfiguration.settled() || r.checkpoint.turn.waiting {
 		return 0
 	}
 	if r.role == RoleFollower && r.leader != 0 && len(r.parked) == 0 {

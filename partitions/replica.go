@@ -135,19 +135,18 @@ type Replica struct {
 	// undrained is set if Raft has input whose output drain has not processed yet.
 	undrained bool
 
-	writes  writes         // submitted, not yet durable
-	leading leading        // zero unless the replica is a ready leader
-	parked  []Fetch        // in order of arrival; every Offset lies at or above its readEnd
-	starts  []pendingStart // log starts proposed and not applied
-	full    error          // why batches are rejected while the disk is below its reserve; nil otherwise
+	writes  writes  // submitted, not yet durable
+	leading leading // zero unless the replica is a ready leader
+	parked  []Fetch // in order of arrival; every Offset lies at or above its readEnd
+	full    error   // why batches are rejected while the disk is below its reserve; nil otherwise
 	latest  []latest
 
 	aborted         AbortedRanges
 	buffers         entryBuffers
 	checkpoint      checkpointing
 	epochs          epochStarts
-	trimming        trimming
-	retaining       retaining
+	trimmer         trimmer
+	retainer        retainer
 	peers           peers
 	reconfiguration reconfiguration
 	catchUp         catchUpReads
@@ -205,23 +204,7 @@ func New(o Options, now Moment) (*Replica, error) {
 		replicaState: replicaState{options: o, limits: o.Limits.orDefaults(), term: found.HardState.Term},
 		clock:        newEntryClock(now), role: RoleFollower, catchUp: catchUpReads{quota: o.CatchUp},
 	}
-	r.compactor = compactor{
-		replicaState: &r.replicaState, host: r, trimming: &r.trimming, peers: &r.peers,
-		store: StoreOf(o.Log), manifest: ManifestOf(o.Log),
-	}
-	r.queues = queueServer{replicaState: &r.replicaState, host: r, compactor: &r.compactor, aborted: &r.aborted}
-	r.transactions = transactionWriter{replicaState: &r.replicaState, host: r}
-	r.tiering = Tiering{replicaState: &r.replicaState, host: r, aborted: &r.aborted}
-	r.summarizer = summarizer{replicaState: &r.replicaState, store: SummariesOf(o.Log)}
-	r.followerReads = followerReads{
-		replicaState: &r.replicaState, host: r, compactor: &r.compactor, peers: &r.peers,
-		lease: readLease{opened: now.Elapsed, now: now.Elapsed},
-	}
-	r.choice = leaderChoice{
-		replicaState: &r.replicaState, host: r, node: &r.node, peers: &r.peers, want: &r.reconfiguration.want,
-	}
-	r.logCheck = logCheck{logPoints: logPoints{&r.replicaState, &r.trimming}, host: r, node: &r.node, writes: &r.writes}
-	r.restored = restoredElection{replicaState: &r.replicaState, want: &r.reconfiguration.want, pending: o.Restored != nil}
+	r.connect(now)
 	if o.Fold != nil {
 		r.stateMachine = o.Fold()
 	}
@@ -251,7 +234,7 @@ func New(o Options, now Moment) (*Replica, error) {
 	if len(r.applied.nodes) > 1 { // so that no election waits for this read, unless it fails now
 		r.applied.history.Fingerprint, r.applied.history.Since, _ = r.logCheck.fingerprintAt(r.applied.index)
 	}
-	r.resumeTrim()
+	r.trimmer.resumeTrim()
 	return r, nil
 }
 
@@ -279,7 +262,7 @@ func (l Limits) orDefaults() Limits {
 func (r *Replica) restore(found Recovered) error {
 	r.applied = newApplied(r.limits.Producers)
 	if found.Base != nil {
-		r.trimming = trimming{base: found.Base, start: found.Base.LogStart}
+		r.trimmer.rebase(found.Base)
 	}
 	c := found.Newest
 	if c == nil {
@@ -329,7 +312,7 @@ func (r *Replica) raftConfig(found Recovered) *raft.Config {
 
 func (r *Replica) raftStorage(found Recovered) *raftStorage {
 	return &raftStorage{
-		log: r.log, state: found.HardState, newest: found.Newest, base: func() *Checkpoint { return r.trimming.base },
+		log: r.log, state: found.HardState, newest: found.Newest, base: func() *Checkpoint { return r.trimmer.base },
 		applied: func() id.Index { return r.applied.index }, catchUp: &r.catchUp, background: r.options.BackgroundReads,
 	}
 }
@@ -363,7 +346,7 @@ func (r *Replica) Tick(now time.Duration) {
 	r.peers.tick()
 	if r.ready {
 		r.leading.commits.tick(r.applied.index)
-		r.restoreLostStart()
+		r.retainer.restoreLostStart()
 	} else {
 		r.skipToSegmentsEnd()
 	}
@@ -384,17 +367,17 @@ func (r *Replica) Tick(now time.Duration) {
 	if r.checkpoint.turn.tick(r.options.MayCheckpoint) {
 		r.SaveCheckpoint()
 	}
-	r.tickTrim()
-	r.stepReconfiguration()
+	r.trimmer.tickTrim()
+	r.reconfiguration.stepReconfiguration()
 	r.flushCommit()
 }
 
 // Idle reports whether ticks would change nothing: the replica is its partition's only member and
 // leads it, no request, checkpoint or trim is waiting, no write is deferred, and the assignment is reached.
 func (r *Replica) Idle() bool {
-	return r.failure != nil || r.ready && r.votesAlone() && len(r.parked) == 0 && !r.writes.deferred && r.settled() && r.sealed() &&
-		!r.transactions.waiting() && r.queues.wakeAt() == queues.Never && !r.checkpoint.turn.waiting && !r.trimDelayed() &&
-		!r.lostStart()
+	return r.failure != nil || r.ready && r.votesAlone() && len(r.parked) == 0 && !r.writes.deferred && r.reconfiguration.settled() && r.reconfiguration.isSealed() &&
+		!r.transactions.waiting() && r.queues.wakeAt() == queues.Never && !r.checkpoint.turn.waiting && !r.trimmer.trimDelayed() &&
+		!r.retainer.lostStart()
 }
 
 // StateMachine returns the partition's state machine as of the last applied entry, or nil for an
@@ -404,7 +387,7 @@ func (r *Replica) StateMachine() StateMachine { return r.stateMachine }
 // Configure replaces the topic's settings; batches proposed from now on follow them.
 func (r *Replica) Configure(s Settings) {
 	if s.Retention != r.options.Settings.Retention {
-		r.retaining.reset()
+		r.retainer.reset()
 	}
 	if s.Compaction != r.options.Settings.Compaction {
 		r.compactor.replan()
@@ -428,11 +411,11 @@ func (r *Replica) Rest() {
 	r.DropCache()
 	r.node.release()
 	r.log.tail.recent = r.log.tail.first
-	r.trimming.start, r.trimming.saved = 0, 0
-	r.checkpointQueueEntries()
-	r.checkErasure()
-	r.considerTrim()
-	r.checkpointForTrim()
+	r.trimmer.retry()
+	r.trimmer.checkpointQueueEntries()
+	r.trimmer.checkErasure()
+	r.trimmer.considerTrim()
+	r.trimmer.checkpointForTrim()
 }
 
 // Close stops the replica. Pending proposals fail with ErrOutcomeUnknown, and other pending

@@ -47,6 +47,32 @@ func RetentionTime(h *batch.Header, appended id.Timestamp) id.Timestamp {
 	return h.MaxTimestamp
 }
 
+// retainer raises the log start: for retention (this file), and on request (log_start.go).
+type retainer struct {
+	*replicaState
+	retaining
+	host   retainerHost
+	starts []pendingStart // proposed and not applied
+
+	// These are only read.
+	compactor *compactor
+	leading   *leading
+	node      *raftNode
+	trimmer   *trimmer
+}
+
+// retainerHost is what a retainer needs its replica to do.
+type retainerHost interface {
+	serving() error
+	Bounds() Bounds
+	segmentsEnd() id.Offset
+	Believe(now Moment) Moment
+	entryTime(now Moment) id.Timestamp
+	proposeEntry(t EntryType, at id.Timestamp, payload []byte) (id.Index, error)
+	drain()
+	wantCheckpointSoon()
+}
+
 // retaining determines when the next Survey is needed.
 type retaining struct {
 	surveying bool          // a Survey is running
@@ -91,35 +117,39 @@ type Survey struct {
 // replica opened, so nothing is deleted by age unless agreed says that their clocks match.
 func (r *Replica) Retain(now Moment, agreed bool) {
 	r.checkTime(now, agreed)
-	retention := r.options.Settings.Retention
-	if retention == (Retention{}) || r.serving() != nil {
+	r.retainer.retain(now, agreed)
+}
+
+func (k *retainer) retain(now Moment, agreed bool) {
+	retention := k.options.Settings.Retention
+	if retention == (Retention{}) || k.host.serving() != nil {
 		return
 	}
-	s := Survey{retention: retention, from: r.applied.logStart, until: r.applied.next, term: r.term}
+	s := Survey{retention: retention, from: k.applied.logStart, until: k.applied.next, term: k.term}
 	if retention.ByAge {
-		s.graced = r.retaining.appended.advance(now.Elapsed, s.until, retention.Grace())
+		s.graced = k.appended.advance(now.Elapsed, s.until, retention.Grace())
 	}
-	s.until = r.applied.stable()
+	s.until = k.applied.stable()
 	s.graced = min(s.graced, s.until)
-	if r.retaining.surveying || len(r.starts) > 0 || s.from == s.until {
+	if k.surveying || len(k.starts) > 0 || s.from == s.until {
 		return
 	}
 	// Records that a trim or compaction has removed may have expired later than those that follow, and an
 	// upload limits timestamps that are in the future.
-	s.segments = segmentsState{r.applied.tier.End, r.compactor.manifest.Through, r.compactor.manifest.Purged}
-	if r.retaining.dueAt != s.from || r.retaining.dueWith != s.segments {
-		r.retaining.due = 0
+	s.segments = segmentsState{k.applied.tier.End, k.compactor.manifest.Through, k.compactor.manifest.Purged}
+	if k.dueAt != s.from || k.dueWith != s.segments {
+		k.due = 0
 	}
-	clock := r.Believe(now).Time
-	s.byAge, s.cutoff = agreed && s.graced > s.from && clock >= r.retaining.due, clock-id.Timestamp(retention.Millis)
+	clock := k.host.Believe(now).Time
+	s.byAge, s.cutoff = agreed && s.graced > s.from && clock >= k.due, clock-id.Timestamp(retention.Millis)
 	if retention.BySize {
-		if size := r.options.Log.Size().Bytes + r.applied.tier.Bytes; size > retention.Bytes && size != r.retaining.size {
+		if size := k.options.Log.Size().Bytes + k.applied.tier.Bytes; size > retention.Bytes && size != k.size {
 			s.size = size
 		}
 	}
 	if s.byAge || s.size > 0 {
-		r.retaining.surveying = true
-		r.outbox.Survey = &s
+		k.surveying = true
+		k.outbox.Survey = &s
 	}
 }
 
@@ -169,18 +199,54 @@ func (s *Survey) Step(log Log) error {
 
 // Surveyed takes the result of a Survey, which is empty if Run failed, and proposes a new log start
 // if records may be deleted. If the settings have changed meanwhile, it discards the result.
-func (r *Replica) Surveyed(s *Survey, now Moment) {
-	r.retaining.surveying = false
+func (r *Replica) Surveyed(s *Survey, now Moment) { r.retainer.surveyed(s, now) }
+
+func (k *retainer) surveyed(s *Survey, now Moment) {
+	k.surveying = false
 	switch {
-	case s.retention != r.options.Settings.Retention || r.serving() != nil || s.term != r.term:
-	case s.keep > r.applied.logStart:
-		r.DeleteRecords(DeleteRecords{Before: s.keep}, now)
+	case s.retention != k.options.Settings.Retention || k.host.serving() != nil || s.term != k.term:
+	case s.keep > k.applied.logStart:
+		k.deleteRecords(DeleteRecords{Before: s.keep}, now)
 	case s.Miss == nil:
 		if s.byAge {
-			r.retaining.due, r.retaining.dueAt, r.retaining.dueWith = s.due, s.from, s.segments
+			k.due, k.dueAt, k.dueWith = s.due, s.from, s.segments
 		}
 		if s.size > 0 {
-			r.retaining.size = s.size
+			k.size = s.size
 		}
 	}
+}
+
+// marksPerSpan is how many marks appendMarks keeps within one span. A record is reported as old
+// enough up to 2/marksPerSpan of the span late.
+const marksPerSpan = 64
+
+// appendMarks keeps upper bounds on when recent records were appended. It uses the monotonic clock,
+// so it knows nothing about the time before its first mark: a new leader treats all records as
+// newly appended.
+type appendMarks struct {
+	marks []appendMark // both fields ascend
+	old   id.Offset    // the records below this were appended more than a span ago
+}
+
+// appendMark records that every record below next had been appended by the given time.
+type appendMark struct {
+	at   time.Duration
+	next id.Offset
+}
+
+// advance notes the end of the log, and returns the offset below which every record was appended
+// at least span ago.
+func (m *appendMarks) advance(now time.Duration, next id.Offset, span time.Duration) id.Offset {
+	switch n := len(m.marks); {
+	case next <= m.old || n > 0 && next <= m.marks[n-1].next:
+	case n >= 2 && now-m.marks[n-2].at < span/marksPerSpan:
+		m.marks[n-1] = appendMark{at: now, next: next}
+	default:
+		m.marks = append(m.marks, appendMark{at: now, next: next})
+	}
+	for len(m.marks) > 0 && now-m.marks[0].at >= span {
+		m.old, m.marks = m.marks[0].next, m.marks[1:]
+	}
+	return m.old
 }

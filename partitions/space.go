@@ -148,3 +148,5 @@ func (r *Replica) checkQuorumSpace() error {
 	}
 	return nil
 }
+
+func (r *Replica) diskFull() bool { return r.full != nil }

@@ -55,8 +55,9 @@ type TierStatus struct {
 // and trims its log. A leader also plans uploads (tier_plan.go), which its owner carries out.
 type Tiering struct {
 	*replicaState
-	host    tieringHost
-	aborted *AbortedRanges // read only
+	host     tieringHost
+	retainer *retainer
+	aborted  *AbortedRanges // read only
 
 	// durable is the state in the newest durable checkpoint, and saving that in the pending one. The
 	// log is trimmed only up to durable.End.
@@ -74,7 +75,6 @@ type tieringHost interface {
 	proposedEnd() id.Offset
 	appendGap(p Produce, now Moment) error
 	drain()
-	raiseLogStart(to id.Offset, now Moment)
 	termIsDurable() bool
 }
 
@@ -152,7 +152,7 @@ func (t *Tiering) HasRecords() bool { return t.applied.tier.End > t.applied.logS
 // TierSettings.Discard with an up-to-date catalog.
 func (t *Tiering) Discard(now Moment) {
 	if t.host.serving() == nil && t.options.Settings.Tiering.Discard && t.HasRecords() {
-		t.host.raiseLogStart(t.applied.tier.End, now)
+		t.retainer.raiseLogStart(t.applied.tier.End, now)
 	}
 }
 
@@ -160,7 +160,7 @@ func (t *Tiering) Discard(now Moment) {
 // adoption.
 func (t *Tiering) FollowStart(now Moment) {
 	if t.host.serving() == nil && t.applied.tier.Start > t.applied.logStart {
-		t.host.raiseLogStart(t.applied.tier.Start, now)
+		t.retainer.raiseLogStart(t.applied.tier.Start, now)
 	}
 }
 

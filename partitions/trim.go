@@ -30,6 +30,50 @@ type trimming struct {
 	early     earlyTrim
 }
 
+// trimmer decides when to drop the front of a replica's log: this file, and the others named trim_*.
+type trimmer struct {
+	*replicaState
+	trimming
+	host trimmerHost
+
+	// These are only read.
+	checkpoint *checkpointing
+	compactor  *compactor
+	peers      *peers
+	summarizer *summarizer
+	tiering    *Tiering
+	writes     *writes
+
+	aborted *AbortedRanges // trimmed with the log
+}
+
+// trimmerHost is what a trimmer needs its replica to do.
+type trimmerHost interface {
+	SaveCheckpoint()
+	checkpointNow()
+	wantCheckpointSoon()
+	considerCheckpoint()
+	extendsCheckpoints() bool
+	HasQueues() bool
+	diskFull() bool
+	segmentsEnd() id.Offset
+	slowestFollower() id.Index
+}
+
+// rebase starts over from a base that was loaded or installed.
+func (t *trimming) rebase(base *Checkpoint) {
+	*t = trimming{base: base, start: base.LogStart, pending: t.pending}
+}
+
+// retry forgets what the last Trim targeted, so that the next one is due.
+func (t *trimming) retry() { t.start, t.saved = 0, 0 }
+
+// elected starts the wait of a new leader for its followers.
+func (t *trimmer) elected() { t.compacted.elected = t.peers.ticks }
+
+// freesDisk reports whether a checkpoint would now let a file go.
+func (t *trimmer) freesDisk() bool { return t.erasure.index != 0 || t.startFreesFile() }
+
 // trimBytes bounds how much of the log one Trim drops. Appends wait while it removes the files, so
 // a large deletion is split into many trims. A trim may exceed it to reach the next kept state.
 const trimBytes = 32 << 20
@@ -37,43 +81,42 @@ const trimBytes = 32 << 20
 // considerTrim requests a Trim once a checkpoint with a higher log start is durable, because a
 // restart then no longer needs the entries below it. Entries whose records are in compacted
 // or tiered segments are dropped likewise.
-func (r *Replica) considerTrim() {
-	t := &r.trimming
-	if t.pending || t.base == nil || r.failure != nil || r.compactor.job != nil {
+func (t *trimmer) considerTrim() {
+	if t.pending || t.base == nil || t.failure != nil || t.compactor.job != nil {
 		return
 	}
 	trim := Trim{
-		Base: t.base, Start: max(r.checkpoint.start, t.early.start), Below: r.checkpoint.saved,
-		required: r.compactor.manifest.Through, tier: r.tiering.durable, history: r.integrity(),
-		producers: r.limits.Producers, stateMachine: r.options.Fold, extended: r.extendsCheckpoints(), gaps: r.applied.gaps,
+		Base: t.base, Start: max(t.checkpoint.start, t.early.start), Below: t.checkpoint.saved,
+		required: t.compactor.manifest.Through, tier: t.tiering.durable, history: t.integrity(),
+		producers: t.limits.Producers, stateMachine: t.options.Fold, extended: t.host.extendsCheckpoints(), gaps: t.applied.gaps,
 	}
 	trim.End = max(trim.required, trim.tier.End)
-	delay := r.limits.TrimDelayTicks
+	delay := t.limits.TrimDelayTicks
 	if trim.End > trim.required {
 		delay = min(delay, tierTrimDelayTicks)
 	}
-	erases := t.erasure.start(&trim, r.checkpoint.saved)
+	erases := t.erasure.start(&trim, t.checkpoint.saved)
 	// Segments of queue entries can become obsolete while the log start stays.
-	if erases || trim.Start > t.start || t.compacted.extend(&trim, r, delay, r.full != nil) ||
-		trim.End <= trim.Start && r.checkpoint.saved > t.saved && r.hasQueueEntries() {
-		t.pending, t.start, t.saved = true, trim.Start, r.checkpoint.saved
+	if erases || trim.Start > t.start || t.compacted.extend(&trim, t, delay, t.host.diskFull()) ||
+		trim.End <= trim.Start && t.checkpoint.saved > t.saved && t.hasQueueEntries() {
+		t.pending, t.start, t.saved = true, trim.Start, t.checkpoint.saved
 		trim.maxIndex = trim.Below
-		trim.terms = &raftLog{first: r.log.first, last: r.log.last, base: r.log.base, terms: slices.Clone(r.log.terms)}
+		trim.terms = &raftLog{first: t.log.first, last: t.log.last, base: t.log.base, terms: slices.Clone(t.log.terms)}
 		// Compaction promises to remove old values, and internal topics have size limits of their own.
-		trim.mayWait = t.pace.busy && r.full == nil && trim.required <= t.base.NextOffset && r.stateMachine == nil
-		r.limitTrim(&trim)
+		trim.mayWait = t.pace.busy && !t.host.diskFull() && trim.required <= t.base.NextOffset && t.stateMachine == nil
+		t.limitTrim(&trim)
 		t.request = new(trim)
-		r.outbox.Trim = t.request
+		t.outbox.Trim = t.request
 	}
 }
 
 // resumeTrim requests the trim that is due when a replica opens.
-func (r *Replica) resumeTrim() {
-	if r.compactor.manifest.Through > 0 {
-		r.SaveCheckpoint() // the trim needs one
+func (t *trimmer) resumeTrim() {
+	if t.compactor.manifest.Through > 0 {
+		t.host.SaveCheckpoint() // the trim needs one
 	}
-	r.considerTrim() // a stop may have interrupted the last one
-	r.checkpointForTrim()
+	t.considerTrim() // a stop may have interrupted the last one
+	t.checkpointForTrim()
 }
 
 // tierTrimDelayTicks is how long a leader keeps tiered entries for a lagging follower. A snapshot
@@ -86,23 +129,23 @@ func (r *Replica) segmentsEnd() id.Offset {
 }
 
 // hasQueueEntries reports whether the log may have queue entries.
-func (r *Replica) hasQueueEntries() bool { return r.HasQueues() || r.log.queued >= r.log.first }
+func (t *trimmer) hasQueueEntries() bool { return t.host.HasQueues() || t.log.queued >= t.log.first }
 
 // checkpointQueueEntries requests a checkpoint if that is all the log needs to drop its queue
 // entries.
-func (r *Replica) checkpointQueueEntries() {
-	if r.hasQueueEntries() && r.applied.next <= max(r.applied.logStart, r.segmentsEnd()) {
-		r.SaveCheckpoint()
+func (t *trimmer) checkpointQueueEntries() {
+	if t.hasQueueEntries() && t.applied.next <= max(t.applied.logStart, t.host.segmentsEnd()) {
+		t.host.SaveCheckpoint()
 	}
 }
 
 // limitTrim limits a Trim to trimBytes. A trim after a compaction pass limits itself, in Prepare.
-func (r *Replica) limitTrim(trim *Trim) {
+func (t *trimmer) limitTrim(trim *Trim) {
 	below := trim.Below
-	if store := r.compactor.store; store != nil && !trim.compacted {
+	if store := t.compactor.store; store != nil && !trim.compacted {
 		trim.Below = min(below, store.FrontIndex(trimBytes))
 	}
-	r.trimming.partial = trim.Below < below
+	t.partial = trim.Below < below
 }
 
 // slowestFollower returns the last index that all followers have, ignoring absent followers that need
@@ -113,7 +156,7 @@ func (r *Replica) slowestFollower() id.Index {
 	if r.role != RoleLeader {
 		return slowest
 	}
-	newLeader := r.peers.ticks-r.trimming.compacted.elected < r.limits.TrimDelayTicks
+	newLeader := r.peers.ticks-r.trimmer.compacted.elected < r.limits.TrimDelayTicks
 	r.node.WithProgress(func(peer uint64, _ raft.ProgressType, p tracker.Progress) {
 		replica, match := id.Replica(peer), id.Index(p.Match)
 		if replica != r.options.Replica && (r.peers.active(replica) || match+1 >= r.log.first || match == 0 && newLeader) {
@@ -124,7 +167,7 @@ func (r *Replica) slowestFollower() id.Index {
 }
 
 // Trimming reports whether a Trim is pending. No CompactionJob starts meanwhile.
-func (r *Replica) Trimming() bool { return r.trimming.pending }
+func (r *Replica) Trimming() bool { return r.trimmer.pending }
 
 // finish ends the pending Trim.
 func (t *trimming) finish() {
@@ -136,31 +179,33 @@ func (t *trimming) finish() {
 }
 
 // Trimmed takes the result of Trim.Run.
-func (r *Replica) Trimmed(base *Checkpoint) {
-	if r.failure != nil {
+func (r *Replica) Trimmed(base *Checkpoint) { r.trimmer.trimmed(base) }
+
+func (t *trimmer) trimmed(base *Checkpoint) {
+	if t.failure != nil {
 		return
 	}
-	r.trimming.finish()
-	if base.Index < r.trimming.base.Index {
-		r.considerTrim()
-		r.checkpointForTrim()
+	t.finish()
+	if base.Index < t.base.Index {
+		t.considerTrim()
+		t.checkpointForTrim()
 		return // a snapshot has replaced the log meanwhile
 	}
-	if base.Index > r.checkpoint.saved {
-		panic(&InvariantError{"the base checkpoint must not be newer than the last saved checkpoint", base.Index, r.checkpoint.saved})
+	if base.Index > t.checkpoint.saved {
+		panic(&InvariantError{"the base checkpoint must not be newer than the last saved checkpoint", base.Index, t.checkpoint.saved})
 	}
-	if base.Index > r.trimming.base.Index {
-		r.trimming.pace = trimPace{busy: true}
-		r.trimming.compacted.below = 0 // there may be more
-		if r.trimming.partial {
-			r.trimming.start, r.trimming.saved = 0, 0
+	if base.Index > t.base.Index {
+		t.pace = trimPace{busy: true}
+		t.compacted.below = 0 // there may be more
+		if t.partial {
+			t.retry()
 		}
 	}
-	r.trimming.base = base
-	r.log.rebase(base)
-	r.aborted.trim(base)
-	r.considerTrim()
-	r.checkpointForTrim()
+	t.base = base
+	t.log.rebase(base)
+	t.aborted.trim(base)
+	t.considerTrim()
+	t.checkpointForTrim()
 }
 
 // Run drops whole segments from the front of the log, and returns the new base, or the old one if

@@ -21,22 +21,16 @@ type compactedTrim struct {
 	elected int
 }
 
-// trimHost is what a compactedTrim needs to know about its replica.
-type trimHost interface {
-	hasQueueEntries() bool
-	slowestFollower() id.Index
-}
-
 // extend extends a Trim to this replica's compacted end, and reports whether that may drop
 // anything. The applied compaction point must not be used: the pass may not have run here. A lagging
 // follower delays the trim by up to maxDelay ticks, unless the disk is full.
-func (t *compactedTrim) extend(trim *Trim, host trimHost, maxDelay int, diskFull bool) bool {
+func (t *compactedTrim) extend(trim *Trim, owner *trimmer, maxDelay int, diskFull bool) bool {
 	t.delayed = false
 	// Queue entries may follow the last compacted record, and are dropped without another pass.
-	done := trim.End < trim.Base.NextOffset || trim.End == trim.Base.NextOffset && (trim.End == 0 || !host.hasQueueEntries())
+	done := trim.End < trim.Base.NextOffset || trim.End == trim.Base.NextOffset && (trim.End == 0 || !owner.hasQueueEntries())
 	if done {
 		t.ticks = 0
-	} else if slowest := host.slowestFollower(); slowest >= trim.Below {
+	} else if slowest := owner.host.slowestFollower(); slowest >= trim.Below {
 		t.ticks = 0
 	} else if t.ticks < maxDelay && !diskFull {
 		t.delayed, trim.Below = true, slowest

@@ -37,36 +37,21 @@ func (r *Replica) startFor(m Message) id.Offset {
 
 // trimsBefore starts an early trim if a message that logCheck has admitted allows one. It reports whether
 // the message must be dropped, because a failed write would close the log before the trim has run.
-func (r *Replica) trimsBefore(m Message) bool {
-	t, a, previous := &r.trimming, &r.applied, id.Index(m.raft.GetIndex())
-	if m.start <= a.logStart || r.full == nil || t.base == nil || m.Term() < r.term || previous < a.index {
+func (t *trimmer) trimsBefore(m Message) bool {
+	a, previous := &t.applied, id.Index(m.raft.GetIndex())
+	if m.start <= a.logStart || !t.host.diskFull() || t.base == nil || m.Term() < t.term || previous < a.index {
 		return false
 	}
-	if term, err := r.log.term(previous); err != nil || term != id.Term(m.raft.GetLogTerm()) {
+	if term, err := t.log.term(previous); err != nil || term != id.Term(m.raft.GetLogTerm()) {
 		return false
 	}
 	start := min(m.start, a.next)
-	emptied := start == a.next && r.compactor.store != nil
-	if start > max(t.early.start, t.base.NextOffset) && (emptied || r.mayDropFirst(start)) {
-		t.early = earlyTrim{start: start, until: r.peers.ticks + earlyTrimTicks}
-		t.erasure.index, t.erasure.roll = a.index-id.Index(len(r.writes.withheld)), emptied
-		r.considerTrim() // as far as the last checkpoint allows
-		r.checkpoint.wanted = true
-		r.considerCheckpoint()
+	emptied := start == a.next && t.compactor.store != nil
+	if start > max(t.early.start, t.base.NextOffset) && (emptied || t.mayDropFirst(start)) {
+		t.early = earlyTrim{start: start, until: t.peers.ticks + earlyTrimTicks}
+		t.erasure.index, t.erasure.roll = a.index-id.Index(len(t.writes.withheld)), emptied
+		t.considerTrim() // as far as the last checkpoint allows
+		t.host.checkpointNow()
 	}
-	return r.peers.ticks < t.early.until && (t.pending || t.erasure.index != 0)
-}
-
-// lostStart reports whether the log of a ready leader begins above its log start, with no compacted or tiered
-// records in between. A recovery has then lost the entry that deleted those offsets.
-func (r *Replica) lostStart() bool {
-	base, start := r.trimming.base, r.applied.logStart
-	return base != nil && base.NextOffset > start && max(r.segmentsEnd(), base.RequiredEnd) <= start
-}
-
-// restoreLostStart proposes the beginning of such a log as the log start.
-func (r *Replica) restoreLostStart() {
-	if r.lostStart() && len(r.starts) == 0 && r.serving() == nil {
-		_ = r.proposeStartEntry(0, r.trimming.base.NextOffset, r.leading.clock) // the next tick tries again
-	}
+	return t.peers.ticks < t.early.until && (t.pending || t.erasure.index != 0)
 }

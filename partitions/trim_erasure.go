@@ -41,24 +41,24 @@ func (e *erasure) start(trim *Trim, saved id.Index) bool {
 
 // checkErasure requests a Trim if a segment has only deleted records. It is called a few times a
 // minute while the log is written, and once more when it rests.
-func (r *Replica) checkErasure() {
-	t, a := &r.trimming, &r.applied
+func (t *trimmer) checkErasure() {
+	a := &t.applied
 	emptied := a.logStart == a.next && a.next == t.erasure.next
 	t.erasure.next = a.next
-	if t.base == nil || a.logStart <= t.base.NextOffset || r.compactor.store == nil || r.summarizer.store == nil {
+	if t.base == nil || a.logStart <= t.base.NextOffset || t.compactor.store == nil || t.summarizer.store == nil {
 		return
 	}
-	closedLater := a.logStart == r.checkpoint.start && !t.pending && t.awaits == 0 && r.checkpoint.pending == 0 &&
-		r.summarizer.store.MayDropFirst(a.logStart, a.index)
+	closedLater := a.logStart == t.checkpoint.start && !t.pending && t.awaits == 0 && t.checkpoint.pending == 0 &&
+		t.summarizer.store.MayDropFirst(a.logStart, a.index)
 	if !emptied && !closedLater {
 		return
 	}
-	t.erasure.index, t.erasure.roll = a.index-id.Index(len(r.writes.withheld)), emptied
-	if t.erasure.index > r.checkpoint.saved {
-		r.wantCheckpointSoon()
-		r.considerCheckpoint()
+	t.erasure.index, t.erasure.roll = a.index-id.Index(len(t.writes.withheld)), emptied
+	if t.erasure.index > t.checkpoint.saved {
+		t.host.wantCheckpointSoon()
+		t.host.considerCheckpoint()
 	} else {
-		r.considerTrim()
+		t.considerTrim()
 	}
 }
 

@@ -30,70 +30,68 @@ func (p *trimPace) tick(applied id.Index) bool {
 }
 
 // trimDelayed reports whether a trim may be waiting for the partition to stop being busy.
-func (r *Replica) trimDelayed() bool {
-	return r.trimming.pace.busy && (r.applied.logStart > r.checkpoint.start || r.trimming.awaits != 0)
+func (t *trimmer) trimDelayed() bool {
+	return t.pace.busy && (t.applied.logStart > t.checkpoint.start || t.awaits != 0)
 }
 
 // tickTrim resumes the trims that were delayed.
-func (r *Replica) tickTrim() {
-	t := &r.trimming
+func (t *trimmer) tickTrim() {
 	if t.awaits != 0 {
 		t.pace.waited++
 	}
-	if t.pace.tick(r.applied.index) || t.pace.waited > r.limits.TrimDelayTicks {
+	if t.pace.tick(t.applied.index) || t.pace.waited > t.limits.TrimDelayTicks {
 		t.pace = trimPace{}
 		if t.awaits != 0 { // replay instead
 			t.awaits, t.start, t.saved, t.compacted.below = 0, 0, 0, 0
-			r.considerTrim()
+			t.considerTrim()
 		}
-		r.checkpointForTrim()
+		t.checkpointForTrim()
 	}
 	if t.compacted.tick() {
-		r.considerTrim()
+		t.considerTrim()
 	}
 }
 
 // checkpointForTrim requests a checkpoint if a trim is due and needs one.
-func (r *Replica) checkpointForTrim() {
-	if r.trimDue() {
-		r.wantCheckpointSoon()
-		r.considerCheckpoint()
+func (t *trimmer) checkpointForTrim() {
+	if t.trimDue() {
+		t.host.wantCheckpointSoon()
+		t.host.considerCheckpoint()
 	}
 }
 
 // trimDue reports whether files can go and should not wait for a regular checkpoint.
-func (r *Replica) trimDue() bool {
-	t := &r.trimming
-	waits := t.pace.busy || t.pending || r.checkpoint.pending != 0
-	return (!waits || r.full != nil || r.startFreesCompacted()) && r.startFreesFile()
+func (t *trimmer) trimDue() bool {
+	waits := t.pace.busy || t.pending || t.checkpoint.pending != 0
+	return (!waits || t.host.diskFull() || t.startFreesCompacted()) && t.startFreesFile()
 }
 
 // startFreesCompacted reports whether the first compacted segment waits only for a checkpoint.
-func (r *Replica) startFreesCompacted() bool {
-	all := r.compactor.manifest.Segments
-	return len(all) > 0 && r.checkpoint.start < all[0].Next && all[0].Next <= r.applied.logStart
+func (t *trimmer) startFreesCompacted() bool {
+	all := t.compactor.manifest.Segments
+	return len(all) > 0 && t.checkpoint.start < all[0].Next && all[0].Next <= t.applied.logStart
 }
 
 // startFreesFile reports whether a checkpoint with the applied log start may let a file go.
-func (r *Replica) startFreesFile() bool {
-	t, start := &r.trimming, r.applied.logStart
-	if start <= r.checkpoint.start || r.failure != nil {
+func (t *trimmer) startFreesFile() bool {
+	start := t.applied.logStart
+	if start <= t.checkpoint.start || t.failure != nil {
 		return false
 	}
-	if compacted := r.compactor.manifest.Segments; len(compacted) > 0 && compacted[0].Next <= start {
+	if compacted := t.compactor.manifest.Segments; len(compacted) > 0 && compacted[0].Next <= start {
 		return true
 	}
-	if t.base == nil || start < t.awaits && r.full == nil {
+	if t.base == nil || start < t.awaits && !t.host.diskFull() {
 		return false
 	}
-	return r.mayDropFirst(start)
+	return t.mayDropFirst(start)
 }
 
 // mayDropFirst reports whether the first segment may be closed and applied, and end at or before start.
-func (r *Replica) mayDropFirst(start id.Offset) bool {
-	if store := r.summarizer.store; store != nil {
-		return store.MayDropFirst(start, r.applied.index)
+func (t *trimmer) mayDropFirst(start id.Offset) bool {
+	if store := t.summarizer.store; store != nil {
+		return store.MayDropFirst(start, t.applied.index)
 	}
-	end, err := r.options.Log.FrontEnd(start, r.applied.index)
-	return err != nil || end > r.trimming.base.Index // the trim reports the error
+	end, err := t.options.Log.FrontEnd(start, t.applied.index)
+	return err != nil || end > t.base.Index // the trim reports the error
 }

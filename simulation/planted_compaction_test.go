@@ -9,7 +9,7 @@ package simulation
 var plantedInCompaction = []bug{
 	{
 		name:    "the log is trimmed to the compaction point",
-		changes: []change{{"partitions/trim.go", "required: r.compactor.manifest.Through", "required: r.applied.compaction.Through"}},
+		changes: []change{{"partitions/trim.go", "required: t.compactor.manifest.Through", "required: t.applied.compaction.Through"}},
 		found:   []string{"trimmed-uncompacted"}, workloads: "compaction", nodes: "1", length: "4s", faults: "none",
 	},
 	{

@@ -5,7 +5,7 @@ var plantedInTiering = []bug{
 	{
 		name: "a leader trims records before their upload is committed",
 		changes: []change{{"partitions/trim.go", "trim.End = max(trim.required, trim.tier.End)",
-			"trim.End = max(trim.required, trim.tier.End, r.tiering.leader.last.until)"}},
+			"trim.End = max(trim.required, trim.tier.End, t.tiering.leader.last.until)"}},
 		found: []string{"trimmed-untiered"}, workloads: "tiering",
 	},
 	{
