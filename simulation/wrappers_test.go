@@ -20,7 +20,8 @@ import (
 // A wrapper that embeds an interface hides every other method, and the broker then silently takes its
 // fallback path. So a wrapper must implement each of the broker's interfaces that the wrapped type does.
 func TestWrappersKeepOptionalInterfaces(t *testing.T) {
-	interfaces := declaredInterfaces(t, "partitions", "actors", "gateway", "gateway/exchange", "gateway/kafka")
+	interfaces := declaredInterfaces(t, "partitions", "actors", "actors/internal/*", "gateway", "gateway/exchange",
+		"gateway/internal/*", "gateway/kafka")
 	for _, c := range []struct {
 		inner, wrapper any
 		hides          []string
@@ -61,7 +62,7 @@ func TestWrappersKeepOptionalInterfaces(t *testing.T) {
 	}
 }
 
-// declaredInterfaces returns the names of the explicit methods of each interface in some packages,
+// declaredInterfaces returns the names of the explicit methods of each interface in some packages or patterns,
 // including unexported and anonymous ones.
 func declaredInterfaces(t *testing.T, packages ...string) (all [][]string) {
 	t.Helper()

@@ -4,6 +4,7 @@ import (
 	"slices"
 
 	"troupe/gateway/access"
+	"troupe/gateway/internal/extended"
 	"troupe/gateway/protocol"
 	"troupe/partitions"
 	"troupe/partitions/catalog"
@@ -24,8 +25,11 @@ type audited struct {
 	groups   groupAudit
 }
 
-// optional returns an interface that b may implement in addition to FullBroker, or nil. It looks
-// through Audited, so calls of that interface bypass the audit log.
+// audited must not embed an extended.Broker, or a new method would pass through without an event.
+var _ extended.Broker = (*audited)(nil)
+
+// optional returns a released interface that b may implement in addition to FullBroker, or nil. It looks
+// through Audited, so calls of that interface bypass the audit log. New requests belong in extended.Broker.
 func optional[T any](b Broker) T {
 	if a, ok := b.(*audited); ok {
 		b = a.original
@@ -112,9 +116,13 @@ func (a *audited) AdvanceRestore(c catalog.AdvanceRestore, done func(error)) {
 }
 
 func (a *audited) DeleteTopic(topic id.TopicID, done func(error)) {
+	a.DeleteTopicAs(a.by.User(), topic, done)
+}
+
+func (a *audited) DeleteTopicAs(user string, topic id.TopicID, done func(error)) {
 	done = a.change("topic deleted", done, a.aboutTopic(topic)...)
-	if b := optional[userDeleter](a); b != nil {
-		b.DeleteTopicAs(a.by.User(), topic, done)
+	if b, ok := a.original.(extended.Broker); ok {
+		b.DeleteTopicAs(user, topic, done)
 		return
 	}
 	a.FullBroker.DeleteTopic(topic, done)

@@ -18,8 +18,3 @@ type Undeleter interface {
 
 // UndeleterOf returns the broker's Undeleter, or nil.
 func UndeleterOf(b Broker) Undeleter { return optional[Undeleter](b) }
-
-// userDeleter is an optional interface of a Broker that records which user has deleted a topic.
-type userDeleter interface {
-	DeleteTopicAs(user string, topic id.TopicID, done func(error))
-}

@@ -182,6 +182,8 @@ type unobserved interface {
 	exchange.TierAdmin
 	exchange.Undeleter
 	exchange.DrainChecker
+
+	// The methods of the gateway's extended.Broker, which this package may not import.
 	DeleteTopicAs(user string, topic id.TopicID, done func(error))
 }
 
