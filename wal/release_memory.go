@@ -99,7 +99,7 @@ func (l *Log) wake() error {
 	if l.tail != nil {
 		return nil
 	}
-	if err := l.OpenTail(); err != nil {
+	if err := l.openTail(); err != nil {
 		return fmt.Errorf("open for appending: %w", err)
 	}
 	return nil
@@ -109,8 +109,8 @@ func (l *Log) wake() error {
 // After a start, the listing would read every inode from the device.
 const maxListedSegments = 16
 
-// OpenTail opens the log for appending.
-func (l *Log) OpenTail() error {
+// openTail opens the log for appending.
+func (l *Log) openTail() error {
 	l.checkpoints.spare.Extend(l.path(l.segments[len(l.segments)-1]), l.segmentBytes)
 	var last id.Index
 	if len(l.segments) > maxListedSegments {

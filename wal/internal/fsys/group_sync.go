@@ -174,22 +174,22 @@ type Grouped struct {
 	spare *Spare
 }
 
-// SyncFile implements system.
+// SyncFile implements System.
 func (s *Grouped) SyncFile(f *os.File) error {
 	return s.group.sync(1, func() bool { return s.group.covers(f) }, func() error { return s.System.SyncFile(f) })
 }
 
-// SyncBytes implements system.
+// SyncBytes implements System.
 func (s *Grouped) SyncBytes(f *os.File) error {
 	return s.group.sync(1, func() bool { return s.group.covers(f) }, func() error { return s.System.SyncBytes(f) })
 }
 
-// SyncDirectory implements system.
+// SyncDirectory implements System.
 func (s *Grouped) SyncDirectory(path string) error {
 	return s.group.sync(1, func() bool { return s.CoversPath(path) }, func() error { return s.System.SyncDirectory(path) })
 }
 
-// OpenTail implements system.
+// OpenTail implements System.
 func (s *Grouped) OpenTail(directory string, segmentBytes int, last id.Index) (Tail, error) {
 	t, err := s.System.OpenTail(directory, segmentBytes, last)
 	if err != nil {
@@ -206,7 +206,7 @@ type GroupedTail struct {
 	covered bool
 }
 
-// Sync implements tail.
+// Sync implements Tail.
 func (t *GroupedTail) Sync() error {
 	return t.group.sync(1, func() bool { return t.covered }, t.Tail.Sync)
 }

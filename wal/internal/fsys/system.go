@@ -53,22 +53,22 @@ type Tail interface {
 // Disk is the real system.
 type Disk struct{}
 
-// WriteAt implements system.
+// WriteAt implements System.
 func (Disk) WriteAt(f *os.File, b []byte, at int64) error {
 	_, err := f.WriteAt(b, at)
 	return err
 }
 
-// SyncFile implements system.
+// SyncFile implements System.
 func (Disk) SyncFile(f *os.File) error { return f.Sync() }
 
-// SyncBytes implements system.
+// SyncBytes implements System.
 func (Disk) SyncBytes(f *os.File) error { return syncData(f) }
 
-// WriteBack implements system.
+// WriteBack implements System.
 func (Disk) WriteBack(f *os.File, at, n int64) error { return device.WriteRange(f, at, n) }
 
-// SyncDirectory implements system.
+// SyncDirectory implements System.
 func (Disk) SyncDirectory(path string) error {
 	d, err := os.Open(path)
 	if err != nil {
@@ -84,19 +84,19 @@ func (Disk) SyncDirectory(path string) error {
 	return nil
 }
 
-// SyncAll implements system.
+// SyncAll implements System.
 func (Disk) SyncAll(f *os.File) error { return syncFileSystem(f) }
 
-// Rename implements system.
+// Rename implements System.
 func (Disk) Rename(from, to string) error { return os.Rename(from, to) }
 
-// Remove implements system.
+// Remove implements System.
 func (Disk) Remove(path string) error { return os.Remove(path) }
 
-// Truncate implements system.
+// Truncate implements System.
 func (Disk) Truncate(f *os.File, size int64) error { return f.Truncate(size) }
 
-// OpenTail implements system.
+// OpenTail implements System.
 func (Disk) OpenTail(directory string, segmentBytes int, last id.Index) (Tail, error) {
 	if last != 0 {
 		if t, err := openLastSegment(directory, segmentBytes, last); err == nil {
