@@ -11,6 +11,7 @@ import (
 	"troupe/gateway/protocol"
 	"troupe/partitions/catalog"
 	"troupe/partitions/id"
+	"troupe/simulation/internal/engine"
 )
 
 // Admin is the client that creates, expands and deletes topics.
@@ -63,9 +64,9 @@ func (a *Admin) created(name string, topic id.TopicID, partitions int32, replica
 func (a *Admin) replicas() int {
 	n := len(a.world.cluster.present())
 	switch {
-	case n >= 5 && chance(a.random, 40):
+	case n >= 5 && engine.Chance(a.random, 40):
 		return 5
-	case n >= 3 && chance(a.random, 85):
+	case n >= 3 && engine.Chance(a.random, 85):
 		return 3
 	}
 	return 1
@@ -150,7 +151,7 @@ func (a *Admin) settings(name string) map[string]string {
 		return h.topicSettings(name)
 	}
 	settings := map[string]string{}
-	if chance(a.random, 30) {
+	if engine.Chance(a.random, 30) {
 		settings["message.timestamp.type"] = "LogAppendTime"
 	}
 	if !a.world.requestedRetention(name).viaKafka {
@@ -184,11 +185,11 @@ func (a *Admin) Start() {
 		if !a.world.load {
 			return
 		}
-		if !a.world.plan.turn(a.client.name) {
+		if !a.world.plan.Turn(a.client.name) {
 			a.Start()
 			return
 		}
-		if t := a.world.topics[a.random.IntN(len(a.world.topics))]; chance(a.random, 30) && !t.Deleted && t.Wanted < maxPartitions {
+		if t := a.world.topics[a.random.IntN(len(a.world.topics))]; engine.Chance(a.random, 30) && !t.Deleted && t.Wanted < maxPartitions {
 			a.addPartition(t, a.Start)
 			return
 		}
@@ -217,7 +218,7 @@ func (a *Admin) addPartition(t *Topic, done func()) {
 		case err == nil:
 			t.Partitions = m.(*protocol.AddPartitionsResponse).Partitions
 			a.world.marks.count(MarkWidened)
-			a.world.trace.event("catalog", "topic expanded", "%s (%v) now has %d partitions", t.Name, t.ID, t.Partitions)
+			a.world.trace.Event("catalog", "topic expanded", "%s (%v) now has %d partitions", t.Name, t.ID, t.Partitions)
 			done()
 		case errors.Is(err, protocol.CodeInvalidPartitions) || t.Deleted:
 			done()
@@ -246,7 +247,7 @@ func (a *Admin) remove(t *Topic, done func()) {
 			// A broker that does not know the topic yet returns the same errors.
 			t.Gone = err == nil || !a.world.several()
 			a.world.marks.count(MarkTopicDeleted)
-			a.world.trace.event("catalog", "deleted", "%s (%v)", t.Name, t.ID)
+			a.world.trace.Event("catalog", "deleted", "%s (%v)", t.Name, t.ID)
 			done()
 			return
 		}

@@ -23,14 +23,13 @@ const (
 )
 
 // boundSteps fails a run that takes many steps while little simulated time passes.
-func (w *World) boundSteps() {
+func (w *World) boundSteps(steps uint64) {
 	limit := initialSteps + stepsPerSecond*uint64(w.scheduler.Now()/time.Second)
-	if w.trace.steps > limit && w.host == nil { // an application chooses its own load
+	if steps > limit && w.host == nil { // an application chooses its own load
 		w.violate(oracle.NewViolation(invariantSteps,
 			"the run took too many steps (%d in %v of simulated time): the limit is %d steps plus %d per simulated "+
 				"second",
-			w.trace.steps, w.scheduler.Now(),
-			initialSteps, stepsPerSecond))
+			steps, w.scheduler.Now(), initialSteps, stepsPerSecond))
 	}
 }
 

@@ -8,16 +8,14 @@ import (
 func TestStepsHaveABound(t *testing.T) {
 	w := newWorld(Config{Seed: 1, Compaction: CompactionNever})
 	defer w.cluster.close()
-	w.trace.steps = initialSteps
 	if w.broken != nil {
 		t.Fatal(w.broken)
 	}
-	w.boundSteps()
+	w.boundSteps(initialSteps)
 	if w.broken != nil {
 		t.Errorf("at the bound: %v", w.broken)
 	}
-	w.trace.steps++
-	w.boundSteps()
+	w.boundSteps(initialSteps + 1)
 	if w.broken == nil || !strings.HasPrefix(w.broken.Error(), invariantSteps) {
 		t.Errorf("above the bound: %v", w.broken)
 	}

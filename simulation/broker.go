@@ -20,6 +20,8 @@ import (
 	"troupe/partitions/id"
 	"troupe/partitions/schemas"
 	"troupe/partitions/transactions"
+	"troupe/simulation/internal/disk"
+	"troupe/simulation/internal/engine"
 	"troupe/simulation/oracle"
 )
 
@@ -35,16 +37,15 @@ type Broker struct {
 	pool     *rand.Rand
 	damage   *rand.Rand
 	// scope owns the events that outlive an instance: restarts and scheduled faults.
-	scope  *Life
+	scope  *engine.Life
 	logger *slog.Logger
-	// volume holds the twin's files. With real files, the tracker holds them, and volume is what the
-	// last power loss left.
-	volume  *Volume
-	tracker *fileTracker // nil for the twin
-	free    int64        // free bytes on the volume
-	drift   Drift
-	slow    slowness
-	starts  int
+	drive  *disk.Drive
+	// corruptedJournal is the id of the commit journal on the drive that was damaged last.
+	corruptedJournal uint64
+	free             int64 // free bytes on the volume
+	drift            Drift
+	slow             slowness
+	starts           int
 
 	dark bool // permanently down or unreachable
 	// absent is set until the broker joins the cluster.
@@ -57,9 +58,7 @@ type Broker struct {
 	upgrades bool
 
 	// instance is over while the broker is down. The fields below belong to it.
-	instance *Life
-	device   *Device
-	disk     brokerDisk
+	instance *engine.Life
 	logs     *logRecorder
 	node     *actors.Node
 	ready    bool
@@ -73,50 +72,28 @@ type Broker struct {
 const maxDowntime = 1500 * time.Millisecond
 
 func newBroker(c *Cluster, number int) *Broker {
-	name := brokerName(number)
+	name := engine.BrokerName(number)
 	streams := c.world.streams
 	b := &Broker{
 		world: c.world, cluster: c, number: number, name: name, identity: firstNode + id.Node(number),
 		random: streams.Named(name), pool: streams.Named(name + "'s pool"), damage: streams.Named(name + "'s damage"),
-		scope: &Life{}, instance: &Life{over: true}, device: &Device{}, free: simulatedBytes, drift: Drift{pace: 100}, maxLevel: catalog.NewestLevel,
+		scope: &engine.Life{}, instance: engine.Ended(), drive: disk.NewDrive(name, c.world.realFiles),
+		free: disk.Capacity, drift: Drift{pace: 100}, maxLevel: catalog.NewestLevel,
 	}
 	b.logger = slog.New(logbook{name, c.world.trace, b.registered, &c.world.marks, b.checkLogged})
-	b.newDisk()
 	return b
 }
 
-// newDisk gives the broker an empty disk.
-func (b *Broker) newDisk() {
-	if b.world.realFiles {
-		b.tracker = newFileTracker()
-		b.disk = &RealDisk{tracker: b.tracker}
-		return
-	}
-	b.volume = NewVolume()
-	b.disk = &Disk{device: &Device{volume: b.volume}}
-}
-
-// openDisk opens the disk for a new instance.
-func (b *Broker) openDisk() (err error) {
-	if b.world.realFiles {
-		b.disk, err = openRealDisk(b.world, b.device, b.tracker, fmt.Sprintf("%s-%d", b.name, b.starts))
-		return err
-	}
-	disk, err := openDisk(b.world, b.device, b.disk.(*Disk).remembered())
-	b.disk = disk
-	return err
-}
-
 // Up reports whether the broker is running and ready.
-func (b *Broker) Up() bool { return !b.instance.over && b.ready }
+func (b *Broker) Up() bool { return !b.instance.Over() && b.ready }
 
 // describe returns the broker's state for a violation report.
 func (b *Broker) describe() string {
-	if b.instance.over {
+	if b.instance.Over() {
 		return b.name + " is down"
 	}
 	state := "running"
-	if b.instance.paused {
+	if b.instance.Paused() {
 		state = "paused"
 	} else if !b.ready {
 		state = "not ready"
@@ -135,21 +112,18 @@ func (b *Broker) describe() string {
 func (b *Broker) Start() {
 	w := b.world
 	b.starts++
-	b.instance, b.ready = &Life{throttle: b.slow.process}, false
+	b.instance, b.ready = &engine.Life{}, false
+	b.instance.SetThrottle(b.slow.process)
 	if b.upgrades {
 		b.maxLevel, b.upgrades = catalog.NewestLevel, false
-		w.trace.event(b.name, "upgrade", "now runs the current version")
+		w.trace.Event(b.name, "upgrade", "now runs the current version")
 	}
-	b.device = &Device{
-		volume: b.volume, random: w.streams.Named(fmt.Sprintf("%s's device %d", b.name, b.starts)), plan: w.plan, trace: w.trace, broker: b.name,
-		freeBytes: func() int64 { return b.free }, crash: func() int { return b.rate(w.options.DiskCrash) }, fail: func() int { return b.rate(w.options.DiskError) },
-	}
-	w.trace.event(b.name, "start", "start number %d", b.starts)
+	w.trace.Event(b.name, "start", "start number %d", b.starts)
 	b.startClock()
 	w.kafka.serves(b)
 	err := b.openDisk()
 	if err == nil {
-		b.logs = &logRecorder{brokerDisk: b.disk, broker: b, logs: map[id.Replica]*recordedLog{}}
+		b.logs = &logRecorder{Logs: b.drive.Logs(), broker: b, logs: map[id.Replica]*recordedLog{}}
 		err = b.begin()
 	}
 	if err != nil {
@@ -181,8 +155,8 @@ func (b *Broker) begin() error {
 			},
 			Peers:      b.cluster.network.Port(b.number),
 			Store:      storeClient{w.store, instance, b.name},
-			Dispatcher: Dispatcher{w.scheduler, instance},
-			Mailbox:    func() actor.Mailbox { return &Mailbox{trace: w.trace} },
+			Dispatcher: w.scheduler.Dispatcher(instance),
+			Mailbox:    func() actor.Mailbox { return engine.NewMailbox(w.trace) },
 		},
 		Members: b.cluster.gossip.feeds[b.number],
 		Cluster: simulatedCluster, Node: b.identity, Incarnation: uint64(b.starts), Gateway: b.gateway(), Version: "simulated",
@@ -236,7 +210,7 @@ func (b *Broker) begin() error {
 			b.exit(err)
 			return
 		}
-		w.trace.event(b.name, "ready", "start number %d", b.starts)
+		w.trace.Event(b.name, "ready", "start number %d", b.starts)
 		b.cluster.founded, b.ready = true, true
 	})
 }
@@ -244,12 +218,12 @@ func (b *Broker) begin() error {
 // exit handles a broker that exits because it cannot serve. It is restarted, as a process
 // supervisor would do.
 func (b *Broker) exit(err error) {
-	if b.device.dead {
+	if b.drive.Dead() {
 		return // afterStep ends it
 	}
-	b.world.trace.event(b.name, "exit", "%v", err)
+	b.world.trace.Event(b.name, "exit", "%v", err)
 	// a panic or I/O error that was injected during startup may end the broker after the faults have ended
-	faultAtStart := !b.ready && (b.instance.panicked || strings.Contains(err.Error(), errInputOutput.Error()))
+	faultAtStart := !b.ready && (b.instance.Panicked() || strings.Contains(err.Error(), disk.ErrInjected.Error()))
 	tooOld := errors.Is(err, partitions.ErrNewer) && !b.registered()
 	if tooOld {
 		b.upgrades = true // as the error message advises
@@ -265,15 +239,16 @@ func (b *Broker) exit(err error) {
 // registered reports whether the newest catalog on any running broker lists this one. It also
 // returns true if no catalog has a cluster ID yet, as on brokers that are starting.
 func (b *Broker) registered() bool {
-	s := b.world.operator.newestCatalog(func(other *Broker) bool { return other.node != nil && !other.instance.over })
+	s := b.world.operator.newestCatalog(func(other *Broker) bool { return other.node != nil && !other.instance.Over() })
 	return s == nil || s.Cluster == 0 || s.Nodes[b.identity] != nil
 }
 
 // end ends the instance, drops its pending steps, cuts its connections and schedules a restart. If
 // the whole machine went down, peers notice that late.
 func (b *Broker) end(machine bool) {
-	b.disk.close()
-	b.instance.over, b.ready = true, false
+	b.drive.Close()
+	b.instance.End()
+	b.ready = false
 	b.cluster.network.Leave(b.number, machine)
 	b.cluster.gossip.left(b)
 	for _, wire := range slices.Clone(b.wires) {
@@ -282,7 +257,7 @@ func (b *Broker) end(machine bool) {
 	b.wires = nil
 	wait := time.Duration(b.random.Int64N(int64(maxDowntime)))
 	b.world.scheduler.At(b.scope, wait, func() {
-		if !b.dark && !b.absent && !b.staysDown && b.instance.over {
+		if !b.dark && !b.absent && !b.staysDown && b.instance.Over() {
 			b.Start()
 		}
 	})
@@ -290,18 +265,18 @@ func (b *Broker) end(machine bool) {
 
 // crash kills the broker between two steps, if the plan allows it.
 func (b *Broker) crash(why string) {
-	if !b.instance.over && b.world.plan.strike(FaultCrash, b.name) {
+	if !b.instance.Over() && b.world.plan.Strike(FaultCrash, b.name) {
 		b.die(why)
 	}
 }
 
 // die kills either the process or the whole machine.
 func (b *Broker) die(why string) {
-	if b.instance.over {
+	if b.instance.Over() {
 		return
 	}
-	if chance(b.random, 30) {
-		b.world.trace.event(b.name, "killed", "%s; the page cache survives", why)
+	if engine.Chance(b.random, 30) {
+		b.world.trace.Event(b.name, "killed", "%s; the page cache survives", why)
 		b.end(false)
 		return
 	}
@@ -310,29 +285,24 @@ func (b *Broker) die(why string) {
 
 // losePower kills the machine. Only some of the unsynced data survives.
 func (b *Broker) losePower(why string) {
-	if b.instance.over {
+	if b.instance.Over() {
 		return
 	}
-	b.world.trace.event(b.name, "power loss", "%s", why)
-	b.instance.unpowered = true
+	b.world.trace.Event(b.name, "power loss", "%s", why)
+	b.instance.NotePowerLoss()
 	b.cutPower()
 	b.end(true)
 }
 
 // cutPower applies a power loss to the disk, and may also corrupt synced data.
 func (b *Broker) cutPower() {
-	b.disk.close()
-	if b.world.realFiles {
-		b.volume = b.tracker.powerLoss(b.random, b.world.plan, b.name)
-	} else {
-		b.volume.PowerLoss(b.random, b.world.plan, b.name)
-	}
+	b.drive.PowerLoss(b.random, b.world.plan)
 	b.maybeCorrupt()
 }
 
 // afterStep ends an instance that crashed during the step.
 func (b *Broker) afterStep() {
-	if b.device.dead && !b.instance.over {
+	if b.drive.Dead() && !b.instance.Over() {
 		b.die("during a storage operation")
 	}
 }
@@ -340,7 +310,7 @@ func (b *Broker) afterStep() {
 // stop shuts the broker down gracefully, after handing over leadership as the production program
 // does. No data may be lost, even if the power fails right afterwards.
 func (b *Broker) stop() {
-	b.world.trace.event(b.name, "stop", "start number %d", b.starts)
+	b.world.trace.Event(b.name, "stop", "start number %d", b.starts)
 	b.ready = false
 	stopping := false
 	halt := func() {
@@ -356,7 +326,7 @@ func (b *Broker) stop() {
 // halt stops the node, and then cuts the power.
 func (b *Broker) halt() {
 	b.node.Stop(func() {
-		b.world.trace.event(b.name, "stopped", "start number %d", b.starts)
+		b.world.trace.Event(b.name, "stopped", "start number %d", b.starts)
 		b.world.marks.count(MarkStop)
 		b.cutPower()
 		b.end(true)

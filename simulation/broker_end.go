@@ -25,7 +25,7 @@ func (e *brokerEnd) receive(payload []byte) {
 	if e.closing {
 		return
 	}
-	e.world.trace.mixBytes(payload)
+	e.world.trace.MixBytes(payload)
 	e.unanswered++
 	if _, err := e.session.Receive(payload); err != nil {
 		// An error that has a code is the rejection of a well-formed batch with acks=0. Outside
@@ -59,7 +59,7 @@ func (e *brokerEnd) hangUp(reason error) {
 		return
 	}
 	e.closing = true
-	e.world.trace.event(e.name, "disconnected", "%v", reason)
+	e.world.trace.Event(e.name, "disconnected", "%v", reason)
 	e.world.scheduler.At(e.wire.host, 0, e.session.Close)
 	e.cutIfDrained()
 }

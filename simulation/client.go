@@ -9,6 +9,7 @@ import (
 
 	"troupe/gateway/protocol"
 	"troupe/partitions/id"
+	"troupe/simulation/internal/engine"
 	"troupe/simulation/oracle"
 )
 
@@ -23,7 +24,7 @@ var errRefused = errors.New("simulation: connection refused")
 type Client struct {
 	world    *World
 	name     string
-	instance *Life // never ends: clients do not crash
+	instance *engine.Life // never ends: clients do not crash
 	random   *rand.Rand
 	// broker is the peer of the current or last wire. If home is set, the client always connects to
 	// it.
@@ -96,7 +97,7 @@ func (c *Client) abandon(k *call) {
 
 // moveOn sometimes disconnects, so that the next call may go to another broker.
 func (c *Client) moveOn() {
-	if c.wire != nil && c.world.several() && chance(c.random, 20) {
+	if c.wire != nil && c.world.several() && engine.Chance(c.random, 20) {
 		c.wire.Cut()
 	}
 }
@@ -136,7 +137,7 @@ func (c *Client) flush() {
 
 // received handles a payload from the broker.
 func (c *Client) received(payload []byte) {
-	c.world.trace.mixBytes(payload)
+	c.world.trace.MixBytes(payload)
 	header, body, err := protocol.ParseResponse(payload)
 	if err != nil {
 		c.world.violate(oracle.NewViolation("malformed-answer", "%s received a frame it cannot parse: %v", c.name, err))

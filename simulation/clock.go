@@ -2,20 +2,19 @@ package simulation
 
 import (
 	"errors"
+	"fmt"
 	"time"
 
 	"troupe/partitions"
 	"troupe/partitions/id"
+	"troupe/simulation/internal/engine"
 )
-
-// epoch is the true time at which a simulation starts: 2026-01-01 00:00 UTC.
-const epoch id.Timestamp = 1_767_225_600_000
 
 // Clock implements actors.Clock for one broker instance. It shows the scheduler's time plus the
 // broker's drift.
 type Clock struct {
-	scheduler *Scheduler
-	instance  *Life
+	scheduler *engine.Scheduler
+	instance  *engine.Life
 	began     time.Duration // the origin of the monotonic clock, which differs for each instance
 	drift     *Drift        // nil for an accurate clock
 }
@@ -36,21 +35,16 @@ var errInjected = errors.New("simulation: injected panic")
 // burstTimer is the longest timer that a burst shortens.
 const burstTimer = 60 * time.Millisecond
 
-// rightNow returns the true virtual time in milliseconds.
-func (s *Scheduler) rightNow() id.Timestamp {
-	return epoch + id.Timestamp((s.shift+s.now)/time.Millisecond)
-}
-
 // Now returns the virtual time as the broker's clocks show it.
 func (c Clock) Now() partitions.Moment {
-	now := partitions.Moment{Time: c.scheduler.rightNow(), Elapsed: c.scheduler.now - c.began}
+	now := partitions.Moment{Time: c.scheduler.Time(), Elapsed: c.scheduler.Now() - c.began}
 	if c.drift == nil {
 		return now
 	}
-	if panics := c.drift.panics; panics != nil && c.scheduler.trace.ticks {
+	if panics := c.drift.panics; panics != nil && c.scheduler.InTick() {
 		c.drift.panics = nil
 		if panics() {
-			c.instance.panicked = true
+			c.instance.NotePanic()
 			panic(errInjected)
 		}
 	}
@@ -80,4 +74,50 @@ func (b *Broker) setClock(ahead time.Duration) {
 }
 
 // sinceEpoch converts a timestamp to the time since the start of the run.
-func sinceEpoch(t id.Timestamp) time.Duration { return time.Duration(t-epoch) * time.Millisecond }
+func sinceEpoch(t id.Timestamp) time.Duration {
+	return time.Duration(t-engine.Epoch) * time.Millisecond
+}
+
+// drawFarOffset returns a clock offset and how long it lasts, or 0 with a probability of 100-percent.
+// Clocks are up to a year ahead, or up to a day behind. A broker that is further behind rejects its peers'
+// certificates, which the simulated network does not have.
+func (w *World) drawFarOffset(what string, percent int) (offset, lasts time.Duration) {
+	if !w.injecting || w.options.ClockEvery == 0 || w.host != nil { // an application could not cope with it
+		return 0, 0
+	}
+	r := w.streams.Named(fmt.Sprintf("the clock of %s at %v", what, w.scheduler.Now()))
+	if !engine.Chance(r, percent) {
+		return 0, 0
+	}
+	offset = time.Duration(engine.Between(r, 5, 365*24*60)) * time.Minute
+	if engine.Chance(r, 35) {
+		offset = -time.Duration(engine.Between(r, 5, 24*60)) * time.Minute
+	}
+	lasts = time.Duration(engine.Between(r, 500, 10_000)) * time.Millisecond
+	if !w.plan.Strike(FaultClockJump, fmt.Sprintf("%s at the start, by %v, for %v", what, offset, lasts)) {
+		return 0, 0
+	}
+	return offset, lasts
+}
+
+// setClockFor sets the offset of the broker's clock for a while, unless it is 0.
+func (b *Broker) setClockFor(offset, lasts time.Duration) {
+	if offset != 0 {
+		b.world.trace.Event(b.name, "clock", "%v ahead, for %v", offset, lasts)
+		b.setClock(offset)
+		b.world.scheduler.At(b.scope, lasts, func() { b.setClock(0) })
+	}
+}
+
+// startClock sometimes makes a broker start with a clock that is far off.
+func (b *Broker) startClock() {
+	b.setClockFor(b.world.drawFarOffset(b.name, 15))
+}
+
+// missetAllClocks sometimes gives all brokers the same wrong time, which then reaches the logs.
+func (c *Cluster) missetAllClocks() {
+	offset, lasts := c.world.drawFarOffset("all brokers", 30)
+	for _, b := range c.brokers {
+		b.setClockFor(offset, lasts)
+	}
+}

@@ -9,6 +9,7 @@ import (
 	"troupe/partitions"
 	"troupe/partitions/catalog"
 	"troupe/partitions/id"
+	"troupe/simulation/internal/engine"
 	"troupe/simulation/oracle"
 )
 
@@ -122,7 +123,7 @@ func (w *World) timeBehind(at time.Duration) time.Duration {
 
 // clocks describes the clocks for the oracle.
 func (w *World) clocks() *oracle.Clocks {
-	clocks := &oracle.Clocks{Start: epoch, Believed: w.believedClocks(), Delay: clockDelay}
+	clocks := &oracle.Clocks{Start: engine.Epoch, Believed: w.believedClocks(), Delay: clockDelay}
 	for _, c := range w.wrongClocks {
 		clocks.Wrong = append(clocks.Wrong, &c.WrongClock)
 	}
@@ -144,7 +145,7 @@ func (w *World) leaderTime(p id.Partition) (t leaderTime) {
 	if l == nil || len(w.wrongClocks) == 0 {
 		return t
 	}
-	now := w.scheduler.rightNow()
+	now := w.scheduler.Time()
 	replica := *l.owner // Believe would change the original
 	lag := time.Duration(now-replica.Believe(b.node.Router().Now()).Time) * time.Millisecond
 	if behind, _ := w.believedError(w.scheduler.Now()); behind > 0 && lag > partitions.JumpMost {

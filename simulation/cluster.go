@@ -1,6 +1,7 @@
 package simulation
 
 import (
+	"fmt"
 	"log/slog"
 	"math/rand/v2"
 	"slices"
@@ -10,6 +11,8 @@ import (
 	"github.com/asynkron/protoactor-go/actor"
 
 	"troupe/partitions/id"
+	"troupe/simulation/internal/engine"
+	"troupe/simulation/internal/network"
 )
 
 // Cluster holds all brokers of a run and schedules their faults.
@@ -17,10 +20,10 @@ type Cluster struct {
 	world  *World
 	random *rand.Rand
 	// scope owns the scheduled faults. It lasts as long as the run.
-	scope   *Life
+	scope   *engine.Life
 	system  *actor.ActorSystem
 	brokers []*Broker // never empty
-	network *Network
+	network *network.Network
 	gossip  *Gossip
 	renewed int  // the number of node IDs given to machines that came back with an empty disk
 	swept   int  // the number of broker starts at the last sweepActors
@@ -36,10 +39,10 @@ const (
 )
 
 func newCluster(w *World) *Cluster {
-	c := &Cluster{world: w, random: w.streams.Named("cluster"), scope: &Life{}, smallDisks: map[int]int64{}}
+	c := &Cluster{world: w, random: w.streams.Named("cluster"), scope: &engine.Life{}, smallDisks: map[int]int64{}}
 	c.system = actor.NewActorSystem(actor.WithLoggerFactory(func(*actor.ActorSystem) *slog.Logger { return slog.New(slog.DiscardHandler) }))
-	c.network = newNetwork(w.options.Nodes, w.scheduler, w.streams.Named("network"), w.trace, w.plan, w.options.Weather)
-	c.network.injecting = func() bool { return w.injecting }
+	c.network = network.New(w.options.Nodes, w.scheduler, w.streams.Named("network"), w.trace, w.plan, w.options.Weather,
+		func() bool { return w.injecting })
 	c.gossip = newGossip(c)
 	for i := range w.options.Nodes {
 		c.brokers = append(c.brokers, newBroker(c, i))
@@ -68,7 +71,7 @@ func (c *Cluster) present() []*Broker {
 // close releases the resources of the brokers' disks at the end of the run.
 func (c *Cluster) close() {
 	for _, b := range c.brokers {
-		b.disk.close()
+		b.drive.Close()
 	}
 }
 
@@ -96,8 +99,8 @@ func (c *Cluster) describe() string {
 
 // afterStep checks for violations and crashes after each step.
 func (c *Cluster) afterStep() {
-	c.world.violate(c.world.trace.raised)
-	c.world.boundSteps()
+	c.world.violate(c.world.trace.Raised())
+	c.world.boundSteps(c.world.trace.Steps())
 	for _, b := range c.brokers {
 		b.afterStep()
 	}
@@ -112,14 +115,14 @@ func (c *Cluster) Trouble() {
 	c.repeat(o.CrashEvery, func() {
 		b := c.any()
 		switch {
-		case b.Up() && chance(c.random, 15):
-			if c.world.plan.strike(FaultStop, b.name) {
+		case b.Up() && engine.Chance(c.random, 15):
+			if c.world.plan.Strike(FaultStop, b.name) {
 				b.stop()
 			}
 		default:
 			b.crash("at a random moment")
 		}
-		if chance(c.random, 25) { // a crash loop
+		if engine.Chance(c.random, 25) { // a crash loop
 			b.crashWithin(maxDowntime + 200*time.Millisecond)
 		}
 	})
@@ -137,7 +140,7 @@ func (c *Cluster) Trouble() {
 		c.repeat(o.WipeEvery, func() { c.wipe(c.any()) })
 		c.repeat(o.GossipEvery, c.gossip.injectFault)
 		c.repeat(o.ChangeEvery, c.world.operator.act)
-		c.network.Trouble(c.repeat, c)
+		c.network.Trouble(c.repeat, leadersOf(c))
 		if o.DegradeEvery > 0 {
 			c.repeat(o.DegradeEvery, c.degrade)
 		}
@@ -160,7 +163,7 @@ func (c *Cluster) Trouble() {
 	c.repeat(o.CutEvery, func() {
 		b := c.any()
 		if n := len(b.wires); n > 0 {
-			if wire := b.wires[c.random.IntN(n)]; c.world.plan.strike(FaultCutConnection, b.name) {
+			if wire := b.wires[c.random.IntN(n)]; c.world.plan.Strike(FaultCutConnection, b.name) {
 				wire.Cut()
 			}
 		}
@@ -202,7 +205,7 @@ const successorTimeout = 4 * time.Second
 
 // Heal ends all ongoing faults.
 func (c *Cluster) Heal() {
-	c.network.heal()
+	c.network.Heal()
 	c.gossip.heal()
 	clear(c.smallDisks)
 	c.world.store.heal()
@@ -221,4 +224,45 @@ func (c *Cluster) repeat(mean time.Duration, f func()) {
 			c.repeat(mean, f)
 		}
 	})
+}
+
+// leadership is the part of a Cluster that network faults need.
+type leadership interface {
+	leading() int
+	awaitSuccessor(number int, then func())
+}
+
+func leadersOf(l leadership) network.Leaders {
+	return network.Leaders{Leading: l.leading, AwaitSuccessor: l.awaitSuccessor}
+}
+
+// sweepEvery is the number of broker starts between two sweeps of the actor registry.
+const sweepEvery = 16
+
+// sweepActors unregisters the actors of earlier broker instances. A crashed instance never stops
+// them, so the registry that all brokers share would keep its whole memory.
+func (c *Cluster) sweepActors() {
+	starts := 0
+	for _, b := range c.brokers {
+		starts += b.starts
+	}
+	if starts < c.swept+sweepEvery {
+		return
+	}
+	c.swept = starts
+	current := map[string]bool{}
+	for _, b := range c.brokers {
+		current[fmt.Sprintf("%s-%d", b.name, b.starts)] = true
+	}
+	for _, bucket := range c.system.ProcessRegistry.LocalPIDs.LocalPIDs {
+		var dead []string
+		bucket.IterCb(func(name string, _ any) {
+			if node, _, _ := strings.Cut(name, "/"); strings.HasPrefix(node, "broker-") && !current[node] {
+				dead = append(dead, name)
+			}
+		})
+		for _, name := range dead { // any order: they never run again
+			bucket.Remove(name)
+		}
+	}
 }

@@ -10,6 +10,7 @@ import (
 	"troupe/partitions"
 	"troupe/partitions/catalog"
 	"troupe/partitions/id"
+	"troupe/simulation/internal/engine"
 	"troupe/simulation/oracle"
 )
 
@@ -27,7 +28,7 @@ func (w *World) startCompactionClients() {
 	}
 	p := newProducer(w, keylessProducer, producingOnce)
 	p.keyless = true
-	if chance(p.random, 50) {
+	if engine.Chance(p.random, 50) {
 		p.client.speakKafka()
 	}
 	w.producers = append(w.producers, p)
@@ -57,7 +58,7 @@ type tableReader struct {
 // next pauses, and then starts another read.
 func (r *tableReader) next() {
 	w := r.world
-	w.scheduler.At(r.client.instance, time.Duration(between(r.random, 10, 600))*time.Millisecond, func() {
+	w.scheduler.At(r.client.instance, time.Duration(engine.Between(r.random, 10, 600))*time.Millisecond, func() {
 		if !w.load {
 			return
 		}
@@ -66,7 +67,7 @@ func (r *tableReader) next() {
 			topics = r.client.topics()
 		}
 		t := topics[r.random.IntN(len(topics))]
-		if t.Deleted || !w.plan.turn(r.client.name) {
+		if t.Deleted || !w.plan.Turn(r.client.name) {
 			r.next()
 			return
 		}
@@ -129,15 +130,15 @@ func (w *World) compactionAdmin() *compactionAdmin {
 // next pauses, and then does one operation.
 func (a *compactionAdmin) next() {
 	w := a.world
-	w.scheduler.At(a.client.instance, time.Duration(between(a.random, 50, 1500))*time.Millisecond, func() {
+	w.scheduler.At(a.client.instance, time.Duration(engine.Between(a.random, 50, 1500))*time.Millisecond, func() {
 		if !w.load {
 			return
 		}
 		topics := w.long.inUse(w.allTopics())
 		t := topics[a.random.IntN(len(topics))]
 		switch requested := w.requestedCompaction(t.Name); {
-		case t.Deleted || !w.plan.turn("compaction-admin"):
-		case requested.switched && (!a.enabled[t] || chance(a.random, 30)):
+		case t.Deleted || !w.plan.Turn("compaction-admin"):
+		case requested.switched && (!a.enabled[t] || engine.Chance(a.random, 30)):
 			a.setPolicy(t, !a.enabled[t], func(bool) {})
 		default:
 			a.force(t, a.random.Int32N(t.Partitions))
@@ -161,11 +162,11 @@ func (a *compactionAdmin) setPolicy(t *Topic, on bool, done func(ok bool)) {
 	finish := func(ok bool) {
 		if ok {
 			w.marks.count(MarkPolicySwitched)
-			w.trace.event("catalog", "policy", "%s has cleanup.policy=%s", t.Name, settings["cleanup.policy"])
+			w.trace.Event("catalog", "policy", "%s has cleanup.policy=%s", t.Name, settings["cleanup.policy"])
 		}
 		done(ok)
 	}
-	if chance(a.random, 50) {
+	if engine.Chance(a.random, 50) {
 		a.alterViaKafka(t, settings, finish)
 		return
 	}
@@ -185,7 +186,7 @@ func (a *compactionAdmin) force(t *Topic, number int32) {
 			return
 		}
 		w.marks.count(MarkPassForced)
-		w.trace.event("compaction", "forced", "%v through offset %d", p, resp.Through)
+		w.trace.Event("compaction", "forced", "%v through offset %d", p, resp.Through)
 		if w.requestedCompaction(t.Name).policy == "" {
 			w.violate(oracle.NewViolation("compacted-unasked",
 				"%v was never given a compact policy, but a request to compact it succeeded", p))

@@ -281,7 +281,7 @@ func (c *compactionChecker) apply(h *keyedHistory, e *proposal) {
 	case partitions.EntryQueue:
 		update, err := queues.ParseUpdate(e.Payload)
 		panicOnError(err)
-		c.world.trace.event("queues", "committed", "entry %d of %v: %v", e.Index, h.partition, &update)
+		c.world.trace.Event("queues", "committed", "entry %d of %v: %v", e.Index, h.partition, &update)
 	}
 	if h.transactions != nil {
 		c.world.transactions.apply(h, e)
@@ -354,7 +354,7 @@ func (c *compactionChecker) applyPoint(h *keyedHistory, e *proposal) {
 	point.Through, point.Purged = max(point.Through, previous.Through), max(point.Purged, previous.Purged)
 	point.Settled = max(point.Settled, previous.Settled)
 	h.points = append(h.points, committedPoint{point, e, w.scheduler.Now()})
-	w.trace.event("compaction", "point", "%v: %+v in entry %d", h.partition, point, e.Index)
+	w.trace.Event("compaction", "point", "%v: %+v in entry %d", h.partition, point, e.Index)
 	if n := h.below(point.Through); n > h.below(previous.Through) {
 		w.violate(c.checkEligible(h, n-1, e))
 	}
@@ -374,7 +374,7 @@ func (c *compactionChecker) tooYoung(h *keyedHistory, e, later *proposal, age ti
 	}
 	w := c.world
 	// An entry gets its timestamp some time before it reaches a log.
-	proposed := max(min(e.at, sinceEpoch(e.AppendTime)-w.scheduler.shift), e.at-clockDelay-w.timeBehind(e.at))
+	proposed := max(min(e.at, sinceEpoch(e.AppendTime)-w.scheduler.Shift()), e.at-clockDelay-w.timeBehind(e.at))
 	_, ahead := w.believedError(later.at)
 	return int64(later.AppendTime-e.AppendTime) < age.Milliseconds() || later.at+ahead-proposed < age
 }

@@ -12,10 +12,9 @@ import (
 	"troupe/partitions/batch"
 	"troupe/partitions/compaction"
 	"troupe/partitions/id"
+	"troupe/simulation/internal/disk"
 	"troupe/simulation/oracle"
 )
-
-const manifestFile = "manifest"
 
 // Index returns the index of the underlying log, or nil if it has none.
 func (l *recordedLog) Index() partitions.SegmentIndex { return partitions.IndexOf(l.Log) }
@@ -80,7 +79,7 @@ func (l *recordedLog) manifest() *compaction.Manifest {
 
 // directory returns the path of the log's real files.
 func (l *recordedLog) directory() string {
-	return filepath.Join(l.disk.tracker.path, replicaDirectory(l.partition, l.replica))
+	return filepath.Join(l.drive.Path(), disk.ReplicaDirectory(l.partition, l.replica))
 }
 
 // readSegment returns the batches of a compacted segment. It bypasses wal, which may be wrong.
@@ -155,7 +154,7 @@ func (c *compactionChecker) checkBase(l *recordedLog, base *partitions.Checkpoin
 // as durable.
 func (c *compactionChecker) installed(l *recordedLog, previous, m *compaction.Manifest, durable bool) {
 	w, h := c.world, c.histories[l.partition]
-	w.trace.event("compaction", "installed", "replica %d of %v: offsets %d to %d, purged below %d, %d records in %d segments",
+	w.trace.Event("compaction", "installed", "replica %d of %v: offsets %d to %d, purged below %d, %d records in %d segments",
 		l.replica, l.partition, m.Start, m.Through, m.Purged, m.Records(), len(m.Segments))
 	if w.host != nil {
 		return // there is no history of the records of outside clients
@@ -172,8 +171,7 @@ func (c *compactionChecker) installed(l *recordedLog, previous, m *compaction.Ma
 	}
 	if durable {
 		h.installed[l.replica] = m.Through
-		directory := l.disk.tracker.find(l.directory())
-		if stored := directory.durable[manifestFile]; stored == nil || !bytes.Equal(stored.file.synced, m.AppendTo(nil)) {
+		if !bytes.Equal(l.drive.Durable(l.directory(), disk.ManifestFile), m.AppendTo(nil)) {
 			w.violate(oracle.NewViolation("manifest-not-durable",
 				"replica %d of %v has installed a manifest that a power loss would undo", l.replica, l.partition))
 		}
@@ -183,27 +181,6 @@ func (c *compactionChecker) installed(l *recordedLog, previous, m *compaction.Ma
 	}
 	c.countChanges(previous, m)
 	c.checkManifest(h, l, m)
-}
-
-// checkManifestRename checks, just before a file is renamed to the manifest, that a power loss
-// after the rename would leave that file and all segments that it lists intact.
-func (d *RealDisk) checkManifestRename(path string) {
-	if filepath.Base(path) != manifestFile+tempSuffix {
-		return
-	}
-	m, err := compaction.ParseManifest(d.tracker.find(path).file.synced)
-	if err == nil {
-		durable := d.tracker.find(filepath.Dir(path)).durable
-		for _, s := range m.Segments {
-			if file := durable[s.Name()]; file == nil || int64(len(file.file.synced)) != s.Size && !d.world.damageMap.any(m.Partition) {
-				err = fmt.Errorf("%s is not durable", s.Name())
-			}
-		}
-	}
-	if err != nil {
-		d.world.violate(oracle.NewViolation("manifest-not-durable",
-			"%s was renamed before all its data was durable: %v", d.device.nameOf(path), err))
-	}
 }
 
 func (c *compactionChecker) countChanges(previous, m *compaction.Manifest) {

@@ -11,6 +11,7 @@ import (
 
 	"troupe/partitions/catalog"
 	"troupe/partitions/compaction"
+	"troupe/simulation/internal/engine"
 )
 
 // CompactionMode selects the seeds that have compacted topics. Those seeds always use real files,
@@ -83,15 +84,17 @@ func (w *World) requestedCompaction(topic string) requestedCompaction {
 }
 
 func (w *World) drawCompaction(topic string, r *rand.Rand) requestedCompaction {
-	millis := func(low, high int) time.Duration { return time.Duration(between(r, low, high)) * time.Millisecond }
+	millis := func(low, high int) time.Duration {
+		return time.Duration(engine.Between(r, low, high)) * time.Millisecond
+	}
 	a := requestedCompaction{
-		keys: 1 << between(r, 1, 7), deleteRetention: millis(500, 4000), segmentAge: millis(100, 1500),
+		keys: 1 << engine.Between(r, 1, 7), deleteRetention: millis(500, 4000), segmentAge: millis(100, 1500),
 		dirtyRatio: []float64{0.01, 0.2, 0.5}[r.IntN(3)],
 	}
-	if chance(r, 40) {
+	if engine.Chance(r, 40) {
 		a.minLag = millis(200, 3000)
 	}
-	if chance(r, 50) {
+	if engine.Chance(r, 50) {
 		a.maxLag = a.minLag + millis(1000, 5000)
 	}
 	steady, upgrades := strings.HasPrefix(topic, "steady-"), w.cluster.initialLevel() < catalog.Compaction
@@ -99,10 +102,10 @@ func (w *World) drawCompaction(topic string, r *rand.Rand) requestedCompaction {
 	case topic == "steady-1" && w.cluster.initialLevel() == catalog.Access:
 		a.legacy = true
 	case topic == "steady-1" && w.options.Tiering.enabled(): // it is tiered instead
-	case topic != "steady-0" && chance(r, 30), upgrades && !steady:
+	case topic != "steady-0" && engine.Chance(r, 30), upgrades && !steady:
 	default:
 		a.policy = []string{policyCompact, policyCompact, policyCompactDelete}[r.IntN(3)]
-		a.switched = upgrades || steady && chance(r, 40)
+		a.switched = upgrades || steady && engine.Chance(r, 40)
 	}
 	return a
 }
@@ -148,25 +151,25 @@ func (w *World) requestedSettings(topic string) map[string]string {
 func (o *Options) enableCompaction(r *rand.Rand) {
 	o.Compaction = true
 	o.CompactionLimits = compaction.Limits{
-		SegmentBytes: 1 << between(r, 10, 14), BlockBytes: 1 << between(r, 8, 11), TableBytes: 1 << between(r, 10, 15),
-		WindowBits: 1 << between(r, 6, 12), StepBytes: 1 << between(r, 12, 16),
+		SegmentBytes: 1 << engine.Between(r, 10, 14), BlockBytes: 1 << engine.Between(r, 8, 11), TableBytes: 1 << engine.Between(r, 10, 15),
+		WindowBits: 1 << engine.Between(r, 6, 12), StepBytes: 1 << engine.Between(r, 12, 16),
 	}
-	o.CompactionBytes = 1 << between(r, 14, 22)
-	o.TrimDelay = time.Duration(between(r, 100, 4000)) * time.Millisecond
+	o.CompactionBytes = 1 << engine.Between(r, 14, 22)
+	o.TrimDelay = time.Duration(engine.Between(r, 100, 4000)) * time.Millisecond
 	o.ValueBits = min(o.ValueBits, 8) // every pass copies the live values
 	o.TrimEvery *= 8                  // frequent trims would leave little to compact
 	// A pass takes many storage steps, and its replica must stay up for long enough to start it.
 	o.DiskCrash, o.DiskError, o.CrashEvery = o.DiskCrash/3, o.DiskError/3, 2*o.CrashEvery
 	o.Damage = 0
-	if chance(r, 60) {
+	if engine.Chance(r, 60) {
 		o.Damage = 50
 	}
-	if chance(r, 70) {
-		o.ScrubBytes = 1 << between(r, 14, 18)
+	if engine.Chance(r, 70) {
+		o.ScrubBytes = 1 << engine.Between(r, 14, 18)
 	}
 	if len(o.Earlier) > 0 {
 		o.UpgradeEvery /= 8 // compaction starts after the last upgrade
-		if chance(r, 60) {
+		if engine.Chance(r, 60) {
 			o.EarlierLevel, o.Topics = catalog.Access, 2
 		}
 	}
@@ -178,14 +181,14 @@ const absenceEvery = 4 * time.Second
 // keepAway crashes a broker and restarts it only after delete.retention.ms has likely passed. It
 // does nothing while another broker is down, so that the others can compact meanwhile.
 func (c *Cluster) keepAway() {
-	b, lasts := c.any(), time.Duration(between(c.random, 3000, 9000))*time.Millisecond
-	if !c.Up() || b.absent || !c.world.plan.strike(FaultCrash, fmt.Sprintf("%s, for %v", b.name, lasts)) {
+	b, lasts := c.any(), time.Duration(engine.Between(c.random, 3000, 9000))*time.Millisecond
+	if !c.Up() || b.absent || !c.world.plan.Strike(FaultCrash, fmt.Sprintf("%s, for %v", b.name, lasts)) {
 		return
 	}
 	b.staysDown = true
 	b.losePower("for a long time")
 	c.world.scheduler.At(b.scope, lasts, func() {
-		if b.staysDown && b.instance.over && !b.absent && !b.dark {
+		if b.staysDown && b.instance.Over() && !b.absent && !b.dark {
 			b.Start()
 		}
 		b.staysDown = false

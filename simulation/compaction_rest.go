@@ -12,6 +12,7 @@ import (
 	"troupe/partitions/batch"
 	"troupe/partitions/compaction"
 	"troupe/partitions/id"
+	"troupe/simulation/internal/disk"
 )
 
 // restCheckEvery is how often finishCompaction checks the replicas and their files.
@@ -23,7 +24,7 @@ func (w *World) finishCompaction() bool {
 	if !w.options.Compaction {
 		return true
 	}
-	w.trace.event("run", "compact", "all partitions with a compact policy")
+	w.trace.Event("run", "compact", "all partitions with a compact policy")
 	admin, finished := w.compactionAdmin(), false
 	enabled := map[*Topic]bool{}
 	for _, t := range w.allTopics() {
@@ -139,9 +140,9 @@ func (c *compactionChecker) unfinishedReplica(h *keyedHistory, l *recordedLog, p
 		info, err := e.Info()
 		panicOnError(err)
 		switch name := e.Name(); {
-		case (victim{name: name}).segment():
+		case disk.IsSegment(name):
 			logBytes += info.Size()
-		case strings.HasPrefix(name, compaction.SegmentPrefix) || strings.HasSuffix(name, tempSuffix):
+		case strings.HasPrefix(name, compaction.SegmentPrefix) || strings.HasSuffix(name, disk.TempSuffix):
 			if !slices.ContainsFunc(m.Segments, func(s compaction.Segment) bool { return s.Name() == name }) {
 				return "still has the unused file " + name
 			}

@@ -9,6 +9,7 @@ import (
 	"troupe/gateway/exchange"
 	"troupe/gateway/kafka"
 	"troupe/partitions/catalog"
+	"troupe/simulation/internal/engine"
 )
 
 // caller is the client side of a wire.
@@ -35,7 +36,7 @@ func (b *Broker) Connect(client *Client) *Wire {
 }
 
 // connectKafka returns a wire to a current or former Kafka listener of a broker.
-func (c *Cluster) connectKafka(at catalog.Listener, caller caller, name string, instance *Life) (*Broker, *Wire) {
+func (c *Cluster) connectKafka(at catalog.Listener, caller caller, name string, instance *engine.Life) (*Broker, *Wire) {
 	i := slices.IndexFunc(c.brokers, func(b *Broker) bool { return b.name == at.Host })
 	if i < 0 {
 		i = 0 // no such host; the connection will be refused
@@ -67,9 +68,9 @@ func (s kafkaSession) Receive(payload []byte) (reserved int, err error) {
 
 // accept returns a wire to the broker. The wire is soon cut if nothing listens at the address or
 // the broker is not ready: like the production program, it listens only once its node is ready.
-func (b *Broker) accept(client caller, name string, instance *Life, listens bool,
+func (b *Broker) accept(client caller, name string, instance *engine.Life, listens bool,
 	begin func(send func(gateway.Reply), hangUp func(error)) session) *Wire {
-	wire := &Wire{scheduler: b.world.scheduler, random: b.random, instance: &Life{}, host: b.instance, client: instance, hungUp: client.hungUp, torn: func() {}}
+	wire := &Wire{scheduler: b.world.scheduler, random: b.random, instance: &engine.Life{}, host: b.instance, client: instance, hungUp: client.hungUp, torn: func() {}}
 	wire.down.arrives = client.received
 	if !listens || !b.Up() {
 		wire.up.arrives = func([]byte) {}

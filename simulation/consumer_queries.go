@@ -6,6 +6,7 @@ import (
 
 	"troupe/gateway/protocol"
 	"troupe/partitions/id"
+	"troupe/simulation/internal/engine"
 	"troupe/simulation/oracle"
 )
 
@@ -60,10 +61,10 @@ func (c *Consumer) earliest(p *position) {
 // the future.
 func (c *Consumer) search(p *position) {
 	w := c.world
-	now := w.scheduler.rightNow()
-	first := epoch
+	now := w.scheduler.Time()
+	first := engine.Epoch
 	if w.long != nil { // older records are deleted
-		first = max(epoch, now-id.Timestamp(2*archiveEvery.Milliseconds()))
+		first = max(engine.Epoch, now-id.Timestamp(2*archiveEvery.Milliseconds()))
 	}
 	at := first + id.Timestamp(c.random.Int64N(int64(now-first)+200))
 	c.offsets(p, protocol.OffsetAtTime, at, func(invoked time.Duration, l *protocol.ListedOffset) {

@@ -17,27 +17,27 @@ const (
 
 // expectedCoverage has the faults and marks that some run of a set could reach.
 type expectedCoverage struct {
-	faults [faultKinds]bool
+	faults [len(Faults{})]bool
 	marks  [markKinds]bool
 	short  bool // some run was shorter than DefaultLength
 }
 
 func (e *expectedCoverage) add(r *Report) {
 	e.short = e.short || r.Length > 0 && r.Length < DefaultLength
-	for f := range faultKinds {
-		e.faults[f] = e.faults[f] || f.expectedOf(&r.Options)
+	for _, f := range AllFaults() {
+		e.faults[f] = e.faults[f] || faultExpected(f, &r.Options)
 	}
 	for _, m := range (Marks{}).Missing(r.Options.Nodes >= 3, r.Options.Nodes <= 1, r.Options.Compaction) {
 		e.marks[m] = e.marks[m] || m.expectedOf(r)
 	}
 }
 
-// expectedOf reports whether runs with these options inject the fault now and then.
-func (f Fault) expectedOf(o *Options) bool {
+// faultExpected reports whether runs with these options inject a fault now and then.
+func faultExpected(f Fault, o *Options) bool {
 	switch {
 	case f.Several() && o.Nodes < 3,
-		f.transactional() && o.Transactions.Producers == 0,
-		f.ofStore() && !o.Tiering.enabled(),
+		f >= FaultLateRequest && f <= FaultResumedCommit && o.Transactions.Producers == 0,
+		f >= FaultStoreError && f <= FaultStoreBitFlip && !o.Tiering.enabled(),
 		f >= FaultDegradedDisk && f <= FaultDemotion && o.DegradeEvery == 0,
 		f == FaultJoin && o.Nodes <= 3,
 		// A disk is wiped only while no partition is new, and mirrors are created all the time.

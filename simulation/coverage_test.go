@@ -12,9 +12,9 @@ import (
 // except the fault or mark with a name.
 func setLacking(options []Options, runs int, name string) *Set {
 	r, s := Report{Length: DefaultLength}, &Set{}
-	for f := range faultKinds {
+	for _, f := range AllFaults() {
 		if f.String() != name {
-			r.Faults.count(f)
+			r.Faults[f]++
 		}
 	}
 	for m := range markKinds {
@@ -44,7 +44,7 @@ func TestDefaultSetDemandsEverything(t *testing.T) {
 	options := drawnOptions(Config{}, 100)
 	whole := setLacking(options, minCoverageRuns, "")
 	must(t, whole.Err())
-	for f := range faultKinds {
+	for _, f := range AllFaults() {
 		s := *whole
 		if s.Faults[f] = 0; s.Err() == nil {
 			t.Errorf("a set passes without the fault %v", f)

@@ -117,7 +117,7 @@ func (a *DamageMap) settled(p id.Partition, among func(id.Replica) bool) {
 		if h.unhealthy && !among(h.replica) {
 			h.unhealthy, h.removed = false, true
 			a.world.marks.count(MarkReplaced)
-			a.world.trace.event("damage", "replaced", "replica %d of %v is no longer needed", h.replica, p)
+			a.world.trace.Event("damage", "replaced", "replica %d of %v is no longer needed", h.replica, p)
 		}
 	}
 }

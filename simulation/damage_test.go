@@ -1,7 +1,6 @@
 package simulation
 
 import (
-	"encoding/binary"
 	"testing"
 
 	"github.com/google/go-cmp/cmp"
@@ -9,22 +8,7 @@ import (
 	"troupe/partitions"
 	"troupe/partitions/catalog"
 	"troupe/partitions/id"
-	"troupe/wal"
 )
-
-func TestOnlyRenamedCheckpointProvesDurability(t *testing.T) {
-	v := victim{owner: 1, name: "00000000000000000007"}
-	frame := wal.AppendFrame(nil, v.owner, partitions.Entry{Index: 7, Term: 2, Type: partitions.EntryBatch}, 6)
-	segment := append(binary.AppendUvarint(nil, uint64(len(frame))), frame...)
-	checkpoint := wal.AppendCheckpoint(nil, v.owner, &partitions.Checkpoint{Index: 7, Term: 2})
-	for suffix, want := range map[string]id.Index{"": 0, tempSuffix: 7} {
-		name := "checkpoint-" + v.name + suffix
-		files := map[string][]byte{v.name: segment, name: checkpoint}
-		if got, _ := unproven(files, v, 0, len(segment)); got != want {
-			t.Errorf("with %s, the first entry that may be lost is %d, want %d", name, got, want)
-		}
-	}
-}
 
 func TestLeavingReplicaOnWipedBrokerCountsAsLost(t *testing.T) {
 	w := &World{}

@@ -8,28 +8,29 @@ import (
 
 	"troupe/partitions"
 	"troupe/partitions/catalog"
+	"troupe/simulation/internal/engine"
 )
 
 // slowness holds a broker's lasting faults. They outlast its restarts.
 type slowness struct {
 	disk    time.Duration // added to each storage job
-	process time.Duration // see Life.throttle
+	process time.Duration // see engine.Life.SetThrottle
 }
 
 // drawDegradeEvery draws Options.DegradeEvery.
 func drawDegradeEvery(r *rand.Rand) time.Duration {
-	if !chance(r, 30) {
+	if !engine.Chance(r, 30) {
 		return 0
 	}
-	return time.Duration(between(r, 2000, 8000)) * time.Millisecond
+	return time.Duration(engine.Between(r, 2000, 8000)) * time.Millisecond
 }
 
 // drawLeaderDelay draws Options.LeaderDelay.
 func drawLeaderDelay(r *rand.Rand) time.Duration {
-	if !chance(r, 20) {
+	if !engine.Chance(r, 20) {
 		return 0
 	}
-	return time.Duration(between(r, 1, 40)) * time.Second
+	return time.Duration(engine.Between(r, 1, 40)) * time.Second
 }
 
 // demoteAfter returns both actors.Limits.DemoteAfter and PromoteAfter. With the defaults, a run of the
@@ -43,19 +44,22 @@ func (o *Options) demoteAfter() time.Duration {
 
 // slowDown starts a lasting fault of a broker's disk, links or process. A delay of 0 ends it.
 func (b *Broker) slowDown(kind Fault, delay time.Duration) {
-	current := &b.slow.disk
-	if kind == FaultDegradedLink {
-		current = &b.cluster.network.stations[b.number].delay
-	} else if kind == FaultDegradedProcess {
-		current = &b.slow.process
+	var before time.Duration
+	switch kind {
+	case FaultDegradedLink:
+		before = b.cluster.network.Delay(b.number)
+		b.cluster.network.SetDelay(b.number, delay)
+	case FaultDegradedProcess:
+		before, b.slow.process = b.slow.process, delay
+	default:
+		before, b.slow.disk = b.slow.disk, delay
 	}
 	if delay > 0 {
-		b.world.trace.event(b.name, "slow", "%v, by %v", kind, delay)
-	} else if *current > 0 {
-		b.world.trace.event(b.name, "healed", "%v", kind)
+		b.world.trace.Event(b.name, "slow", "%v, by %v", kind, delay)
+	} else if before > 0 {
+		b.world.trace.Event(b.name, "healed", "%v", kind)
 	}
-	*current = delay
-	b.instance.throttle = b.slow.process
+	b.instance.SetThrottle(b.slow.process)
 }
 
 // speedUp ends all of a broker's lasting faults.
@@ -68,30 +72,29 @@ func (b *Broker) speedUp() {
 // degrade injects one fault that should move leadership away from a running broker.
 func (c *Cluster) degrade() {
 	w, b := c.world, c.any()
-	kind := Fault(between(c.random, int(FaultDegradedDisk), int(FaultDemotion)))
-	delay := time.Duration(between(c.random, 40, 300)) * time.Millisecond
-	lasts := time.Duration(between(c.random, 3, 15)) * time.Second
-	if b.absent || !w.plan.strike(kind, fmt.Sprintf("%s, for %v", b.name, lasts)) {
+	kind := Fault(engine.Between(c.random, int(FaultDegradedDisk), int(FaultDemotion)))
+	delay := time.Duration(engine.Between(c.random, 40, 300)) * time.Millisecond
+	lasts := time.Duration(engine.Between(c.random, 3, 15)) * time.Second
+	if b.absent || !w.plan.Strike(kind, fmt.Sprintf("%s, for %v", b.name, lasts)) {
 		return
 	}
 	switch n := c.network; kind {
 	case FaultCutLink:
-		other := (b.number + between(c.random, 1, len(c.brokers)-1)) % len(c.brokers)
-		pairs := [][2]int{{b.number, other}, {other, b.number}}
-		n.blockFor(shape{kind: kind, what: "one link", pairs: pairs}, lasts)
+		other := (b.number + engine.Between(c.random, 1, len(c.brokers)-1)) % len(c.brokers)
+		n.CutLink(b.number, other, lasts)
 	case FaultDemotion:
 		w.operator.demote(b, true, func(error) {})
-		w.scheduler.At(n.scope, lasts, func() { w.operator.demote(b, false, func(error) {}) }) // unless the faults end first
+		w.scheduler.At(n.Faults(), lasts, func() { w.operator.demote(b, false, func(error) {}) }) // unless the faults end first
 	default:
 		b.slowDown(kind, delay)
-		w.scheduler.At(n.scope, lasts, func() { b.slowDown(kind, 0) })
+		w.scheduler.At(n.Faults(), lasts, func() { b.slowDown(kind, 0) })
 	}
 }
 
 // demote asks a random broker to demote or promote b. The response may never come.
 func (o *Operator) demote(b *Broker, on bool, done func(error)) {
 	if contact := o.contact(); contact != nil {
-		o.world.trace.event("operator", "demote", "%s: %v", b.name, on)
+		o.world.trace.Event("operator", "demote", "%s: %v", b.name, on)
 		contact.node.Router().Demote(catalog.Demote{Node: b.identity, On: on}, done)
 	}
 }

@@ -11,6 +11,7 @@ import (
 	"troupe/partitions"
 	"troupe/partitions/catalog"
 	"troupe/partitions/id"
+	"troupe/simulation/internal/engine"
 	"troupe/simulation/testenv"
 )
 
@@ -28,7 +29,9 @@ func newDegradedCluster(t *testing.T, brokers int, prepare func(*World)) *degrad
 	w := newWorld(s.config(nil))
 	t.Cleanup(w.cluster.close)
 	t.Cleanup(w.takeRandomness())
-	w.cluster.network.weather.Latency = time.Millisecond
+	weather := w.options.Weather
+	weather.Latency = time.Millisecond
+	w.cluster.network.SetWeather(weather)
 	w.adapt = func(o *actors.Options) { o.Check, o.Limits = false, actors.Limits{} }
 	if prepare != nil {
 		prepare(w)
@@ -88,7 +91,7 @@ func TestSlowBrokerIsDemotedAndReturns(t *testing.T) {
 			t.Run(fmt.Sprintf("%s, %d brokers", fault, brokers), func(t *testing.T) {
 				c := newDegradedCluster(t, brokers, nil)
 				victim, _ := c.world.cluster.leads(id.Partition{Topic: c.script.topics["orders"].ID})
-				slow := "slow " + letter(victim.number) + " "
+				slow := "slow " + engine.Letter(victim.number) + " "
 				c.do(slow + fault)
 				c.run(20 * time.Second)
 				before := c.elections()
@@ -97,8 +100,8 @@ func TestSlowBrokerIsDemotedAndReturns(t *testing.T) {
 				if led := c.leads(victim.number); led > 1 || led == 1 && single != victim || c.elections() != before {
 					t.Fatalf("the slow broker leads %d partitions, after %d late elections", led, c.elections()-before)
 				}
-				c.do(slow+strings.Fields(fault)[0]+" 0s", "expect leader orders is not "+letter(victim.number)+" for 25s",
-					"expect leader orders is "+letter(victim.number)+" within 20s")
+				c.do(slow+strings.Fields(fault)[0]+" 0s", "expect leader orders is not "+engine.Letter(victim.number)+" for 25s",
+					"expect leader orders is "+engine.Letter(victim.number)+" within 20s")
 				if c.demotions() != 1 {
 					t.Errorf("%d demotions, want 1", c.demotions())
 				}

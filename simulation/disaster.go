@@ -7,6 +7,7 @@ import (
 	"troupe/actors"
 	"troupe/partitions/catalog"
 	"troupe/partitions/id"
+	"troupe/simulation/internal/engine"
 )
 
 // disaster is the last phase of the runs without a rollback. It injects losses without asking whether
@@ -42,7 +43,7 @@ const (
 func (w *World) testDisaster() {
 	// With two brokers the catalog has one replica. If that is torn, it reuses IDs that the other broker still has.
 	tooFew := w.several() && len(w.cluster.present()) < rollbackReplicas
-	if w.over() || w.rollback != nil || tooFew || !w.isWhole() || !w.plan.strike(FaultDisaster, "in the last phase") {
+	if w.over() || w.rollback != nil || tooFew || !w.isWhole() || !w.plan.Strike(FaultDisaster, "in the last phase") {
 		return
 	}
 	x := &disaster{
@@ -50,7 +51,7 @@ func (w *World) testDisaster() {
 		lost:     map[id.Node]*Broker{}, damaged: map[id.Replica]id.Partition{}, sizes: map[*Broker]int64{},
 		torn: map[id.Partition]bool{},
 	}
-	w.trace.event("run", "disaster", "%s", FaultDisaster.Meaning())
+	w.trace.Event("run", "disaster", "%s", FaultDisaster.Meaning())
 	x.wrapDisk = func(d *forkDisk) actors.Disk { return smallDisk{d, x.sizes} }
 	x.mayExit = x.explainsExit
 	if x.prepare() && x.strike() {
@@ -62,8 +63,8 @@ func (x *disaster) prepare() bool {
 	if !x.setUp() {
 		return false
 	}
-	balancing := fmt.Sprint(chance(x.random, 50))
-	x.world.trace.event("operator", "balancing", "%s", balancing)
+	balancing := fmt.Sprint(engine.Chance(x.random, 50))
+	x.world.trace.Event("operator", "balancing", "%s", balancing)
 	command := catalog.AlterSettings{Scope: catalog.ScopeCluster, Set: map[string]string{catalog.AutoBalanceEnable: balancing}}
 	x.load.call("change a setting in", catalog.Partition(), func(r *actors.Router, accept func(error) bool) {
 		r.AlterSettings(command, func(err error) { accept(err) })
@@ -85,14 +86,14 @@ func (x *disaster) prepare() bool {
 func (x *disaster) strike() bool {
 	w := x.world
 	x.trouble()
-	if chance(x.random, 40) {
+	if engine.Chance(x.random, 40) {
 		x.shrinkDisks()
 	}
 	faults := []func(*Broker){x.corrupt, x.corrupt, x.corrupt, x.corruptJournal, x.loseBroker, x.move, x.drain}
 	if !w.several() {
-		faults, x.sparesCatalog = faults[:4], chance(x.random, 70) // the other faults need a second broker
+		faults, x.sparesCatalog = faults[:4], engine.Chance(x.random, 70) // the other faults need a second broker
 	}
-	for range between(x.random, 1, 8) {
+	for range engine.Between(x.random, 1, 8) {
 		b, fault := x.brokers[x.random.IntN(len(x.brokers))], faults[x.random.IntN(len(faults))]
 		x.within(disasterTime, func() { fault(b) })
 	}
@@ -100,7 +101,7 @@ func (x *disaster) strike() bool {
 		return false
 	}
 	w.injecting, x.load.running = false, false
-	w.trace.event("run", "settle", "no more faults are injected")
+	w.trace.Event("run", "settle", "no more faults are injected")
 	w.cluster.Heal()
 	return x.run(settleTime)
 }

@@ -61,7 +61,7 @@ func (x *disaster) intact(p id.Partition) bool {
 func (x *disaster) reports(p id.Partition, phrases ...string) bool {
 	a, _ := x.catalog().Assignment(p)
 	for _, b := range x.brokers {
-		if b.instance.over || !slices.ContainsFunc(a.All(), b.hosts) {
+		if b.instance.Over() || !slices.ContainsFunc(a.All(), b.hosts) {
 			continue
 		}
 		status := fmt.Sprint(b.node.Problems())

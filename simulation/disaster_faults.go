@@ -7,6 +7,8 @@ import (
 	"troupe/partitions"
 	"troupe/partitions/catalog"
 	"troupe/partitions/id"
+	"troupe/simulation/internal/disk"
+	"troupe/simulation/internal/engine"
 	"troupe/wal"
 )
 
@@ -38,11 +40,11 @@ func (d *forkDisk) logBytes() (bytes int64) {
 // shrinkDisks makes any number of disks small. The load fills some of them.
 func (x *disaster) shrinkDisks() {
 	for _, b := range x.brokers {
-		size := x.logs.disks[b].logBytes() + int64(between(x.random, 5, 150)*disasterValueBytes)
+		size := x.logs.disks[b].logBytes() + int64(engine.Between(x.random, 5, 150)*disasterValueBytes)
 		what := fmt.Sprintf("has room for %d bytes of logs", size)
-		if chance(x.random, 60) && x.world.plan.strike(FaultDiskFull, b.name+" "+what) {
+		if engine.Chance(x.random, 60) && x.world.plan.Strike(FaultDiskFull, b.name+" "+what) {
 			x.sizes[b] = size
-			x.world.trace.event(b.name, "small disk", "it %s", what)
+			x.world.trace.Event(b.name, "small disk", "it %s", what)
 		}
 	}
 }
@@ -52,7 +54,7 @@ func (x *disaster) expose(b *Broker) bool {
 	if b.logs == nil {
 		return false
 	}
-	if b.instance.over {
+	if b.instance.Over() {
 		b.cutPower() // it may have been killed, with its page cache intact
 	}
 	b.losePower("before its files are damaged")
@@ -64,21 +66,21 @@ func (x *disaster) corrupt(b *Broker) {
 	if !x.expose(b) {
 		return
 	}
-	for range between(x.random, 1, 3) {
-		victims := b.filesOf(func(p id.Partition) bool { return x.topic(p) != nil || x.exposesInternal(p) })
+	for range engine.Between(x.random, 1, 3) {
+		victims := b.drive.Files(func(p id.Partition) bool { return x.topic(p) != nil || x.exposesInternal(p) })
 		if len(victims) == 0 {
 			return
 		}
 		v := drawVictim(victims, x.random)
-		before, path := b.volume.bytesIn(v.directory), v.directory+"/"+v.name
-		what, low, high := b.volume.Damage(path, x.random)
-		if !x.world.plan.strike(what, b.name+", "+path) {
-			b.volume.restore(path, before[v.name])
+		before, path := b.drive.BytesIn(v.Directory), v.Directory+"/"+v.Name
+		what, low, high := b.drive.Volume().Damage(path, x.random)
+		if !x.world.plan.Strike(what, b.name+", "+path) {
+			b.drive.Restore(path, before[v.Name])
 			continue
 		}
-		x.world.trace.storageEvent(b.name, "damage", what.String(), "%s: bytes [%d, %d)", path, low, high)
-		first, _ := unproven(before, v, low, high)
-		x.hit(b, v, first > 0 || v.name == hardStateFile && b.unprovenVote(before, v))
+		x.world.trace.StorageEvent(b.name, "damage", what.String(), "%s: bytes [%d, %d)", path, low, high)
+		first, _ := disk.Unproven(before, v, low, high)
+		x.hit(b, v, first > 0 || v.Name == disk.HardStateFile && b.unprovenVote(before, v))
 	}
 }
 
@@ -97,42 +99,42 @@ func (x *disaster) corruptJournal(b *Broker) {
 	if !w.realFiles || !x.expose(b) {
 		return
 	}
-	_, journal := parseJournal(b.volume.Synced)
+	_, journal := b.drive.Journal()
 	what := FaultBitFlip + Fault(x.random.IntN(3))
-	if len(journal.Groups) == 0 || !w.plan.strike(what, b.name+", its journal") {
+	if len(journal.Groups) == 0 || !w.plan.Strike(what, b.name+", its journal") {
 		return
 	}
 	n := x.random.IntN(len(journal.Groups))
 	x.damageGroup(b, what, journal.Groups[n])
-	for _, v := range b.filesOf(func(p id.Partition) bool { return p != catalog.Partition() }) {
-		if v.name == hardStateFile {
+	for _, v := range b.drive.Files(func(p id.Partition) bool { return p != catalog.Partition() }) {
+		if v.Name == disk.HardStateFile {
 			x.hit(b, v, n == len(journal.Groups)-1)
 		}
 	}
 }
 
 func (x *disaster) damageGroup(b *Broker, what Fault, group wal.JournalExtent) {
-	if what == FaultCutFile && chance(x.random, 50) {
+	if what == FaultCutFile && engine.Chance(x.random, 50) {
 		b.removeJournalFile(group.File)
 		return
 	}
-	low, high := b.volume.files[group.File].damage(what, int(group.At+x.random.Int64N(group.End-group.At)), 0)
-	x.world.trace.storageEvent(b.name, "damage", what.String(), "%s: bytes [%d, %d)", group.File, low, high)
+	low, high := b.drive.DamageAt(group.File, what, int(group.At+x.random.Int64N(group.End-group.At)), 0)
+	x.world.trace.StorageEvent(b.name, "damage", what.String(), "%s: bytes [%d, %d)", group.File, low, high)
 }
 
 // hit records damage to a replica. It is silent if it can look like a torn write. So can a second hit,
 // which may destroy the evidence of the first.
-func (x *disaster) hit(b *Broker, v victim, silent bool) {
-	_, again := x.damaged[v.owner]
-	x.damaged[v.owner] = v.partition
-	x.world.damageMap.markDamaged(v.partition, v.owner)
+func (x *disaster) hit(b *Broker, v disk.File, silent bool) {
+	_, again := x.damaged[v.Owner]
+	x.damaged[v.Owner] = v.Partition
+	x.world.damageMap.markDamaged(v.Partition, v.Owner)
 	if !silent && !again {
 		return
 	}
-	x.world.trace.storageEvent(b.name, "damage", "undetectable", "%v", v.partition)
-	x.torn[v.partition] = true
+	x.world.trace.StorageEvent(b.name, "damage", "undetectable", "%v", v.Partition)
+	x.torn[v.Partition] = true
 	x.logs.rolledBack(b)
-	if t := x.topic(v.partition); t != nil {
+	if t := x.topic(v.Partition); t != nil {
 		t.tear(b)
 	}
 }
@@ -140,18 +142,18 @@ func (x *disaster) hit(b *Broker, v victim, silent bool) {
 // loseBroker kills a broker for good, or wipes its disk. The operator may then drain it.
 func (x *disaster) loseBroker(b *Broker) {
 	w, node, kind := x.world, b.identity, []Fault{FaultDark, FaultWipedDisk}[x.random.IntN(2)]
-	if b.dark || !w.plan.strike(kind, b.name) {
+	if b.dark || !w.plan.Strike(kind, b.name) {
 		return
 	}
 	x.lost[node] = b
 	if kind == FaultDark {
 		b.dark = true
-		w.trace.event(b.name, "dead", "permanently")
+		w.trace.Event(b.name, "dead", "permanently")
 		b.losePower("permanently")
 	} else {
 		w.cluster.replace(b, nil)
 	}
-	if chance(x.random, 50) {
+	if engine.Chance(x.random, 50) {
 		x.within(disasterTime, func() { x.drainNode(node) })
 	}
 }
@@ -160,8 +162,8 @@ func (x *disaster) loseBroker(b *Broker) {
 func (x *disaster) move(b *Broker) {
 	t := x.topics[x.random.IntN(len(x.topics))]
 	command := catalog.Assign{Partition: t.partition, Nodes: x.anyNodes(t.replicas), If: catalog.AnyVersion}
-	if what := fmt.Sprintf("%v to %v", t.partition, command.Nodes); b.Up() && x.world.plan.strike(FaultMove, what) {
-		x.world.trace.event("operator", "move", "%s", what)
+	if what := fmt.Sprintf("%v to %v", t.partition, command.Nodes); b.Up() && x.world.plan.Strike(FaultMove, what) {
+		x.world.trace.Event("operator", "move", "%s", what)
 		b.node.Router().Assign(command, func(*catalog.Topic, error) {})
 	}
 }
@@ -171,12 +173,12 @@ func (x *disaster) drain(b *Broker) { x.drainNode(b.identity) }
 // drainNode does what `troupe cluster drain` does, at times with --accept-full-disks.
 func (x *disaster) drainNode(node id.Node) {
 	w, b := x.world, x.world.operator.contact()
-	if b == nil || !w.plan.strike(FaultDrain, node.String()) {
+	if b == nil || !w.plan.Strike(FaultDrain, node.String()) {
 		return
 	}
-	router, forced := b.node.Router(), chance(x.random, 50)
+	router, forced := b.node.Router(), engine.Chance(x.random, 50)
 	router.CheckDrainRoom(node, func(err error) {
-		w.trace.event("operator", "drain", "broker %v, forced: %t, check: %v", node, forced, err)
+		w.trace.Event("operator", "drain", "broker %v, forced: %t, check: %v", node, forced, err)
 		if err == nil || forced {
 			router.Drain(catalog.Drain{Node: node, On: true}, func(error) {})
 		}

@@ -10,6 +10,7 @@ import (
 	"troupe/partitions/batch"
 	"troupe/partitions/catalog"
 	"troupe/partitions/id"
+	"troupe/simulation/internal/engine"
 	"troupe/simulation/oracle"
 )
 
@@ -46,7 +47,7 @@ func (x *disaster) createTopic(name string, replicas int) {
 				x.world.names.topics[created.ID] = name
 				x.topics = append(x.topics, &disasterTopic{
 					phase: x, partition: id.Partition{Topic: created.ID}, replicas: replicas,
-					trims: chance(x.random, 40), sent: map[string]bool{},
+					trims: engine.Chance(x.random, 40), sent: map[string]bool{},
 				})
 			}
 		})
@@ -63,9 +64,9 @@ func (t *disasterTopic) operate() {
 	b := x.world.operator.contact()
 	switch {
 	case b == nil:
-	case len(t.acked) == 0 || chance(x.random, 70):
+	case len(t.acked) == 0 || engine.Chance(x.random, 70):
 		t.produce(b.node.Router(), func(error) bool { return true })
-	case t.trims && chance(x.random, 20):
+	case t.trims && engine.Chance(x.random, 20):
 		t.trim(b.node.Router(), t.acked[x.random.IntN(len(t.acked))].base)
 	default:
 		request := partitions.Fetch{Offset: t.acked[x.random.IntN(len(t.acked))].base, MaxBytes: 1 << 12}
@@ -76,14 +77,14 @@ func (t *disasterTopic) operate() {
 func (t *disasterTopic) produce(r *actors.Router, accept func(error) bool) {
 	w, tears := t.phase.world, len(t.torn)
 	builder := batch.NewBuilder(batch.None)
-	builder.Append(w.scheduler.rightNow(), nil, w.newValue().Encode(t.phase.random.IntN(disasterValueBytes)), nil)
+	builder.Append(w.scheduler.Time(), nil, w.newValue().Encode(t.phase.random.IntN(disasterValueBytes)), nil)
 	built, err := builder.Build(batch.NoProducer, batch.NoEpoch, batch.NoSequence)
 	panicOnError(err)
 	t.sent[string(built[batch.HeaderSize:])] = true
 	request := partitions.Produce{Batch: built, Acks: partitions.AcksQuorum, ExpectEnd: partitions.NoExpectation}
 	r.Produce(t.partition, request, func(a partitions.ProduceAnswer) {
 		if accept(a.Err) && a.Err == nil {
-			w.trace.event("producer", "acknowledged", "offset %d of %v", a.Base, t.partition)
+			w.trace.Event("producer", "acknowledged", "offset %d of %v", a.Base, t.partition)
 			t.acked = append(t.acked, &ackedBatch{bytes: built, base: a.Base, safe: tears == len(t.torn)})
 		}
 	})
@@ -110,7 +111,7 @@ func (t *disasterTopic) tear(hit *Broker) {
 	for _, a := range t.acked {
 		copies := 0
 		for _, b := range x.brokers {
-			if a.safe && !slices.Contains(t.torn, b) && b.logs != nil && b.disk.missing(t.partition, a.base, a.bytes) == "" {
+			if a.safe && !slices.Contains(t.torn, b) && b.logs != nil && b.drive.Missing(t.partition, a.base, a.bytes) == "" {
 				copies++
 			}
 		}

@@ -3,7 +3,7 @@
 // can lose unsynced data. Simulated clients produce and consume through real frames. Their history
 // is checked at the end of the run, and many invariants are checked at every step.
 //
-// One seed determines everything, through named random streams (streams.go). A running hash covers
+// One seed determines everything, through named random streams. A running hash covers
 // every event. The same seed gives the same hash in any process and under any GOMAXPROCS. A process
 // runs one simulation at a time, because raft takes its randomness from a global variable that the
 // run replaces.
@@ -12,16 +12,18 @@
 // replaced. A run never reads a real clock, opens a socket or starts a goroutine, and it touches files
 // only with Config.RealDisk or compaction.
 //
-// # Disks
+// # Parts
 //
-// By default, logs are stored by the twin, an in-memory reimplementation of package wal. It writes
-// the same bytes through wal's codecs and recovers with wal.Survey, on a volume that models the
-// page cache. conformance_test.go compares the two, bytes included.
+// These packages under internal/ know nothing of a World, the state of a run:
+//   - engine has the scheduler, the random streams and the trace.
+//   - fault has the kinds of fault, and the plan that enables them.
+//   - disk has a broker's storage: the in-memory twin of wal, or real files with Config.RealDisk.
+//   - network has the links between brokers.
+//   - schemacheck checks the schema registry's responses.
 //
-// With Config.RealDisk, wal itself runs over real files in memory. A mirror tracks which bytes were
-// synced. At a power loss it drops unsynced data and writes the rest to another directory for the
-// next start. Faults are then injected only at the operations that wal.Steps reports, so errors
-// inside tidwall/wal occur only in the twin.
+// Their released names are in aliases.go and deprecated.go.
+//
+// # Damage
 //
 // Some runs corrupt synced data (damage.go). Clients must either receive an error for the damage or
 // be unaffected by it. A report of damage in a run without any is a violation. The damage map
@@ -29,7 +31,7 @@
 //
 // # Faults, operations and scenarios
 //
-// Every fault and operation that a seed draws goes through a plan (plan.go), which numbers it and
+// Every fault and operation that a seed draws goes through a fault.Plan, which numbers it and
 // can disable it. A failing run can therefore be shrunk automatically to the faults and operations
 // that it needs (shrink.go). A scenario (scenario.go) is a run with scripted faults and load, which
 // shrinks to fewer steps (scenario_shrink.go) by the same search (search.go). The files
@@ -91,7 +93,7 @@
 //
 // Some seeds use the schema registry (schema_workload.go). Clients register, import, delete and look up
 // schemas through any broker's router (schema_clients.go). Every change that they see needs a write that
-// explains it, and no ID may stand for two schemas (schema_history.go).
+// explains it, and no ID may stand for two schemas (package schemacheck).
 //
 // # Tiered storage
 //
@@ -107,7 +109,7 @@
 //
 // # Several brokers
 //
-// The network between brokers gives only the guarantees of actors.Peers (network.go, cuts.go), and
+// The network between brokers gives only the guarantees of actors.Peers, and
 // gossip is late and sometimes wrong. A checker (replica_checker.go) records every replica's terms,
 // votes and entries, across restarts and wiped disks, and compares each step with that record.
 // Right after a leader change, a client queries every broker (leader_probe.go). A broker that knows
@@ -122,7 +124,6 @@
 // what the other faults excuse.
 //
 // Start reading at run.go (the phases of a run), then broker.go and cluster.go (what is replaced),
-// scheduler.go (how the order of steps is drawn), disk.go and volume.go (what a crash loses;
-// real_disk.go and tracker.go do the same for real files), plan.go (which faults happen), and
-// replica_checker.go and package oracle (the invariants).
+// the packages engine (how the order of steps is drawn), disk (what a crash loses) and fault (which
+// faults happen), and replica_checker.go and package oracle (the invariants).
 package simulation

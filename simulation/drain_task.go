@@ -7,6 +7,7 @@ import (
 
 	"troupe/partitions/catalog"
 	"troupe/partitions/id"
+	"troupe/simulation/internal/engine"
 )
 
 // drainTask drains a broker, either temporarily or to decommission it. The operator polls it,
@@ -43,7 +44,7 @@ func (o *Operator) start(t *drainTask) {
 	if o.taskFor(t.node) != nil {
 		return
 	}
-	o.world.trace.event("operator", "drain", "broker %v: %s started", t.node, t.purpose())
+	o.world.trace.Event("operator", "drain", "broker %v: %s started", t.node, t.purpose())
 	o.drains = append(o.drains, t)
 	o.poll(t)
 }
@@ -126,7 +127,7 @@ func (o *Operator) undoDrains() {
 
 func (o *Operator) end(t *drainTask, how string) {
 	t.done = true
-	o.world.trace.event("operator", "drain", "%v %s", t.node, how)
+	o.world.trace.Event("operator", "drain", "%v %s", t.node, how)
 }
 
 // left shuts down a decommissioned broker. Its machine returns as a new broker with an empty disk,
@@ -141,7 +142,7 @@ func (o *Operator) left(t *drainTask) {
 		if !o.world.injecting {
 			o.world.healed = o.world.scheduler.Now() // it may have been a leader
 		}
-		b.absent = !chance(o.random, 60) || !o.world.plan.strike(FaultJoin, b.name+" as a new broker")
+		b.absent = !engine.Chance(o.random, 60) || !o.world.plan.Strike(FaultJoin, b.name+" as a new broker")
 		if !slices.ContainsFunc(c.present(), (*Broker).keepsListener) {
 			b.absent = false // Kafka clients would have no broker left
 		}

@@ -14,6 +14,7 @@ import (
 	"troupe/partitions/batch"
 	"troupe/partitions/catalog"
 	"troupe/partitions/id"
+	"troupe/simulation/internal/disk"
 	"troupe/simulation/oracle"
 	"troupe/wal"
 )
@@ -113,8 +114,8 @@ func (w *World) emptyPartition() {
 func (b *Broker) deletedOnDisk() string {
 	w, state := b.world, b.node.Router().Catalog()
 	kept := map[id.Replica]string{} // the first segment that each replica has
-	for _, directory := range globFiles(b.tracker.path, "replicas", "*") {
-		p, r, ok := parseReplicaDirectory(filepath.Base(directory))
+	for _, directory := range globFiles(b.drive.Path(), "replicas", "*") {
+		p, r, ok := disk.ParseReplicaDirectory(filepath.Base(directory))
 		segments := globFiles(directory, "0*")
 		if kept[r] = ""; !ok || len(segments) == 0 {
 			continue
@@ -135,9 +136,9 @@ func (b *Broker) deletedOnDisk() string {
 				b.name, name, p, end)
 		}
 	}
-	for _, path := range globFiles(b.tracker.path, "journal-[01]") {
+	for _, path := range globFiles(b.drive.Path(), "journal-[01]") {
 		for _, r := range journalRemains(readFile(path)) {
-			if first, held := kept[r.Replica]; (!held || segmentFile(r.Segment) < first) && recordsEnd(r.Bytes, r.Replica) > 0 {
+			if first, held := kept[r.Replica]; (!held || disk.SegmentFile(r.Segment) < first) && recordsEnd(r.Bytes, r.Replica) > 0 {
 				return fmt.Sprintf("%s of %s has entry %d of replica %d, which has left its log",
 					filepath.Base(path), b.name, r.Last, r.Replica)
 			}
@@ -158,7 +159,7 @@ func firstRecords(segments []string, owner id.Replica) (name string, end id.Offs
 
 // recordsEnd returns the offset after the last batch among some frames, or 0.
 func recordsEnd(frames []byte, owner id.Replica) (end id.Offset) {
-	eachFrame(frames, owner, func(_, _ int, f wal.Frame) {
+	disk.EachFrame(frames, owner, func(_, _ int, f wal.Frame) {
 		if h, err := batch.ParseHeader(f.Entry.Payload); f.Entry.Type == partitions.EntryBatch && err == nil {
 			end = h.NextOffset()
 		}
@@ -171,7 +172,7 @@ func recordsEnd(frames []byte, owner id.Replica) (end id.Offset) {
 func journalRemains(file []byte) (all []wal.JournalRecord) {
 	const magic, idAt, generationAt, lengthAt = "\xf5TRJ", 16, 24, 12 // see wal/internal/format/journal.go
 	le, only := binary.LittleEndian, make([]byte, len(file))
-	for at := pageSize; at+pageSize <= len(file); at += pageSize {
+	for at := disk.PageSize; at+disk.PageSize <= len(file); at += disk.PageSize {
 		group := file[at:]
 		if !bytes.HasPrefix(group, []byte(magic)) {
 			continue

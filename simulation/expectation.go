@@ -5,6 +5,7 @@ import (
 
 	"troupe/gateway/protocol"
 	"troupe/partitions/id"
+	"troupe/simulation/internal/engine"
 	"troupe/simulation/oracle"
 )
 
@@ -14,7 +15,7 @@ func (s *stream) expected() id.Offset {
 	if s.producer.kind != producingExpecting {
 		return protocol.NoOffset
 	}
-	if chance(s.producer.random, 10) {
+	if engine.Chance(s.producer.random, 10) {
 		return max(0, s.end+id.Offset(s.producer.random.IntN(5))-2)
 	}
 	return s.end

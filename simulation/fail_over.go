@@ -105,7 +105,7 @@ func (s *study) run() {
 			w.replicas.group(s.partition()).leader))
 		return
 	}
-	leader.scope.over = true // prevents its restart
+	leader.scope.End() // prevents its restart
 	if s.result.Ending == EndingStopped {
 		s.stop(leader)
 		return
@@ -140,7 +140,7 @@ func (s *study) kill(leader *Broker) {
 	if s.result.Ending == EndingPower {
 		leader.losePower("for the failover study")
 	} else {
-		w.trace.event(leader.name, "killed", "for the failover study")
+		w.trace.Event(leader.name, "killed", "for the failover study")
 		leader.end(false)
 	}
 	resumed := func() bool {

@@ -2,12 +2,12 @@ package simulation
 
 import (
 	"errors"
-	"slices"
 	"time"
 
 	"troupe/gateway/protocol"
 	"troupe/partitions"
 	"troupe/partitions/id"
+	"troupe/simulation/internal/engine"
 	"troupe/simulation/oracle"
 )
 
@@ -67,21 +67,15 @@ func (c *Consumer) checkRackRead(p id.Partition, result *protocol.FetchedPartiti
 	}
 	// A Kafka response has no term, so its bounds may be those of a deposed leader.
 	if c.client.kafka == nil && result.HighWatermark != protocol.NoOffset {
-		ticked := c.client.broker.instance.tickedSince(invoked)
+		ticked := tickedSince(c.client.broker.instance, invoked)
 		w.checkRecent("a fetch of "+c.client.name, p, result.Term, result.HighWatermark, ticked-partitions.ReadLease)
 	}
 }
 
 // tickedSince returns how old the last tick of a broker's replicas may be at a time. A follower
 // withdraws its published bounds in a tick, so just after a pause they are still those from before.
-func (l *Life) tickedSince(at time.Duration) time.Duration {
-	for _, p := range slices.Backward(l.pauses) {
-		if p.until+lateTicks <= at {
-			break
-		}
-		at = min(at, p.from)
-	}
-	return at - lateTicks
+func tickedSince(l *engine.Life, at time.Duration) time.Duration {
+	return l.LastRan(at, lateTicks) - lateTicks
 }
 
 // pointBefore returns the compaction point that was committed at a time.

@@ -9,6 +9,7 @@ import (
 	"troupe/partitions/catalog"
 	"troupe/partitions/id"
 	"troupe/partitions/tier"
+	"troupe/simulation/internal/engine"
 )
 
 // This file has what each checker forgets in a long run. See longRun.review.
@@ -116,8 +117,8 @@ func (x *queueWorkload) forgetStates(fronts map[id.Partition]id.Index) {
 // keys stay, so that they cannot be used again. It also drops the listers that have ended.
 func (s *objectStore) forgetDeleted(old time.Duration) {
 	for prefix, listers := range s.listers { // any order: the prefixes are independent
-		if slices.ContainsFunc(listers, func(l *Life) bool { return l.over }) {
-			s.listers[prefix] = []*Life{{over: true}} // the real one may hold its broker's steps
+		if slices.ContainsFunc(listers, func(l *engine.Life) bool { return l.Over() }) {
+			s.listers[prefix] = []*engine.Life{engine.Ended()} // the real one may hold its broker's steps
 		}
 	}
 	for key, at := range s.putAt { // any order: the objects are independent

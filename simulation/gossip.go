@@ -7,13 +7,14 @@ import (
 
 	"troupe/membership"
 	"troupe/partitions/id"
+	"troupe/simulation/internal/engine"
 )
 
 // Gossip simulates serf's membership updates, which are late and sometimes wrong.
 type Gossip struct {
 	cluster *Cluster
 	random  *rand.Rand
-	scope   *Life // owns the scheduled gossip faults
+	scope   *engine.Life // owns the scheduled gossip faults
 	feeds   []*feed
 }
 
@@ -29,7 +30,7 @@ type feed struct {
 func (f *feed) View() *membership.View { return f.view }
 
 func newGossip(c *Cluster) *Gossip {
-	g := &Gossip{cluster: c, random: c.world.streams.Named("gossip"), scope: &Life{}}
+	g := &Gossip{cluster: c, random: c.world.streams.Named("gossip"), scope: &engine.Life{}}
 	for range c.world.options.Nodes {
 		f := &feed{known: map[id.Node]membership.Member{}}
 		f.publish()
@@ -78,7 +79,7 @@ func (g *Gossip) joined(b *Broker) {
 	for _, other := range g.cluster.brokers {
 		if other != b && !other.absent {
 			g.notify(other, b.member(true))
-			g.later(b, func() { f.update(other.member(!other.instance.over)) })
+			g.later(b, func() { f.update(other.member(!other.instance.Over())) })
 		}
 	}
 }
@@ -100,8 +101,8 @@ func (g *Gossip) notify(b *Broker, m membership.Member) {
 // later calls f after a gossip delay, which is usually under a second but sometimes much longer.
 func (g *Gossip) later(b *Broker, f func()) {
 	wait := time.Duration(g.random.Int64N(int64(time.Second)))
-	if g.cluster.world.injecting && chance(g.random, 5) {
-		if late := time.Duration(g.random.Int64N(int64(15 * time.Second))); g.cluster.world.plan.strike(FaultLateView, b.name) {
+	if g.cluster.world.injecting && engine.Chance(g.random, 5) {
+		if late := time.Duration(g.random.Int64N(int64(15 * time.Second))); g.cluster.world.plan.Strike(FaultLateView, b.name) {
 			wait = late
 		}
 	}
@@ -111,38 +112,38 @@ func (g *Gossip) later(b *Broker, f func()) {
 // injectFault makes one broker's view of another wrong for a while.
 func (g *Gossip) injectFault() {
 	w := g.cluster.world
-	i, j := g.cluster.network.pair()
+	i, j := g.cluster.network.Pair()
 	f, about := g.feeds[i], g.cluster.brokers[j]
-	if g.cluster.brokers[i].instance.over || about.instance.over {
+	if g.cluster.brokers[i].instance.Over() || about.instance.Over() {
 		return
 	}
 	wrong := func() { f.update(about.member(false)) }
-	right := func() { f.update(about.member(!about.instance.over)) }
+	right := func() { f.update(about.member(!about.instance.Over())) }
 	lasts := time.Duration(g.random.Int64N(int64(4 * time.Second)))
-	switch where := fmt.Sprintf("%s's view of %s, for %v", brokerName(i), brokerName(j), lasts.Round(time.Millisecond)); g.random.IntN(3) {
+	switch where := fmt.Sprintf("%s's view of %s, for %v", engine.BrokerName(i), engine.BrokerName(j), lasts.Round(time.Millisecond)); g.random.IntN(3) {
 	case 0:
-		if !w.plan.strike(FaultFalseDeath, where) {
+		if !w.plan.Strike(FaultFalseDeath, where) {
 			return
 		}
-		w.trace.event("gossip", "presumed dead", "%s considers %s dead for %v",
-			brokerName(i), brokerName(j), lasts)
+		w.trace.Event("gossip", "presumed dead", "%s considers %s dead for %v",
+			engine.BrokerName(i), engine.BrokerName(j), lasts)
 		wrong()
 		w.scheduler.At(g.scope, lasts, right)
 	case 1:
-		times := between(g.random, 2, 6)
-		if !w.plan.strike(FaultFlap, where) {
+		times := engine.Between(g.random, 2, 6)
+		if !w.plan.Strike(FaultFlap, where) {
 			return
 		}
-		w.trace.event("gossip", "flap", "%s sees %s repeatedly go down and come back", brokerName(i), brokerName(j))
+		w.trace.Event("gossip", "flap", "%s sees %s repeatedly go down and come back", engine.BrokerName(i), engine.BrokerName(j))
 		for n := range times {
 			w.scheduler.At(g.scope, time.Duration(2*n)*lasts/10, wrong)
 			w.scheduler.At(g.scope, time.Duration(2*n+1)*lasts/10, right)
 		}
 	default:
-		if !w.plan.strike(FaultStaleView, where) {
+		if !w.plan.Strike(FaultStaleView, where) {
 			return
 		}
-		w.trace.event("gossip", "stale view", "on %s, for %v", brokerName(i), lasts)
+		w.trace.Event("gossip", "stale view", "on %s, for %v", engine.BrokerName(i), lasts)
 		f.frozen = true
 		w.scheduler.At(g.scope, lasts, func() { f.frozen = false; f.publish() })
 	}
@@ -150,13 +151,13 @@ func (g *Gossip) injectFault() {
 
 // heal ends all gossip faults and sends every broker the true membership.
 func (g *Gossip) heal() {
-	g.scope.over = true
-	g.scope = &Life{}
+	g.scope.End()
+	g.scope = &engine.Life{}
 	for i, f := range g.feeds {
 		f.frozen = false
 		f.publish()
 		for _, about := range g.cluster.present() {
-			g.notify(g.cluster.brokers[i], about.member(!about.instance.over))
+			g.notify(g.cluster.brokers[i], about.member(!about.instance.Over()))
 		}
 	}
 }

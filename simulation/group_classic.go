@@ -51,7 +51,7 @@ func (m *Member) coordinate(q groups.Request, timeout time.Duration, done func(g
 		w.scheduler.Ready(m.client.instance, func() { once(a) })
 	})
 	w.scheduler.At(m.client.instance, timeout, func() {
-		if !over && !instance.over {
+		if !over && !instance.Over() {
 			giveUp()
 		}
 		once(q.Refuse(partitions.ErrOutcomeUnknown))

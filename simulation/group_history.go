@@ -18,7 +18,7 @@ type ownerKey struct {
 // checkAssignment checks the epoch and partitions that a member received while it was at epoch
 // before.
 func (w *World) checkAssignment(m *Member, before, epoch int32, all []id.Partition) {
-	w.trace.mix(uint64(epoch))
+	w.trace.Mix(uint64(epoch))
 	if epoch < before {
 		w.violate(oracle.NewViolation("epoch-fell", "%s received epoch %d of %s, and later the lower epoch %d",
 			m.member, before, m.group, epoch))
@@ -35,7 +35,7 @@ func (w *World) checkAssignment(m *Member, before, epoch int32, all []id.Partiti
 
 // tenure records that a member has been assigned a partition.
 func (w *World) tenure(m *Member, p id.Partition) *oracle.Tenure {
-	w.trace.mixEvent(m.client.name, "assigned")
+	w.trace.MixEvent(m.client.name, "assigned")
 	w.recordPartition(p, timeline.Event{Kind: timeline.KindAssign, Source: m.client.name, What: "assigned", Group: m.group})
 	t := &oracle.Tenure{Group: m.group, Member: m.member, Partition: p, From: w.scheduler.Now(), Until: w.scheduler.Now()}
 	w.history.Tenures = append(w.history.Tenures, t)

@@ -11,6 +11,7 @@ import (
 	"troupe/gateway/protocol"
 	"troupe/partitions/catalog"
 	"troupe/partitions/id"
+	"troupe/simulation/internal/engine"
 	"troupe/simulation/oracle"
 	"troupe/simulation/timeline"
 )
@@ -77,10 +78,10 @@ const (
 // drawMembers draws the number of group members and of groups. Most runs have none, because the
 // groups topic has as many partitions as all other topics together.
 func drawMembers(r *rand.Rand) (members, groups int) {
-	if !chance(r, 25) {
+	if !engine.Chance(r, 25) {
 		return 0, 0
 	}
-	return between(r, 2, 5), between(r, 1, 2)
+	return engine.Between(r, 2, 5), engine.Between(r, 1, 2)
 }
 
 func newMember(w *World, number int) *Member {
@@ -90,10 +91,10 @@ func newMember(w *World, number int) *Member {
 		group: "group-" + strconv.Itoa(number%w.options.Groups),
 	}
 	m.reader.number = firstMemberInHistory + number
-	m.session = time.Duration(between(m.random, 6000, 9000)) * time.Millisecond
-	m.kafka, m.static = w.newKafkaClient(name), chance(m.random, 30)
+	m.session = time.Duration(engine.Between(m.random, 6000, 9000)) * time.Millisecond
+	m.kafka, m.static = w.newKafkaClient(name), engine.Chance(m.random, 30)
 	m.kafka.instance = m.client.instance
-	m.mixed = m.group == classicGroup && chance(w.streams.Named("group migration"), 60)
+	m.mixed = m.group == classicGroup && engine.Chance(w.streams.Named("group migration"), 60)
 	return m
 }
 
@@ -134,7 +135,7 @@ func (m *Member) join() {
 	m.member, m.epoch, m.lastHeartbeat, m.shares = fmt.Sprintf("%s-%d", m.client.name, m.starts), 0, m.world.scheduler.Now(), nil
 	m.classic, m.incremental = nil, nil
 	switch s := m.world.operator.catalog(); {
-	case (m.mixed || m.group != classicGroup) && s != nil && s.Level >= catalog.KafkaParity && chance(m.random, 60):
+	case (m.mixed || m.group != classicGroup) && s != nil && s.Level >= catalog.KafkaParity && engine.Chance(m.random, 60):
 		m.incremental = &incremental{full: true}
 	case m.group == classicGroup:
 		m.classic = &classic{}
@@ -148,7 +149,7 @@ func (m *Member) disturb() {
 		if !m.world.load {
 			return
 		}
-		if m.world.plan.turn(m.client.name) && m.member != "" {
+		if m.world.plan.Turn(m.client.name) && m.member != "" {
 			away := time.Duration(m.random.Int64N(int64(maxAbsence)))
 			switch draw := m.random.IntN(100); {
 			case draw < 30: // within one heartbeat of the others
@@ -158,7 +159,7 @@ func (m *Member) disturb() {
 				m.leave()
 				m.comeBack(away / 4)
 			case draw < 75:
-				m.world.trace.event(m.client.name, "disappeared", "without leaving group %s", m.group)
+				m.world.trace.Event(m.client.name, "disappeared", "without leaving group %s", m.group)
 				m.recordRevoked(nil)
 				m.member = ""
 				m.comeBack(away)
@@ -177,11 +178,11 @@ func (m *Member) comeBack(after time.Duration) {
 // pause suspends the member's process, which is unaware of that when it resumes.
 func (m *Member) pause(lasts time.Duration) {
 	w := m.world
-	w.trace.event(m.client.name, "paused", "for %v", lasts.Round(time.Millisecond))
+	w.trace.Event(m.client.name, "paused", "for %v", lasts.Round(time.Millisecond))
 	w.scheduler.Pause(m.client.instance)
 	w.scheduler.Pause(m.reader.client.instance)
 	w.scheduler.At(w.cluster.scope, lasts, func() {
-		w.trace.record(timeline.Event{Kind: timeline.KindResume, Source: m.client.name, What: "resumed"})
+		w.trace.Record(timeline.Event{Kind: timeline.KindResume, Source: m.client.name, What: "resumed"})
 		w.scheduler.Resume(m.client.instance)
 		w.scheduler.Resume(m.reader.client.instance)
 	})
@@ -189,7 +190,7 @@ func (m *Member) pause(lasts time.Duration) {
 
 // leave leaves the group without waiting for the response.
 func (m *Member) leave() {
-	m.world.trace.event(m.client.name, "leaves", "group %s", m.group)
+	m.world.trace.Event(m.client.name, "leaves", "group %s", m.group)
 	m.recordRevoked(nil)
 	request := &protocol.LeaveGroupRequest{Group: m.group, Members: []protocol.LeavingMember{{Member: m.member}}}
 	m.member = ""
@@ -257,7 +258,7 @@ func (m *Member) failed(err error) {
 
 // restart rejoins as a new member after the member was removed from the group.
 func (m *Member) restart(err error) {
-	m.world.trace.event(m.client.name, "removed", "from group %s: %v", m.group, err)
+	m.world.trace.Event(m.client.name, "removed", "from group %s: %v", m.group, err)
 	m.recordRevoked(nil)
 	m.world.marks.count(MarkMemberOut)
 	m.member = ""

@@ -8,6 +8,7 @@ import (
 	"troupe/gateway/protocol"
 	"troupe/partitions"
 	"troupe/partitions/id"
+	"troupe/simulation/internal/disk"
 	"troupe/simulation/oracle"
 )
 
@@ -44,7 +45,7 @@ func (w *World) checkPartitionError(p id.Partition, t *Topic, err error) {
 	}
 	if h := w.damageMap.sole(p); h != nil && !h.Told {
 		h.Told = true
-		w.trace.event("damage", "reported", "a client of %v received: %v", p, err)
+		w.trace.Event("damage", "reported", "a client of %v received: %v", p, err)
 		if !w.cluster.quarantined(p) {
 			w.marks.count(MarkDamageRead)
 		}
@@ -57,7 +58,7 @@ func (w *World) opened(p id.Partition, r id.Replica, found partitions.Recovered,
 	w.checkTail(p, found)
 	harm := w.damageMap.byReplica[r]
 	if damage := found.Damage; damage != nil {
-		if damage.File == manifestFile && w.replicas.group(p).inheriting {
+		if damage.File == disk.ManifestFile && w.replicas.group(p).inheriting {
 			return // a replica that inherits a log is opened before it has a manifest
 		}
 		w.damaged(p, r, fmt.Sprintf("%s, %s at byte %d", damage.Reason, damage.File, damage.At))
@@ -68,7 +69,7 @@ func (w *World) opened(p id.Partition, r id.Replica, found partitions.Recovered,
 	if failed {
 		w.marks.count(MarkReopenAfterError)
 	}
-	if index, _ := checkpointPosition(found.Newest); found.Last > index {
+	if found.Last > 0 && (found.Newest == nil || found.Last > found.Newest.Index) {
 		w.marks.count(MarkReplay)
 	}
 }
@@ -79,7 +80,7 @@ func (w *World) damaged(p id.Partition, r id.Replica, why string) {
 		return
 	}
 	w.marks.count(MarkQuarantined)
-	w.trace.event("damage", "found", "%v: %s", p, why)
+	w.trace.Event("damage", "found", "%v: %s", p, why)
 }
 
 // falseDamage handles a report of damage. If the replica was never damaged, or has been repaired, it
@@ -93,26 +94,16 @@ func (w *World) falseDamage(p id.Partition, r id.Replica, source string, err err
 	return true
 }
 
-// quarantined implements brokerDisk.
-func (d *Disk) quarantined(p id.Partition) bool {
-	for _, t := range d.newest { // any order: one of them is the partition's
-		if t.partition == p && !t.closed && t.recovered.Damage != nil {
-			return true
-		}
-	}
-	return false
-}
-
 // quarantined reports whether any broker found its log of the partition damaged when it last opened
 // it.
 func (c *Cluster) quarantined(p id.Partition) bool {
-	return slices.ContainsFunc(c.brokers, func(b *Broker) bool { return b.disk.quarantined(p) })
+	return slices.ContainsFunc(c.brokers, func(b *Broker) bool { return b.drive.Quarantined(p) })
 }
 
 // checkDamageReported checks that a response for a quarantined partition reports the damage.
 func (c *Client) checkDamageReported(p id.Partition, respErr *protocol.Error) {
 	w := c.world
-	if w.damageMap.sole(p) != nil && (respErr == nil || respErr.Outcome() == protocol.Done) && c.broker.disk.quarantined(p) {
+	if w.damageMap.sole(p) != nil && (respErr == nil || respErr.Outcome() == protocol.Done) && c.broker.drive.Quarantined(p) {
 		w.violate(oracle.NewViolation("damage-hidden",
 			"the log of %v is damaged, but a response for that partition does not report the damage", p))
 	}

@@ -11,6 +11,7 @@ import (
 	"troupe/actors"
 	"troupe/partitions"
 	"troupe/partitions/catalog"
+	"troupe/simulation/internal/engine"
 	"troupe/simulation/internal/hosting"
 	"troupe/simulation/oracle"
 	"troupe/simulation/timeline"
@@ -21,7 +22,7 @@ type host struct {
 	config hosting.Config
 	world  *World
 	script *script
-	scope  *Life         // owns the steps of the clients; never over
+	scope  *engine.Life  // owns the steps of the clients; never over
 	origin time.Duration // the scheduler's time at which the cluster was ready
 	// listeners has the Kafka address of each broker.
 	listeners []catalog.Listener
@@ -49,7 +50,7 @@ func NewHost(s *Scenario, c hosting.Config) (hosting.Cluster, error) {
 	// The compaction checker knows only the records of the built-in clients.
 	config.Recorder, config.RealDisk, config.Compaction = c.Recorder, config.realFiles(), CompactionNever
 	w := newWorld(config)
-	h := &host{config: c, world: w, scope: &Life{}, feed: newCommitFeed(c.Committed), gateway: newHostedGateway()}
+	h := &host{config: c, world: w, scope: &engine.Life{}, feed: newCommitFeed(c.Committed), gateway: newHostedGateway()}
 	w.host, h.script = h, s.newScript(w)
 	for i := range w.cluster.brokers {
 		l, err := parseListener(c.Address(i, hosting.Kafka))
@@ -93,14 +94,14 @@ func (h *host) setUp() {
 		w.options.Checkpoint = hostedBytes
 	}
 	w.options.AwakeLogs = 0
-	start := h.config.Start.Sub(time.UnixMilli(int64(epoch)))
-	w.scheduler.shift = start - setupTime
+	start := h.config.Start.Sub(time.UnixMilli(int64(engine.Epoch)))
+	w.scheduler.SetShift(start - setupTime)
 	defer h.recoverPanic()
 	_ = h.script.setUp() && w.reach("advertise", w.cluster.advertised)
 	h.origin, w.injecting = w.scheduler.Now(), false
-	w.trace.setOrigin() // again, because the addresses may have taken longer
-	w.scheduler.shift = start - h.origin
-	w.scheduler.outside = func(until time.Duration) func() { return h.config.Outside(until - h.origin) }
+	w.trace.SetOrigin() // again, because the addresses may have taken longer
+	w.scheduler.SetShift(start - h.origin)
+	w.scheduler.SetOutside(func(until time.Duration) func() { return h.config.Outside(until - h.origin) })
 }
 
 // sets reports whether the scenario has a line for a setting.
@@ -145,7 +146,7 @@ func (h *host) Brokers() int { return len(h.world.cluster.brokers) }
 func (h *host) Now() time.Duration { return h.world.scheduler.Now() - h.origin }
 
 // Advance implements hosting.Cluster.
-func (h *host) Advance(t time.Duration) { h.world.scheduler.advance(h.origin + t) }
+func (h *host) Advance(t time.Duration) { h.world.scheduler.Advance(h.origin + t) }
 
 // Run implements hosting.Cluster.
 func (h *host) Run(end time.Duration, done func() bool) {
@@ -177,7 +178,7 @@ func (h *host) Uncompacted() (topics []string) {
 }
 
 // Record implements hosting.Cluster.
-func (h *host) Record(e timeline.Event) { h.world.trace.record(e) }
+func (h *host) Record(e timeline.Event) { h.world.trace.Record(e) }
 
 // Do implements hosting.Cluster.
 func (h *host) Do(action string) error {

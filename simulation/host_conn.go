@@ -76,7 +76,7 @@ func (c *hostedConn) received(frame []byte) {
 
 func (c *hostedConn) hungUp() {
 	c.cut = true
-	if c.wire.host.unpowered {
+	if c.wire.host.Unpowered() {
 		c.down, c.noticeAt = nil, c.host.Now()+keepAliveAfter
 	}
 	c.pump()
@@ -126,9 +126,8 @@ func (c *hostedConn) flow() bool {
 
 // reachable reports whether packets pass between the client and the broker's machine, both ways.
 func (c *hostedConn) reachable() bool {
-	from, to, links := c.machine.Zone, c.broker.number, c.host.world.cluster.network.links
-	partitioned := from != to && (links[from][to].blocked > 0 || links[to][from].blocked > 0)
-	return c.machine.Isolated == 0 && !partitioned && !c.broker.instance.unpowered
+	partitioned := c.host.world.cluster.network.Blocked(c.machine.Zone, c.broker.number)
+	return c.machine.Isolated == 0 && !partitioned && !c.broker.instance.Unpowered()
 }
 
 func (c *hostedConn) connect() {

@@ -9,8 +9,10 @@ import (
 	"troupe/gateway/access"
 	"troupe/gateway/exchange"
 	"troupe/gateway/kafka"
+	"troupe/partitions"
 	"troupe/partitions/catalog"
 	"troupe/partitions/groups"
+	"troupe/partitions/schemas"
 	"troupe/simulation/internal/hosting"
 )
 
@@ -131,7 +133,7 @@ func (h *host) Evict(m *hosting.Machine) {
 func (h *host) evict(m *hosting.Machine, member groupMember, attempt int) {
 	left := false
 	brokers := h.world.cluster.brokers
-	if b := brokers[attempt%len(brokers)]; b.Up() && !b.instance.paused {
+	if b := brokers[attempt%len(brokers)]; b.Up() && !b.instance.Paused() {
 		leave := &groups.Leave{Group: member.group, Members: []groups.Leaving{{Member: member.id}}}
 		b.node.Router().Coordinate(leave, func(a groups.Answer) { left = a.Refused() == nil })
 	}
@@ -140,4 +142,28 @@ func (h *host) evict(m *hosting.Machine, member groupMember, attempt int) {
 			h.evict(m, member, attempt+1)
 		}
 	})
+}
+
+// hostedSchemaTimeout ends a request whose broker has gone down.
+const hostedSchemaTimeout = 10 * time.Second
+
+// Catalog implements hosting.SchemaHost.
+func (h *host) Catalog() *catalog.State { return h.world.operator.catalog() }
+
+// Schemas implements hosting.SchemaHost.
+func (h *host) Schemas(req schemas.Request, done func(schemas.Response)) {
+	answered := false
+	once := func(resp schemas.Response) {
+		if !answered {
+			answered = true
+			done(resp)
+		}
+	}
+	h.After(hostedSchemaTimeout, func() { once(schemas.Response{Err: partitions.ErrOutcomeUnknown}) })
+	for _, b := range h.world.cluster.brokers {
+		if b.Up() && !b.instance.Paused() {
+			b.node.Router().Schemas(req, once)
+			return
+		}
+	}
 }

@@ -8,6 +8,8 @@ import (
 
 	"troupe/partitions/catalog"
 	"troupe/partitions/id"
+	"troupe/simulation/internal/disk"
+	"troupe/simulation/internal/engine"
 	"troupe/wal"
 )
 
@@ -18,7 +20,7 @@ const journalLossEvery = time.Second
 // Few power losses come at such a moment by chance.
 func (c *Cluster) exposeJournal() {
 	b := c.any()
-	if _, permitted := b.journalReplicas(); permitted && b.Up() && c.world.plan.strike(FaultCrash, b.name) {
+	if _, permitted := b.journalReplicas(); permitted && b.Up() && c.world.plan.Strike(FaultCrash, b.name) {
 		b.losePower("at a moment when the cluster could survive the loss of this broker's journal")
 	}
 }
@@ -32,54 +34,54 @@ func (c *Cluster) exposeJournal() {
 //     disk.
 func (b *Broker) maybeCorruptJournal() bool {
 	w := b.world
-	if !w.realFiles || !chance(b.damage, w.options.Journal.Damage) {
+	if !w.realFiles || !engine.Chance(b.damage, w.options.Journal.Damage) {
 		return false
 	}
-	state, journal := parseJournal(b.volume.Synced)
+	state, journal := b.drive.Journal()
 	// A second corruption could destroy the evidence of the first.
-	if len(journal.Groups) < 2 || journal.Damage != nil || b.tracker.corruptedJournal == state.ID {
+	if len(journal.Groups) < 2 || journal.Damage != nil || b.corruptedJournal == state.ID {
 		return false
 	}
 	group := journal.Groups[b.damage.IntN(len(journal.Groups)-1)]
 	at := int(group.At + b.damage.Int64N(group.End-group.At))
 	var done bool
-	if lost, permitted := b.journalReplicas(); permitted && chance(b.damage, 60) {
+	if lost, permitted := b.journalReplicas(); permitted && engine.Chance(b.damage, 60) {
 		done = b.loseJournal(journal, group, at, lost)
 	} else {
 		done = b.damageGroup(state, group, at)
 	}
 	if done {
-		b.tracker.corruptedJournal = state.ID
+		b.corruptedJournal = state.ID
 	}
 	return done
 }
 
 // damageGroup flips a bit or zeroes a page within one group, if its replicas may be damaged.
 func (b *Broker) damageGroup(state wal.JournalState, group wal.JournalExtent, at int) bool {
-	w, f := b.world, b.volume.files[group.File]
+	w, synced := b.world, b.drive.Volume().Synced(group.File)
 	// A journal with only this group has its records, and those that it repeats.
-	only := make([]byte, len(f.synced))
-	copy(only[group.At:], f.synced[group.At:group.End])
+	only := make([]byte, len(synced))
+	copy(only[group.At:], synced[group.At:group.End])
 	records := wal.ParseJournal(state, [2][]byte{only, only}).Records
-	var affected []victim
+	var affected []disk.File
 	for _, v := range b.victims() {
-		if len(records[v.owner]) > 0 && v.name == hardStateFile {
-			if h := w.damageMap.byReplica[v.owner]; h != nil && h.unhealthy || !w.damageMap.permits(v.partition, v.owner) {
+		if len(records[v.Owner]) > 0 && v.Name == disk.HardStateFile {
+			if h := w.damageMap.byReplica[v.Owner]; h != nil && h.unhealthy || !w.damageMap.permits(v.Partition, v.Owner) {
 				return false
 			}
 			affected = append(affected, v)
 		}
 	}
 	what := FaultBitFlip + Fault(b.damage.IntN(2))
-	if len(affected) < len(records) || !w.plan.strike(what, b.name+", "+group.File) {
+	if len(affected) < len(records) || !w.plan.Strike(what, b.name+", "+group.File) {
 		return false
 	}
-	low, high := f.damage(what, at, b.damage.IntN(8))
+	low, high := b.drive.DamageAt(group.File, what, at, b.damage.IntN(8))
 	for _, v := range affected {
-		w.damageMap.markDamaged(v.partition, v.owner)
+		w.damageMap.markDamaged(v.Partition, v.Owner)
 	}
 	w.marks.count(MarkJournalDamaged)
-	w.trace.storageEvent(b.name, "damage", what.String(), "%s: bytes [%d, %d)", group.File, low, high)
+	w.trace.StorageEvent(b.name, "damage", what.String(), "%s: bytes [%d, %d)", group.File, low, high)
 	return true
 }
 
@@ -90,14 +92,13 @@ func (b *Broker) journalReplicas() (lost map[id.Replica]id.Partition, permitted 
 	if !w.several() || !b.cluster.founded || b.absent || w.scheduler.Now() < w.unseenTopicUntil {
 		return nil, false
 	}
-	replicas := b.tracker.top.names["replicas"]
+	replicas := b.drive.Replicas()
 	if replicas == nil {
 		return nil, false
 	}
 	lost, live := map[id.Replica]id.Partition{}, w.livePartitions()
-	for name := range replicas.names { // all or nothing: the order does not matter
-		p, r, ok := parseReplicaDirectory(name)
-		if !ok || p == catalog.Partition() {
+	for r, p := range replicas { // all or nothing: the order does not matter
+		if p == catalog.Partition() {
 			continue
 		}
 		if !w.deleted[id.Partition{Topic: p.Topic}] && !(slices.Contains(live, p) && w.mayLose(p, r)) {
@@ -122,18 +123,18 @@ func (b *Broker) loseJournal(journal *wal.JournalContents, group wal.JournalExte
 	if how == 0 {
 		what = FaultZeroPage
 	}
-	if !w.plan.strike(what, b.name+", "+group.File) {
+	if !w.plan.Strike(what, b.name+", "+group.File) {
 		return false
 	}
 	switch how {
 	case 0:
 		for _, g := range journal.Groups[:len(journal.Groups)-1] {
-			b.volume.files[g.File].damage(what, int(g.At), 0)
+			b.drive.DamageAt(g.File, what, int(g.At), 0)
 		}
-		w.trace.storageEvent(b.name, "damage", what.String(), "all groups of the journal but the last")
+		w.trace.StorageEvent(b.name, "damage", what.String(), "all groups of the journal but the last")
 	case 1:
-		b.volume.files[group.File].damage(what, at, 0)
-		w.trace.storageEvent(b.name, "damage", what.String(), "%s: from byte %d", group.File, at)
+		b.drive.DamageAt(group.File, what, at, 0)
+		w.trace.StorageEvent(b.name, "damage", what.String(), "%s: from byte %d", group.File, at)
 	default:
 		b.removeJournalFile(group.File)
 	}
@@ -142,9 +143,8 @@ func (b *Broker) loseJournal(journal *wal.JournalContents, group wal.JournalExte
 }
 
 func (b *Broker) removeJournalFile(name string) {
-	delete(b.tracker.top.names, name)
-	delete(b.tracker.top.durable, name)
-	b.world.trace.storageEvent(b.name, "damage", "removed", "%s", name)
+	b.drive.Remove(name)
+	b.world.trace.StorageEvent(b.name, "damage", "removed", "%s", name)
 }
 
 // lostJournal records the replicas that the loss of a journal has damaged.
@@ -159,11 +159,11 @@ func (w *World) lostJournal(lost map[id.Replica]id.Partition) {
 func (w *words) droppingJournal() (action, error) {
 	w.scenario.needsFiles = true
 	return each(func(p *script, b *Broker) error {
-		if !b.instance.over {
+		if !b.instance.Over() {
 			return fmt.Errorf("%s is running: kill or unplug it first", b.name)
 		}
 		b.cutPower() // real files are accessible only after a power loss
-		if state, _ := parseJournal(b.volume.Synced); state.ID == 0 {
+		if state, _ := b.drive.Journal(); state.ID == 0 {
 			return fmt.Errorf("%s has no commit journal: produce records first, and do not stop the broker gracefully", b.name)
 		}
 		lost, permitted := b.journalReplicas()

@@ -8,6 +8,7 @@ import (
 	"github.com/twmb/franz-go/pkg/kmsg"
 
 	"troupe/partitions/catalog"
+	"troupe/simulation/internal/engine"
 )
 
 // KafkaClient is a simulated client that uses only the Kafka protocol. It keeps a connection to
@@ -15,13 +16,13 @@ import (
 type KafkaClient struct {
 	world    *World
 	name     string
-	instance *Life // never ends: clients do not crash
+	instance *engine.Life // never ends: clients do not crash
 	random   *rand.Rand
 	links    []*kafkaLink
 }
 
 func (w *World) newKafkaClient(name string) *KafkaClient {
-	return &KafkaClient{world: w, name: name, instance: &Life{}, random: w.streams.Named(name + "'s listeners")}
+	return &KafkaClient{world: w, name: name, instance: &engine.Life{}, random: w.streams.Named(name + "'s listeners")}
 }
 
 // kafkaCall is one request and its callbacks.
@@ -73,4 +74,40 @@ func (k *kafkaCall) end(response kmsg.Response, err error) {
 		k.cancel()
 		k.done(response, err)
 	}
+}
+
+// firstKafka is the client number of the first Kafka client, after those of the native clients.
+const firstKafka = 20
+
+// startKafka starts the Kafka producers and consumers. They use the same partitions as the native
+// clients.
+func (w *World) startKafka() {
+	draw := w.streams.Named("kafka")
+	for i := range w.options.KafkaProducers {
+		kind := producingIdempotent
+		if engine.Chance(draw, 30) {
+			kind = []producing{producingOnce, producingRepeats, producingLeader}[draw.IntN(3)]
+		}
+		p := newProducer(w, firstKafka+i, kind)
+		p.client.speakKafka()
+		w.producers = append(w.producers, p)
+		p.Start()
+	}
+	if w.options.UncommittedBytes > 0 {
+		w.startPipeliner()
+	}
+	for i := range w.options.KafkaConsumers {
+		w.newKafkaConsumer(firstKafka + i).Start()
+	}
+}
+
+func (w *World) newKafkaConsumer(number int) *Consumer {
+	c := newConsumer(w, number)
+	c.client.speakKafka()
+	return c
+}
+
+// lastKafkaReader returns an additional consumer for the final read.
+func (w *World) lastKafkaReader() *Consumer {
+	return w.newKafkaConsumer(firstKafka + w.options.KafkaConsumers)
 }

@@ -95,7 +95,7 @@ func (l *kafkaLink) emitted(payload []byte) {
 // received implements caller.
 func (l *kafkaLink) received(payload []byte) {
 	w, k := l.client.world, l.waiting[0]
-	w.trace.mixBytes(payload)
+	w.trace.MixBytes(payload)
 	response, err := k.decode(payload)
 	if number := l.number - int32(len(l.waiting)) + 1; err == nil && binary.BigEndian.Uint32(payload) != uint32(number) {
 		err = fmt.Errorf("correlation ID is %d, expected %d", binary.BigEndian.Uint32(payload), number)

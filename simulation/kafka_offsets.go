@@ -113,7 +113,7 @@ func (t *kafkaTranslator) nativeError(p id.Partition, code int16) *protocol.Erro
 	}
 	converted := protocol.NewError(meant, "%s", fmt.Sprintf("Kafka error code %d", code))
 	if code == kafkaDatedAhead {
-		converted.Details.LatestTime = t.client.world.scheduler.rightNow() // Kafka's responses do not include it
+		converted.Details.LatestTime = t.client.world.scheduler.Time() // Kafka's responses do not include it
 	}
 	return converted
 }

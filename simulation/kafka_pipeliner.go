@@ -11,6 +11,7 @@ import (
 	"troupe/partitions/batch"
 	"troupe/partitions/catalog"
 	"troupe/partitions/id"
+	"troupe/simulation/internal/engine"
 	"troupe/simulation/oracle"
 )
 
@@ -20,10 +21,10 @@ const pipelinerNumber = firstKafka + 5
 // drawUncommittedBytes draws a limit low enough for a pipeliner to overload partitions, or 0 for a
 // run without a pipeliner.
 func drawUncommittedBytes(r *rand.Rand) int {
-	if chance(r, 60) {
+	if engine.Chance(r, 60) {
 		return 0
 	}
-	return 1 << between(r, 11, 14)
+	return 1 << engine.Between(r, 11, 14)
 }
 
 // pipeliner is a Kafka producer like librdkafka's default one: it has no idempotence and sends many
@@ -55,10 +56,10 @@ func (p *pipeliner) timeout() time.Duration { return p.world.options.Patience + 
 
 // pause starts the next burst after a while, as long as there is load.
 func (p *pipeliner) pause() {
-	p.world.scheduler.At(p.client.instance, time.Duration(between(p.random, 50, 800))*time.Millisecond, func() {
+	p.world.scheduler.At(p.client.instance, time.Duration(engine.Between(p.random, 50, 800))*time.Millisecond, func() {
 		switch {
 		case !p.world.load:
-		case !p.world.plan.turn(p.client.name):
+		case !p.world.plan.Turn(p.client.name):
 			p.pause()
 		default:
 			p.routes.fresh(p.timeout(), p.begin)
@@ -69,12 +70,12 @@ func (p *pipeliner) pause() {
 // begin connects to a partition's leader, or to a broker that has to forward.
 func (p *pipeliner) begin() {
 	topic := p.world.topics[p.random.IntN(p.world.options.Topics)]
-	b := &burst{topic: topic, acks: int16(-p.random.IntN(2)), size: between(p.random, 4, 24), Burst: &oracle.Burst{
+	b := &burst{topic: topic, acks: int16(-p.random.IntN(2)), size: engine.Between(p.random, 4, 24), Burst: &oracle.Burst{
 		Partition: id.Partition{Topic: topic.ID, Number: p.random.Int32N(topic.Partitions)},
 		Retriable: map[*oracle.Send]bool{},
 	}}
 	at, known := p.routes.leader(topic.Name, b.Partition.Number)
-	if !known || chance(p.random, 50) {
+	if !known || engine.Chance(p.random, 50) {
 		at = p.routes.randomBroker()
 	}
 	p.listEnd(at, b, func(from id.Offset, ok bool) {
@@ -97,8 +98,8 @@ func (p *pipeliner) continueBurst(b *burst, from id.Offset) {
 	case len(b.Sends) < b.size && p.world.load:
 		p.produce(b)
 		gap := time.Duration(0)
-		if chance(p.random, 15) { // so that some batches arrive after an earlier one has failed
-			gap = time.Duration(between(p.random, 1, 200)) * time.Millisecond
+		if engine.Chance(p.random, 15) { // so that some batches arrive after an earlier one has failed
+			gap = time.Duration(engine.Between(p.random, 1, 200)) * time.Millisecond
 		}
 		p.world.scheduler.At(p.client.instance, gap, func() { p.continueBurst(b, from) })
 	default:
@@ -139,7 +140,7 @@ func (p *pipeliner) produce(b *burst) {
 	builder := batch.NewBuilder(batch.None)
 	filling := p.random.IntN(w.options.UncommittedBytes / 2)
 	r := w.newRecord(b.topic, value, filling, p.random)
-	builder.Append(w.scheduler.rightNow()-value.Lag(), r.Key, r.Value, r.Headers)
+	builder.Append(w.scheduler.Time()-value.Lag(), r.Key, r.Value, r.Headers)
 	records, err := builder.Build(batch.NoProducer, batch.NoEpoch, batch.NoSequence)
 	if err != nil {
 		w.violate(oracle.NewViolation("workload", "cannot build a batch: %v", err))
@@ -151,7 +152,7 @@ func (p *pipeliner) produce(b *burst) {
 	}
 	b.Sends, w.history.Sends = append(b.Sends, send), append(w.history.Sends, send)
 	req := kmsg.NewPtrProduceRequest()
-	req.Version, req.Acks, req.TimeoutMillis = int16(between(p.random, 3, 11)), b.acks, int32(between(p.random, 0, 3000))
+	req.Version, req.Acks, req.TimeoutMillis = int16(engine.Between(p.random, 3, 11)), b.acks, int32(engine.Between(p.random, 0, 3000))
 	req.Topics = []kmsg.ProduceRequestTopic{{Topic: b.topic.Name, Partitions: []kmsg.ProduceRequestTopicPartition{
 		{Partition: b.Partition.Number, Records: slices.Clone(records)},
 	}}}

@@ -7,6 +7,7 @@ import (
 	"github.com/twmb/franz-go/pkg/kmsg"
 
 	"troupe/partitions/catalog"
+	"troupe/simulation/internal/engine"
 )
 
 // kafkaRoutes caches a client's metadata: the brokers' addresses and each partition's leader.
@@ -48,7 +49,7 @@ func (r *kafkaRoutes) fresh(timeout time.Duration, then func()) {
 	}
 	r.refreshing = true
 	request := kmsg.NewPtrMetadataRequest()
-	request.Version = int16(between(r.client.random, 1, 12))
+	request.Version = int16(engine.Between(r.client.random, 1, 12))
 	r.client.Ask(r.randomBroker(), request, timeout, func(response kmsg.Response, err error) {
 		r.refreshing = false
 		if err == nil {
@@ -65,7 +66,7 @@ func (r *kafkaRoutes) fresh(timeout time.Duration, then func()) {
 
 // randomBroker returns a known broker or a bootstrap address.
 func (r *kafkaRoutes) randomBroker() catalog.Listener {
-	if n := len(r.brokers); n > 0 && chance(r.client.random, 70) {
+	if n := len(r.brokers); n > 0 && engine.Chance(r.client.random, 70) {
 		return listenerOf(r.brokers[r.client.random.IntN(n)])
 	}
 	return r.client.Bootstrap()

@@ -9,6 +9,7 @@ import (
 	"troupe/partitions/catalog"
 	"troupe/partitions/id"
 	"troupe/partitions/transactions"
+	"troupe/simulation/internal/engine"
 )
 
 // This file has the part of kafkaTranslator that only transactional clients use.
@@ -53,7 +54,7 @@ func coordinate[R kmsg.Response](t *kafkaTranslator, transactionalID string, req
 		return
 	}
 	t.coordinator = t.routes.randomBroker()
-	if transactionalID == "" || chance(t.client.random, 40) {
+	if transactionalID == "" || engine.Chance(t.client.random, 40) {
 		send()
 		return
 	}

@@ -10,6 +10,7 @@ import (
 	"troupe/partitions/batch"
 	"troupe/partitions/catalog"
 	"troupe/partitions/id"
+	"troupe/simulation/internal/engine"
 	"troupe/simulation/oracle"
 )
 
@@ -73,7 +74,7 @@ func (t *kafkaTranslator) call(k *call, timeout time.Duration) {
 
 // version draws a request version from a range.
 func (t *kafkaTranslator) version(low, high int) int16 {
-	return int16(between(t.client.random, low, high))
+	return int16(engine.Between(t.client.random, low, high))
 }
 
 // send sends a request to a listener. A failure marks the routes as stale.

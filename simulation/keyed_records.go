@@ -6,6 +6,7 @@ import (
 	"strconv"
 
 	"troupe/partitions/batch"
+	"troupe/simulation/internal/engine"
 	"troupe/simulation/oracle"
 )
 
@@ -24,7 +25,7 @@ func (w *World) newRecord(t *Topic, v oracle.Value, filling int, r *rand.Rand) b
 		return record
 	}
 	record.Key = strconv.AppendInt([]byte("key-"), int64(v/valuesPerKey)+int64(r.IntN(keys)), 10)
-	if chance(r, 2) {
+	if engine.Chance(r, 2) {
 		record.Key = []byte{}
 	}
 	switch kind := r.IntN(100); {
@@ -33,7 +34,7 @@ func (w *World) newRecord(t *Topic, v oracle.Value, filling int, r *rand.Rand) b
 	case kind < 30:
 		record.Value = []byte{}
 	}
-	if len(record.Value) == 0 || chance(r, 10) {
+	if len(record.Value) == 0 || engine.Chance(r, 10) {
 		record.Headers = []batch.RecordHeader{{Key: valueHeader, Value: v.Encode(0)}}
 	}
 	w.keyed.add(v, &record)
@@ -77,7 +78,7 @@ func (d *keyedDigests) add(v oracle.Value, r *batch.Record) {
 func digest(r *batch.Record) (sum uint32) {
 	add := func(b []byte) {
 		if sum = sum*31 + 1; b != nil {
-			sum = crc32.Update(sum+1+uint32(len(b)), castagnoli, b)
+			sum = crc32.Update(sum+1+uint32(len(b)), engine.Castagnoli, b)
 		}
 	}
 	add(r.Key)

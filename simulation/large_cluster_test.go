@@ -12,6 +12,7 @@ import (
 
 	"troupe/partitions/catalog"
 	"troupe/partitions/id"
+	"troupe/simulation/internal/engine"
 	"troupe/simulation/testenv"
 )
 
@@ -50,10 +51,10 @@ type largeCluster struct {
 func newLargeCluster(t *testing.T, seed uint64) *largeCluster {
 	s, err := ParseScenario(t.Name(), "brokers 3\nreplace 20s\ntopic wide\ntopic medium\ntopic narrow\n0s expect up all")
 	must(t, err)
-	draw := Streams{seed}.Named("large cluster")
+	draw := engine.NewStreams(seed).Named("large cluster")
 	s.Seed, s.machines = seed, largeBrokers
 	for i, limit := range []int{64, 32, 8} {
-		s.topics[i].partitions = between(draw, limit/2, limit)
+		s.topics[i].partitions = engine.Between(draw, limit/2, limit)
 	}
 	w := newWorld(s.config(nil))
 	t.Cleanup(w.cluster.close)
@@ -72,7 +73,7 @@ func newLargeCluster(t *testing.T, seed uint64) *largeCluster {
 // change grows and shrinks the cluster, and takes a rack away before or after it shrinks.
 func (c *largeCluster) change() {
 	all := c.world.cluster.brokers
-	some := largeRacks * between(c.draw, 4, 9)
+	some := largeRacks * engine.Between(c.draw, 4, 9)
 	c.each(all[largeRacks:some], c.join)
 	c.settles("grown", c.imbalance)
 	c.each(all[some:], c.join)
@@ -88,12 +89,12 @@ func (c *largeCluster) change() {
 
 // interrupt cuts the power of the catalog's leader and of a random broker, in turn, while replicas move.
 func (c *largeCluster) interrupt() {
-	c.pass(time.Duration(between(c.draw, 500, 4000)) * time.Millisecond)
+	c.pass(time.Duration(engine.Between(c.draw, 500, 4000)) * time.Millisecond)
 	leader, _ := c.world.cluster.leads(catalog.Partition())
 	for _, b := range []*Broker{leader, c.world.cluster.any()} {
 		if b != nil && b.Up() && c.world.operator.taskFor(b.identity) == nil {
 			c.check(b.kill(true))
-			c.pass(time.Duration(between(c.draw, 100, 3000)) * time.Millisecond)
+			c.pass(time.Duration(engine.Between(c.draw, 100, 3000)) * time.Millisecond)
 			c.check(c.start(b))
 		}
 	}
@@ -114,7 +115,7 @@ func (c *largeCluster) loseRack() {
 // shrink decommissions the same number of brokers in each rack, all at once.
 func (c *largeCluster) shrink() {
 	var leaving []*Broker
-	count := between(c.draw, 1, 4)
+	count := engine.Between(c.draw, 1, 4)
 	for rack := range largeRacks {
 		brokers := c.inRack(rack)
 		for _, i := range c.draw.Perm(len(brokers))[:count] {

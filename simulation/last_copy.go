@@ -9,6 +9,7 @@ import (
 	"troupe/partitions"
 	"troupe/partitions/catalog"
 	"troupe/partitions/id"
+	"troupe/simulation/internal/engine"
 	"troupe/simulation/oracle"
 )
 
@@ -46,15 +47,15 @@ func (c *lastCopies) shrink(a catalog.Assignment, node id.Node, h *damagedReplic
 	switch {
 	case len(a.Replicas) == 1 && len(a.Leaving) > 1 && h.baseless:
 		if b := w.operator.contact(); b != nil {
-			w.trace.event("operator", "rebuild", "replica %d of %v", h.replica, p)
+			w.trace.Event("operator", "rebuild", "replica %d of %v", h.replica, p)
 			command := catalog.Assign{Partition: p, Nodes: nodes, Replace: []id.Replica{h.replica}, If: a.Version}
 			b.node.Router().Assign(command, func(*catalog.Topic, error) {})
 		}
 	case !w.load || p == catalog.Partition() || len(a.Replicas) < 3 || a.Moving():
 	case slices.ContainsFunc(w.cluster.brokers, func(b *Broker) bool { return b.identity == node }):
 		what := fmt.Sprintf("%v to its damaged replica %d", p, h.replica)
-		if chance(c.random, 25) && w.plan.strike(FaultMove, what) {
-			w.trace.event("operator", "move", "%s", what)
+		if engine.Chance(c.random, 25) && w.plan.Strike(FaultMove, what) {
+			w.trace.Event("operator", "move", "%s", what)
 			w.operator.assign(p, nodes, func(error) {})
 		}
 	}

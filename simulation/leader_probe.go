@@ -48,7 +48,7 @@ func (l *leaderProbe) acknowledged(t *Topic, number int32, term id.Term) {
 
 func (l *leaderProbe) soon(c *Consumer, t *Topic, within time.Duration, send func()) {
 	l.world.scheduler.At(c.client.instance, time.Duration(c.random.Int64N(int64(within))), func() {
-		if l.world.load && !t.Deleted && l.world.plan.turn(c.client.name) {
+		if l.world.load && !t.Deleted && l.world.plan.Turn(c.client.name) {
 			send()
 		}
 	})

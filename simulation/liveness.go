@@ -8,6 +8,7 @@ import (
 	"troupe/partitions/groups"
 	"troupe/partitions/id"
 	"troupe/partitions/transactions"
+	"troupe/simulation/internal/engine"
 )
 
 // dark takes some brokers away permanently after all other faults are healed, by killing or
@@ -18,7 +19,7 @@ func (c *Cluster) dark() {
 		return // a quorum needs every broker
 	}
 	order := c.random.Perm(len(c.brokers))
-	chosen := order[:between(c.random, 1, (len(c.brokers)-1)/2)]
+	chosen := order[:engine.Between(c.random, 1, (len(c.brokers)-1)/2)]
 	gone := func(n id.Node) bool {
 		return slices.ContainsFunc(chosen, func(i int) bool { return c.brokers[i].identity == n })
 	}
@@ -35,25 +36,18 @@ func (c *Cluster) dark() {
 		}
 	}
 	for _, i := range chosen {
-		b, dead := c.brokers[i], chance(c.random, 50)
-		if b.absent || !w.plan.strike(FaultDark, b.name) {
+		b, dead := c.brokers[i], engine.Chance(c.random, 50)
+		if b.absent || !w.plan.Strike(FaultDark, b.name) {
 			continue
 		}
 		b.dark = true
 		if dead {
-			w.trace.event(b.name, "dead", "permanently")
+			w.trace.Event(b.name, "dead", "permanently")
 			b.losePower("permanently")
 			continue
 		}
-		w.trace.event(b.name, "cut off", "permanently")
-		for j := range c.brokers {
-			if j != i {
-				c.network.links[i][j].blocked++
-				c.network.links[j][i].blocked++
-				c.network.end(i, j)
-			}
-		}
-		c.network.recordIsolation()
+		w.trace.Event(b.name, "cut off", "permanently")
+		c.network.CutOff(i)
 	}
 }
 
@@ -97,7 +91,7 @@ func (c *Cluster) voters(p id.Partition) []partitions.Placed {
 // leads returns the newest ready leader of a partition and its broker, or nil.
 func (c *Cluster) leads(p id.Partition) (at *Broker, newest *recordedLog) {
 	for _, b := range c.brokers {
-		if b.logs == nil || b.instance.over {
+		if b.logs == nil || b.instance.Over() {
 			continue
 		}
 		for _, l := range b.logs.logs { // any order: a term has one leader

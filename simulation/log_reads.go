@@ -22,7 +22,7 @@ func (l *recordedLog) LeaseBatches(from, until id.Offset, maxBytes int) ([][]byt
 	if log, ok := l.Log.(partitions.LeasingLog); ok {
 		batches, lease, err := log.LeaseBatches(from, until, maxBytes)
 		if lease != nil {
-			lease = w.leases.add(batches, lease, w.trace.steps)
+			lease = w.leases.add(batches, lease, w.trace.Steps())
 		}
 		return batches, lease, err
 	}
@@ -33,7 +33,7 @@ func (l *recordedLog) LeaseBatches(from, until id.Offset, maxBytes int) ([][]byt
 	for i, b := range batches {
 		batches[i] = bytes.Clone(b) // the twin returns the memory of its files
 	}
-	return batches, w.leases.add(batches, nil, w.trace.steps), err
+	return batches, w.leases.add(batches, nil, w.trace.Steps()), err
 }
 
 // poisoningLease overwrites its batches when it is released, as a later read may do. A batch that is

@@ -9,14 +9,16 @@ import (
 	"troupe/partitions"
 	"troupe/partitions/batch"
 	"troupe/partitions/id"
+	"troupe/simulation/internal/disk"
 	"troupe/simulation/oracle"
 )
 
 // logRecorder wraps a broker's disk, and reports every new replica and every log write to the
 // replica checker. It implements actors.Disk.
 type logRecorder struct {
-	brokerDisk
+	disk.Logs
 	broker *Broker
+	level  id.Level                    // the highest feature level that the broker has set
 	logs   map[id.Replica]*recordedLog // the most recently opened log of each replica
 }
 
@@ -88,12 +90,12 @@ func (d *logRecorder) Create(p id.Partition, r id.Replica, initial *partitions.C
 	for _, created := range d.broker.world.hooks.created {
 		created(p, initial)
 	}
-	return d.brokerDisk.Create(p, r, initial, state)
+	return d.Logs.Create(p, r, initial, state)
 }
 
 // Open implements actors.Disk.
 func (d *logRecorder) Open(p id.Partition, r id.Replica) (partitions.Log, error) {
-	log, err := d.brokerDisk.Open(p, r)
+	log, err := d.Logs.Open(p, r)
 	if err != nil {
 		return nil, err
 	}
@@ -103,7 +105,9 @@ func (d *logRecorder) Open(p id.Partition, r id.Replica) (partitions.Log, error)
 	if found.Base != nil {
 		l.before = found.Base.Term
 	}
-	l.disk, _ = d.brokerDisk.(*RealDisk)
+	if d.broker.world.realFiles {
+		l.drive = d.broker.drive
+	}
 	for _, opened := range d.broker.world.hooks.opened {
 		opened(l)
 	}
@@ -137,7 +141,7 @@ func (d *logRecorder) Open(p id.Partition, r id.Replica) (partitions.Log, error)
 	d.logs[r] = l
 	l.checker.reopened(l)
 	l.checker.checkSurvivingStarts(l)
-	if l.disk != nil {
+	if l.drive != nil {
 		return committingLog{l}, nil
 	}
 	return l, nil
@@ -147,7 +151,7 @@ func (d *logRecorder) Open(p id.Partition, r id.Replica) (partitions.Log, error)
 type recordedLog struct {
 	partitions.Log
 	checker *ReplicaChecker
-	disk    *RealDisk // nil for the twin
+	drive   *disk.Drive // nil for the twin
 	// compacted holds the headers of the batches that its manifest lists, if they were checked.
 	compacted []batch.Header
 	partition id.Partition
@@ -267,4 +271,45 @@ func (l *recordedLog) madeDurable() {
 		}
 	}
 	l.synced = last
+}
+
+// Summaries returns the inner log's SummaryStore.
+func (l *recordedLog) Summaries() partitions.SummaryStore { return disk.SummariesOf(l.Log) }
+
+// Aborted returns the store of the underlying log, or nil if it has none.
+func (l *recordedLog) Aborted() partitions.AbortedStore { return partitions.AbortedStoreOf(l.Log) }
+
+// CopiesPayloads implements partitions.CopyingLog, so that replicas use buffers that are poisoned
+// when they are released.
+func (l *recordedLog) CopiesPayloads() {}
+
+// copyPayloads returns writes with their own payloads, which the checkers and a Twin keep.
+func copyPayloads(writes []partitions.Write) []partitions.Write {
+	writes = slices.Clone(writes)
+	for i := range writes {
+		entries := slices.Clone(writes[i].Entries)
+		for k := range entries {
+			entries[k].Payload = slices.Clone(entries[k].Payload)
+		}
+		writes[i].Entries = entries
+	}
+	return writes
+}
+
+// SaveQuarantine checks that a quarantine has a cause. Without a rollback, no replica can diverge, and
+// only one with torn damage can lack entries that it has acknowledged.
+func (d *logRecorder) SaveQuarantine(p id.Partition, r id.Replica, q partitions.StoredQuarantine) error {
+	w := d.broker.world
+	if h := w.damageMap.byReplica[r]; q.Diverged || h == nil || h.tornThrough == 0 {
+		w.violate(falseQuarantine(p, r, q))
+	}
+	return d.Logs.SaveQuarantine(p, r, q)
+}
+
+func falseQuarantine(p id.Partition, r id.Replica, q partitions.StoredQuarantine) *oracle.Violation {
+	invariant := "entries-lost"
+	if q.Diverged {
+		invariant = "false-quarantine"
+	}
+	return oracle.NewViolation(invariant, "no fault explains the quarantine of replica %d of %v: %s", r, p, q.Reason)
 }

@@ -7,6 +7,7 @@ import (
 	"strings"
 
 	"troupe/partitions"
+	"troupe/simulation/internal/engine"
 	"troupe/simulation/oracle"
 )
 
@@ -14,7 +15,7 @@ import (
 // unless it was injected, because no simulated fault may cause one.
 type logbook struct {
 	broker string
-	trace  *Trace
+	trace  *engine.Trace
 	// registered reports whether the broker is, or may be, a member of the cluster. A broker that
 	// went down before it was registered does not hold back the feature level, and may return to a
 	// cluster for which it is too old.
@@ -37,7 +38,7 @@ func (l logbook) Handle(_ context.Context, r slog.Record) error {
 	var b strings.Builder
 	var reason any = r.Message
 	r.Attrs(func(a slog.Attr) bool {
-		if a.Key != "stack" || r.Message == "panic" && l.trace.on() && !injected(reason) {
+		if a.Key != "stack" || r.Message == "panic" && l.trace.On() && !injected(reason) {
 			if a.Key == "reason" {
 				reason = a.Value.Any()
 			}
@@ -45,7 +46,7 @@ func (l logbook) Handle(_ context.Context, r slog.Record) error {
 		}
 		return true
 	})
-	l.trace.event(l.broker, "log "+strings.ToLower(r.Level.String()), "%s%s", r.Message, b.String())
+	l.trace.Event(l.broker, "log "+strings.ToLower(r.Level.String()), "%s%s", r.Message, b.String())
 	if mark, found := loggedMarks[r.Message]; found {
 		l.marks.count(mark)
 	}
@@ -59,17 +60,17 @@ func (l logbook) Handle(_ context.Context, r slog.Record) error {
 		if !l.registered() {
 			return nil
 		}
-		l.trace.raised = oracle.NewViolation("newer-met", "%s stopped because it read data that requires a newer version: %v",
-			l.broker, err)
+		l.trace.Raise(oracle.NewViolation("newer-met", "%s stopped because it read data that requires a newer version: %v",
+			l.broker, err))
 		return nil
 	}
 	l.check(b.String())
 	text, _, _ := strings.Cut(b.String(), "the catalog is unavailable") // the rest is not about the store
 	if strings.Contains(text, simulatedBucket) && strings.Contains(text, partitions.ErrDamaged.Error()) {
-		l.trace.raised = oracle.NewViolation("false-damage", "%s took a fault of the store for damage:%s", l.broker, text)
+		l.trace.Raise(oracle.NewViolation("false-damage", "%s took a fault of the store for damage:%s", l.broker, text))
 	}
 	if r.Message == "panic" || strings.HasPrefix(r.Message, "an actor failed") {
-		l.trace.raised = raised(reason)
+		l.trace.Raise(engine.ViolationOf(reason))
 	}
 	return nil
 }
@@ -80,9 +81,9 @@ func (b *Broker) checkLogged(text string) {
 	switch w := b.world; {
 	case w.rollback != nil:
 	case strings.Contains(text, partitions.ErrDiverged.Error()):
-		w.trace.raised = oracle.NewViolation("false-quarantine", "%s:%s", b.name, text)
+		w.trace.Raise(oracle.NewViolation("false-quarantine", "%s:%s", b.name, text))
 	case strings.Contains(text, partitions.ErrLostEntries.Error()) && !b.hasTornReplica():
-		w.trace.raised = oracle.NewViolation("entries-lost", "%s:%s", b.name, text)
+		w.trace.Raise(oracle.NewViolation("entries-lost", "%s:%s", b.name, text))
 	}
 }
 

@@ -7,6 +7,7 @@ import (
 	"testing"
 	"time"
 
+	"troupe/simulation/internal/engine"
 	"troupe/simulation/oracle"
 	"troupe/simulation/testenv"
 )
@@ -35,12 +36,12 @@ func TestLongRunLevelsOff(t *testing.T) {
 	measure := func(from time.Duration) *period {
 		p := &period{heap: math.MaxInt64}
 		for at := from; at <= from+2*time.Minute; at += reviewEvery {
-			w.scheduler.At(&Life{}, at, func() {
+			w.scheduler.At(&engine.Life{}, at, func() {
 				if p.last = w.history.Totals(); at == from {
 					p.first = p.last
 				}
 				w.cluster.swept = -sweepEvery
-				w.scheduler.Ready(&Life{}, func() { p.heap = min(p.heap, liveHeap()) })
+				w.scheduler.Ready(&engine.Life{}, func() { p.heap = min(p.heap, liveHeap()) })
 			})
 		}
 		return p

@@ -8,6 +8,7 @@ import (
 	"troupe/gateway/protocol"
 	"troupe/partitions/batch"
 	"troupe/partitions/id"
+	"troupe/simulation/internal/engine"
 	"troupe/simulation/oracle"
 )
 
@@ -23,12 +24,12 @@ type mirrorCopier struct {
 func (c *mirrorCopier) step(p *mirroredPartition, done func()) {
 	x := c.workload
 	if p.source.end() < p.copied+40 {
-		p.source.grow(x.random, x.world.scheduler.rightNow())
+		p.source.grow(x.random, x.world.scheduler.Time())
 	}
-	if chance(x.random, 3) {
+	if engine.Chance(x.random, 3) {
 		clear(c.next)
 	}
-	if x.world.options.TrimEvery > 0 && chance(x.random, 3) {
+	if x.world.options.TrimEvery > 0 && engine.Chance(x.random, 3) {
 		trimmer := &Trimmer{world: x.world, client: c.client, random: x.random}
 		trimmer.trim(p.topic.Topic, p.Number, trimmer.upTo(p.copied))
 	}
@@ -41,7 +42,7 @@ func (c *mirrorCopier) copy(p *mirroredPartition, done func()) {
 	req := &protocol.RestoreRecordsRequest{Topic: p.topic.Name, TopicID: p.topic.ID, Partition: p.Number}
 	if from, known := c.next[p.Partition]; known {
 		req.From = from
-		req.Batches, req.Next = p.source.read(from, between(x.random, 1, 5))
+		req.Batches, req.Next = p.source.read(from, engine.Between(x.random, 1, 5))
 	}
 	c.client.Call(req, x.timeout(), func(m protocol.Message, err error) {
 		switch {
@@ -77,7 +78,7 @@ func (x *migrationWorkload) write(c *Client, p *mirroredPartition, done func(ack
 	w := x.world
 	value := fmt.Sprint(producedPrefix, w.newValue())
 	builder := batch.NewBuilder(batch.None)
-	builder.Append(w.scheduler.rightNow(), nil, []byte(value), nil)
+	builder.Append(w.scheduler.Time(), nil, []byte(value), nil)
 	built, err := builder.Build(batch.NoProducer, batch.NoEpoch, batch.NoSequence)
 	panicOnError(err)
 	req := &protocol.ProduceRequest{
@@ -103,7 +104,7 @@ func (x *migrationWorkload) write(c *Client, p *mirroredPartition, done func(ack
 // readSome reads once, usually near the end of what is known.
 func (x *migrationWorkload) readSome(c *Client, p *mirroredPartition, done func()) {
 	from := max(0, p.end-id.Offset(x.random.IntN(10)))
-	if chance(x.random, 20) {
+	if engine.Chance(x.random, 20) {
 		from = id.Offset(x.random.Int64N(int64(p.end) + 1))
 	}
 	x.read(c, p, from, func(id.Offset) { done() })
@@ -165,4 +166,50 @@ func decodeFetched(resp *protocol.FetchedPartition, from id.Offset) (records []b
 		records = append(records, decoded...)
 	}
 	return slices.DeleteFunc(records, func(r batch.Record) bool { return r.Offset < from }), next, nil
+}
+
+// movesConsumer reports whether the run has a movedConsumer: a quarter of those that ask for mirrors do.
+func (c Config) movesConsumer() bool { return c.Mirrors == MirrorsAlways && c.Seed%4 == 3 }
+
+// movedConsumer brings positions from the source, which may be beyond the end of the mirror. Its group
+// never commits in this cluster, so until the cut-over each copy of its offset must be taken.
+type movedConsumer struct {
+	workload *migrationWorkload
+	client   *Client
+}
+
+func (c *movedConsumer) step(p *mirroredPartition, done func()) {
+	x := c.workload
+	if p.topic.cutoverRequested {
+		done()
+		return
+	}
+	at := max(0, p.source.end()+id.Offset(engine.Between(x.random, 0, 10))-5)
+	req := &protocol.CopyOffsetsRequest{Group: "mirror-readers", Offsets: []protocol.OffsetCommit{
+		{Topic: p.topic.Name, TopicID: p.topic.ID, Partition: p.Number, Offset: at},
+	}}
+	c.client.Call(req, x.timeout(), func(m protocol.Message, err error) {
+		if err == nil && !p.topic.cutoverRequested {
+			// A delayed request may have replaced the offset, but only with another copy.
+			if o := m.(*protocol.CopyOffsetsResponse).Offsets[0]; o.Err == nil && (o.Own || o.Offset < 0) {
+				p.violate("mirror-offset-kept", "a copy of offset %d has left %+v", at, o)
+			}
+		}
+		c.fetch(p, at, done)
+	})
+}
+
+func (c *movedConsumer) fetch(p *mirroredPartition, at id.Offset, done func()) {
+	req := &protocol.FetchRequest{MinBytes: 1, MaxBytes: 512, WaitMillis: 20, Partitions: []protocol.FetchPartition{
+		{Topic: p.topic.Name, TopicID: p.topic.ID, Partition: p.Number, Offset: at},
+	}}
+	c.client.Call(req, c.workload.timeout(), func(m protocol.Message, err error) {
+		if err == nil && !p.topic.cutoverRequested {
+			e := m.(*protocol.FetchResponse).Partitions[0].Err
+			if e != nil && errors.Is(e, protocol.CodeOffsetOutOfRange) && at >= e.Details.LogStart {
+				p.violate("mirror-resets-consumer", "a fetch from offset %d before the cut-over failed: %v", at, e)
+			}
+		}
+		done()
+	})
 }

@@ -9,6 +9,7 @@ import (
 
 	"troupe/partitions/batch"
 	"troupe/partitions/id"
+	"troupe/simulation/internal/engine"
 	"troupe/simulation/oracle"
 )
 
@@ -44,10 +45,10 @@ func (s *sourceLog) end() id.Offset {
 func (s *sourceLog) grow(r *rand.Rand, now id.Timestamp) {
 	for range r.IntN(4) {
 		added := sourceRange{first: s.end()}
-		added.next = added.first + id.Offset(between(r, 1, 4))
+		added.next = added.first + id.Offset(engine.Between(r, 1, 4))
 		switch {
-		case added.first == 0 && s.gaps && chance(r, 50):
-		case chance(r, 25):
+		case added.first == 0 && s.gaps && engine.Chance(r, 50):
+		case engine.Chance(r, 25):
 			added.batch = batch.Hole(added.first, added.next)
 		default:
 			builder := batch.NewBuilder(batch.None)

@@ -110,7 +110,7 @@ func (x *migrationWorkload) repeat(c *Client, operation func(p *mirroredPartitio
 	x.after(3*w.options.Pace, func() {
 		switch m := x.current; {
 		case !w.load:
-		case m == nil || !w.plan.turn(c.name):
+		case m == nil || !w.plan.Turn(c.name):
 			again()
 		default:
 			operation(m.partitions[x.random.IntN(len(m.partitions))], again)
@@ -145,7 +145,7 @@ func (x *migrationWorkload) create() {
 		}
 		x.mirrors, x.current = append(x.mirrors, m), m
 		x.after(6*time.Second, func() {
-			if w.load && w.plan.turn(x.admin.name) {
+			if w.load && w.plan.Turn(x.admin.name) {
 				x.cutOver(m, func() { x.after(4*time.Second, x.create) })
 			}
 		})
@@ -175,7 +175,7 @@ func (x *migrationWorkload) cutOver(m *mirroredTopic, done func()) {
 			x.after(200*time.Millisecond, func() { x.cutOver(m, done) })
 			return
 		}
-		x.world.trace.event("migration", "cut-over", "%s accepts writes", m.Name)
+		x.world.trace.Event("migration", "cut-over", "%s accepts writes", m.Name)
 		done()
 	})
 }
@@ -186,7 +186,7 @@ func (x *migrationWorkload) finish() bool {
 	if len(x.mirrors) == 0 {
 		return true
 	}
-	x.world.trace.event("run", "migrate", "all mirrors")
+	x.world.trace.Event("run", "migrate", "all mirrors")
 	unfinished := 0
 	for _, m := range x.mirrors {
 		unfinished += len(m.partitions) * len(x.readers)

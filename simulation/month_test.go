@@ -85,9 +85,9 @@ func newCalendar(t *testing.T, seed uint64) *calendar {
 	o.ClockEvery = 0 // the calendar sets the clocks and chooses the faults
 	o.SegmentBytes, o.Journal = 2<<10, JournalOptions{Bytes: journalBytes}
 	o.Tiering = TieringOptions{Latency: 5 * time.Millisecond, FaultRate: 10}
-	w.cluster.network.weather = Weather{
+	w.cluster.network.SetWeather(Weather{
 		Latency: time.Millisecond, Slowest: time.Second / 10, Slow: 10, Lost: 5, Doubled: 50,
-	}
+	})
 	w.indexCacheBytes = 16 << 10
 	w.retention = &requestedRetention{millis: (7 * day).Milliseconds(), bytes: -1}
 	w.adapt = func(o *actors.Options) {
@@ -174,15 +174,15 @@ func (c *calendar) advance(d time.Duration, sweep bool) {
 	w, s := c.world, c.world.scheduler
 	c.run(100 * time.Millisecond) // no request is in progress during the jump
 	c.await("the brokers are up", w.cluster.Up)
-	s.now += d
+	s.Advance(s.Now() + d)
 	c.run(1600 * time.Millisecond) // brokers compare their clocks, and apply retention
 	for end := s.Now() + 65*time.Second; sweep && s.Now() < end && !w.over(); {
-		s.now += 1800 * time.Millisecond
+		s.Advance(s.Now() + 1800*time.Millisecond)
 		c.run(20 * time.Millisecond)
 	}
 	w.injecting = false
 	for _, b := range w.cluster.brokers {
-		if b.disk.rejecting() {
+		if b.drive.Rejecting() {
 			b.die("as its error message advises")
 		}
 	}
@@ -194,7 +194,7 @@ func (c *calendar) advance(d time.Duration, sweep bool) {
 func (c *calendar) footprint() (largest footprint) {
 	for _, b := range c.world.cluster.brokers {
 		var f footprint
-		for r := range b.disk.Held() {
+		for r := range b.drive.Logs().Held() {
 			l := b.logs.logs[r]
 			if l == nil || l.owner == nil || !b.Up() {
 				continue

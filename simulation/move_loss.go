@@ -9,6 +9,8 @@ import (
 	"troupe/partitions"
 	"troupe/partitions/catalog"
 	"troupe/partitions/id"
+	"troupe/simulation/internal/engine"
+	"troupe/simulation/internal/network"
 )
 
 // moveLoss takes a broker away permanently while a partition's voters change, after all other faults are
@@ -24,7 +26,7 @@ type moveLoss struct {
 func (c *Cluster) loseDuringMove() bool {
 	w := c.world
 	m := &moveLoss{world: w, random: w.streams.Named("loss during a move")}
-	if len(c.present()) < 4 || !chance(m.random, 70) {
+	if len(c.present()) < 4 || !engine.Chance(m.random, 70) {
 		return false
 	}
 	source, target := m.start()
@@ -61,10 +63,10 @@ func (m *moveLoss) start() (source, target *Broker) {
 		m.random.Shuffle(3, func(i, j int) { holders[i], holders[j] = holders[j], holders[i] })
 		m.partition, source, target = p, holders[2], others[m.random.IntN(len(others))]
 		what := fmt.Sprintf("%v to %s %s %s", p, holders[0].name, holders[1].name, target.name)
-		if !w.plan.strike(FaultMove, what) {
+		if !w.plan.Strike(FaultMove, what) {
 			break
 		}
-		w.trace.event("operator", "move", "%s", what)
+		w.trace.Event("operator", "move", "%s", what)
 		w.operator.assign(p, []id.Node{holders[0].identity, holders[1].identity, target.identity}, func(error) {})
 		return source, target
 	}
@@ -74,20 +76,20 @@ func (m *moveLoss) start() (source, target *Broker) {
 // interrupt replaces the leader, lets the successor's first entry reach the target alone, and then takes
 // the successor or an end of the move away.
 func (m *moveLoss) interrupt(source, target *Broker) {
-	w, network := m.world, m.world.cluster.network
+	w, n := m.world, m.world.cluster.network
 	first, log := w.cluster.leads(m.partition)
 	term, victims := log.raft.Term, []*Broker{target, source, first}
 	m.random.Shuffle(3, func(i, j int) { victims[i], victims[j] = victims[j], victims[i] })
-	defer network.unblock(m.isolate(first, nil))
+	defer n.Unblock(m.isolate(first, nil))
 	next := m.await(func(_ *Broker, l *recordedLog) bool { return l.led > term })
-	if next != nil && chance(m.random, 75) {
-		defer network.unblock(m.isolate(next, target))
+	if next != nil && engine.Chance(m.random, 75) {
+		defer n.Unblock(m.isolate(next, target))
 		m.await(func(b *Broker, l *recordedLog) bool { return b == target && l.term(l.synced) > term })
 		victims = slices.Insert(victims, 0, next)
 	}
-	if i := slices.IndexFunc(victims, m.expendable); i >= 0 && w.plan.strike(FaultDark, victims[i].name) {
+	if i := slices.IndexFunc(victims, m.expendable); i >= 0 && w.plan.Strike(FaultDark, victims[i].name) {
 		victims[i].dark = true
-		w.trace.event(victims[i].name, "dead", "permanently, during a move of %v", m.partition)
+		w.trace.Event(victims[i].name, "dead", "permanently, during a move of %v", m.partition)
 		victims[i].losePower("permanently")
 	}
 }
@@ -123,17 +125,17 @@ func (m *moveLoss) eachReplica(p id.Partition, visit func(*Broker, *recordedLog)
 // isolate cuts a broker's links, except that to spared, and returns them. Frames in flight are lost.
 func (m *moveLoss) isolate(b, spared *Broker) (pairs [][2]int) {
 	c := m.world.cluster
-	if !m.world.plan.strike(FaultCutLeader, b.name) {
+	if !m.world.plan.Strike(FaultCutLeader, b.name) {
 		return nil
 	}
 	for _, other := range c.brokers {
 		if other != b && other != spared {
 			pairs = append(pairs, [2]int{b.number, other.number}, [2]int{other.number, b.number})
-			c.network.end(b.number, other.number)
+			c.network.End(b.number, other.number)
 		}
 	}
-	m.world.trace.event("network", "partition", "%s (a leader), during a move: %v", b.name, blockedPairs(pairs))
-	c.network.block(pairs)
+	m.world.trace.Event("network", "partition", "%s (a leader), during a move: %v", b.name, network.Pairs(pairs))
+	c.network.Block(pairs)
 	return pairs
 }
 

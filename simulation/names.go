@@ -11,6 +11,7 @@ import (
 	"troupe/partitions/id"
 	"troupe/partitions/schemas"
 	"troupe/partitions/transactions"
+	"troupe/simulation/internal/engine"
 	"troupe/simulation/timeline"
 )
 
@@ -25,15 +26,6 @@ func newNames(w *World) *names {
 		catalog.TopicID: string(catalog.Name), groups.TopicID: string(groups.TopicName),
 		transactions.TopicID: string(transactions.TopicName), schemas.TopicID: string(schemas.TopicName),
 	}}
-}
-
-// brokerName returns the name of the broker with a number. After broker-z comes broker-aa.
-func brokerName(number int) string {
-	const alphabet = 26
-	if number >= alphabet {
-		return brokerName(number/alphabet-1) + letter(number%alphabet)
-	}
-	return "broker-" + letter(number)
 }
 
 // topic returns a topic's name, or its ID if no client or broker knows it.
@@ -64,7 +56,7 @@ func (n *names) node(node id.Node) string {
 	if node >= firstNode {
 		renewal, number := uint64(node-firstNode)/nodesPerRenewal, int(uint64(node-firstNode)%nodesPerRenewal)
 		if renewal <= uint64(c.renewed) && number < len(c.brokers) {
-			return brokerName(number)
+			return engine.BrokerName(number)
 		}
 	}
 	return node.String()

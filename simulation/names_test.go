@@ -39,7 +39,8 @@ func TestNamesReplaceIDs(t *testing.T) {
 			t.Errorf("%q becomes %q, want %q", text, got, want)
 		}
 	}
-	w.trace.origin = 5 * time.Second
+	w.scheduler.Advance(5 * time.Second)
+	w.trace.SetOrigin()
 	w.violate(oracle.NewViolation("lost", "%v lost it at %s", orders, oracle.Moment(7500*time.Millisecond)))
 	if got, want := w.broken.Evidence, "orders/2 lost it at 2.500000s"; got != want {
 		t.Errorf("the violation says %q, want %q", got, want)
@@ -66,19 +67,5 @@ func TestRecordedEvents(t *testing.T) {
 		if !slices.ContainsFunc(events, func(e timeline.Event) bool { return e.Kind == kind && strings.HasPrefix(e.Source, source) }) {
 			t.Errorf("no event of kind %s has a source that starts with %s", kind, source)
 		}
-	}
-}
-
-func TestIsolationIsRecordedForTheSmallerSide(t *testing.T) {
-	r := timeline.NewRecorder(timeline.Options{Keep: true})
-	n := newWorld(Config{Seed: 1, Nodes: 3, Compaction: CompactionNever, Recorder: r}).cluster.network
-	n.block([][2]int{{0, 1}, {1, 0}, {0, 2}})
-	n.heal()
-	want := []timeline.Event{
-		{Kind: timeline.KindIsolate, Source: "broker-a", What: "isolated", Detail: "from broker-b, broker-c (cannot send)"},
-		{Kind: timeline.KindRejoin, Source: "broker-a", What: "reconnected"},
-	}
-	if got := r.Events(); !slices.Equal(got, want) {
-		t.Errorf("the events are %v, want %v", got, want)
 	}
 }

@@ -9,6 +9,7 @@ import (
 
 	"troupe/partitions/catalog"
 	"troupe/partitions/id"
+	"troupe/simulation/internal/engine"
 )
 
 // Operator changes placements and cluster membership under load. It adds brokers, reassigns
@@ -81,7 +82,7 @@ func (o *Operator) describe() (s string) {
 // join starts a broker that is not in the cluster yet.
 func (o *Operator) join() {
 	for _, b := range o.world.cluster.brokers {
-		if b.absent && o.world.plan.strike(FaultJoin, b.name) {
+		if b.absent && o.world.plan.Strike(FaultJoin, b.name) {
 			b.join()
 			return
 		}
@@ -97,11 +98,11 @@ func (o *Operator) move() {
 	for _, i := range o.random.Perm(len(present))[:o.replicas(p, len(present))] {
 		names, nodes = append(names, present[i].name), append(nodes, present[i].identity)
 	}
-	crash := chance(o.random, 40)
-	if p == catalog.Partition() || !o.world.plan.strike(FaultMove, fmt.Sprintf("%v to %s", p, strings.Join(names, " "))) {
+	crash := engine.Chance(o.random, 40)
+	if p == catalog.Partition() || !o.world.plan.Strike(FaultMove, fmt.Sprintf("%v to %s", p, strings.Join(names, " "))) {
 		return
 	}
-	o.world.trace.event("operator", "move", "%v to %s", p, strings.Join(names, " "))
+	o.world.trace.Event("operator", "move", "%v to %s", p, strings.Join(names, " "))
 	o.assign(p, nodes, func(error) {})
 	o.disturb(crash)
 }
@@ -137,7 +138,7 @@ func (o *Operator) rebuild() {
 			continue
 		}
 		if b := o.contact(); b != nil {
-			o.world.trace.event("operator", "rebuild", "replicas %v of %v", command.Replace, p)
+			o.world.trace.Event("operator", "rebuild", "replicas %v of %v", command.Replace, p)
 			b.node.Router().Assign(command, func(*catalog.Topic, error) {})
 		}
 	}
@@ -149,7 +150,7 @@ func (o *Operator) follow(p id.Partition, version id.Offset) {
 		return
 	}
 	if a := o.assignment(p); a.Settled >= version {
-		o.world.trace.event("operator", "moved", "%v", p)
+		o.world.trace.Event("operator", "moved", "%v", p)
 		o.world.marks.count(MarkMoved)
 		return
 	}
@@ -162,7 +163,7 @@ func (o *Operator) moving(p id.Partition) bool { return o.assignment(p).Moving()
 // replicas draws a partition's new replication factor, which is usually the current one.
 func (o *Operator) replicas(p id.Partition, brokers int) int {
 	limit := maxReplicas(brokers)
-	if has := len(o.assignment(p).Replicas); has > 0 && chance(o.random, 85) {
+	if has := len(o.assignment(p).Replicas); has > 0 && engine.Chance(o.random, 85) {
 		return min(has, limit)
 	}
 	return min(1+2*o.random.IntN(3), limit)
@@ -178,8 +179,8 @@ func (o *Operator) assignment(p id.Partition) (a catalog.Assignment) {
 
 // drain drains a broker, and undoes that after a while.
 func (o *Operator) drain() {
-	b, lasts, crash := o.randomBroker(), time.Duration(o.random.Int64N(int64(8*time.Second))), chance(o.random, 40)
-	if b.absent || !o.world.plan.strike(FaultDrain, fmt.Sprintf("%s, for %v", b.name, lasts.Round(time.Millisecond))) {
+	b, lasts, crash := o.randomBroker(), time.Duration(o.random.Int64N(int64(8*time.Second))), engine.Chance(o.random, 40)
+	if b.absent || !o.world.plan.Strike(FaultDrain, fmt.Sprintf("%s, for %v", b.name, lasts.Round(time.Millisecond))) {
 		return
 	}
 	o.start(&drainTask{node: b.identity, until: o.world.scheduler.Now() + lasts})
@@ -189,8 +190,8 @@ func (o *Operator) drain() {
 // decommission removes a broker permanently once it holds no replicas. Its machine returns as a new
 // broker.
 func (o *Operator) decommission(b *Broker) {
-	crash := chance(o.random, 40)
-	if b.absent || !o.world.plan.strike(FaultDecommission, b.name) {
+	crash := engine.Chance(o.random, 40)
+	if b.absent || !o.world.plan.Strike(FaultDecommission, b.name) {
 		return
 	}
 	o.start(&drainTask{node: b.identity})
@@ -199,7 +200,7 @@ func (o *Operator) decommission(b *Broker) {
 
 // writeOff sometimes decommissions the former node ID of a broker that lost its disk.
 func (o *Operator) writeOff(b *Broker, lost id.Node) {
-	if chance(o.random, 50) && o.world.plan.strike(FaultDecommission, b.name+" (its former node ID)") {
+	if engine.Chance(o.random, 50) && o.world.plan.Strike(FaultDecommission, b.name+" (its former node ID)") {
 		o.start(&drainTask{node: lost})
 	}
 }

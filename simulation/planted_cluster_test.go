@@ -13,7 +13,7 @@ var plantedAmongSeveral = []bug{
 	},
 	{
 		name: "a vote that is not synced",
-		changes: []change{{"simulation/twin.go", "case kept.Term != s.HardState.Term || kept.Vote != s.HardState.Vote:\n\t\terr = t.keep(s)",
+		changes: []change{{"simulation/internal/disk/twin.go", "case kept.Term != s.HardState.Term || kept.Vote != s.HardState.Vote:\n\t\terr = t.keep(s)",
 			"case kept.Term != s.HardState.Term || kept.Vote != s.HardState.Vote:\n\t\terr = t.scratch(s)"}},
 		found: []string{"vote-forgotten", "term-forgotten"},
 		nodes: "3",

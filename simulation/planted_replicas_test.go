@@ -35,8 +35,8 @@ var plantedInReplicas = []bug{
 	{
 		name: "a commit index is stored one too high",
 		changes: []change{
-			{"simulation/twin_open.go", "state.Commit = min(last, max(state.Commit, index))", "state.Commit = max(state.Commit, index)"},
-			{"simulation/twin.go", "return wal.Slot{Replica: t.owner, HardState: t.state,",
+			{"simulation/internal/disk/twin_open.go", "state.Commit = min(last, max(state.Commit, index))", "state.Commit = max(state.Commit, index)"},
+			{"simulation/internal/disk/twin.go", "return wal.Slot{Replica: t.owner, HardState: t.state,",
 				"return wal.Slot{Replica: t.owner, HardState: partitions.HardState{Term: t.state.Term, Vote: t.state.Vote, Commit: t.state.Commit + 1},"},
 		},
 		found: []string{"commit-beyond-log", "false-damage"},
@@ -54,7 +54,7 @@ var plantedInReplicas = []bug{
 	},
 	{
 		name:    "a replica that has forgotten begins again under its id",
-		changes: []change{{"simulation/disk.go", "	if err != nil {\n		if errors.Is(err, partitions.ErrDamaged) {\n			d.world.damaged", "\tif err == nil && t.recovered.Damage != nil && t.recovered.Damage.Kind == partitions.DamageAmnesia {\n\t\tfor _, name := range d.device.volume.List(t.directory) {\n\t\t\t_ = d.device.unlink(t.file(name))\n\t\t}\n\t\tt = d.twin(p, r)\n\t\tif err = t.create(nil, partitions.HardState{}); err == nil {\n\t\t\terr = t.open(&knowledge{})\n\t\t}\n\t}\n\tif err != nil {\n\t\tif errors.Is(err, partitions.ErrDamaged) {\n\t\t\td.world.damaged"}},
+		changes: []change{{"simulation/internal/disk/disk.go", "	if err != nil {\n		if errors.Is(err, partitions.ErrDamaged) {\n			d.checks.Damaged", "\tif err == nil && t.recovered.Damage != nil && t.recovered.Damage.Kind == partitions.DamageAmnesia {\n\t\tfor _, name := range d.device.volume.List(t.directory) {\n\t\t\t_ = d.device.unlink(t.file(name))\n\t\t}\n\t\tt = d.twin(p, r)\n\t\tif err = t.create(nil, partitions.HardState{}); err == nil {\n\t\t\terr = t.open(&knowledge{})\n\t\t}\n\t}\n\tif err != nil {\n\t\tif errors.Is(err, partitions.ErrDamaged) {\n\t\t\td.checks.Damaged"}},
 		found:   []string{"term-forgotten"},
 		nodes:   "3",
 	},

@@ -37,7 +37,7 @@ var plantedInTransactions = []bug{
 			{"partitions/transaction_write.go", "if e.number <= max(ended, e.ended) || open != nil", "if open != nil"},
 			{"actors/partition_transactions.go", "resume(func() { enlisted(resp, t.host.moment()) })",
 				"t.router.After(200e6, func() { resume(func() { enlisted(resp, t.host.moment()) }) })"},
-			{"simulation/transaction_producer.go", "chance(s.random, 10) { // abort", "chance(s.random, 70) { // abort"},
+			{"simulation/transaction_producer.go", "engine.Chance(s.random, 10) { // abort", "engine.Chance(s.random, 70) { // abort"},
 			{"simulation/transaction_producer.go", "after(40*time.Millisecond", "after(300*time.Millisecond"},
 		},
 		found: []string{"transaction-hanging"}, workloads: "transactions", nodes: "3", length: "10s", faults: "none", seed: 4,

@@ -5,27 +5,25 @@ import (
 	"time"
 
 	"troupe/partitions"
+	"troupe/simulation/internal/disk"
+	"troupe/simulation/internal/engine"
 	"troupe/simulation/timeline"
 )
-
-// simulatedBytes is the size of a volume. Usage is not counted: a volume is full only while a fault
-// says so.
-const simulatedBytes = 1 << 30
 
 // fill fills the disk for a while, either completely or into its reserve.
 func (b *Broker) fill() {
 	free := int64(0)
-	if chance(b.random, 35) {
-		free = partitions.DefaultReserve(simulatedBytes) / 2
+	if engine.Chance(b.random, 35) {
+		free = partitions.DefaultReserve(disk.Capacity) / 2
 	}
 	lasts := time.Duration(b.random.Int64N(int64(4 * time.Second)))
-	if !b.world.plan.strike(FaultDiskFull, fmt.Sprintf("%s has %d free bytes for the next %v", b.name, free,
+	if !b.world.plan.Strike(FaultDiskFull, fmt.Sprintf("%s has %d free bytes for the next %v", b.name, free,
 		lasts.Round(time.Millisecond))) {
 		return
 	}
 	b.free = free
-	b.world.trace.event(b.name, "disk full", "%d bytes are free", b.free)
-	b.world.scheduler.At(b.scope, lasts, func() { b.free = simulatedBytes })
+	b.world.trace.Event(b.name, "disk full", "%d bytes are free", b.free)
+	b.world.scheduler.At(b.scope, lasts, func() { b.free = disk.Capacity })
 }
 
 // crashWithin schedules an additional crash soon, to hit the broker while it bootstraps or
@@ -41,25 +39,25 @@ func (b *Broker) crashWithin(limit time.Duration) {
 // pause suspends the broker for 10 ms to about 30 s, usually briefly. When it resumes, its timers
 // often fire all at once, or frames that were sent meanwhile arrive late, as if retransmitted.
 func (b *Broker) pause() {
-	if b.instance.over || b.instance.paused {
+	if b.instance.Over() || b.instance.Paused() {
 		return
 	}
 	w, instance := b.world, b.instance
 	lasts := 10 * time.Millisecond << b.random.IntN(12)
 	lasts += time.Duration(b.random.Int64N(int64(lasts)/2 + 1))
-	if !w.plan.strike(FaultPause, fmt.Sprintf("%s, for %v", b.name, lasts.Round(time.Millisecond))) {
+	if !w.plan.Strike(FaultPause, fmt.Sprintf("%s, for %v", b.name, lasts.Round(time.Millisecond))) {
 		return
 	}
-	w.trace.event(b.name, "paused", "for %v", lasts)
+	w.trace.Event(b.name, "paused", "for %v", lasts)
 	w.scheduler.Pause(instance)
 	w.scheduler.At(b.scope, lasts, func() {
-		if instance.over || !instance.paused {
+		if instance.Over() || !instance.Paused() {
 			return
 		}
 		switch {
-		case chance(b.random, 30):
-			b.cluster.network.resend(b.number)
-		case chance(b.random, 60) && w.plan.strike(FaultTickBurst, b.name):
+		case engine.Chance(b.random, 30):
+			b.cluster.network.Resend(b.number)
+		case engine.Chance(b.random, 60) && w.plan.Strike(FaultTickBurst, b.name):
 			b.drift.burst = min(400, int(lasts/(50*time.Millisecond)))
 		}
 		b.resume()
@@ -70,17 +68,17 @@ func (b *Broker) pause() {
 // knowing that it is deposed.
 func (c *Cluster) oversleep() {
 	b := c.brokers[c.leading()]
-	if b.instance.over || b.instance.paused || !c.world.plan.strike(FaultOversleep, b.name) {
+	if b.instance.Over() || b.instance.Paused() || !c.world.plan.Strike(FaultOversleep, b.name) {
 		return
 	}
 	w, instance := c.world, b.instance
-	w.trace.event(b.name, "paused", "while it is a leader")
+	w.trace.Event(b.name, "paused", "while it is a leader")
 	w.scheduler.Pause(instance)
 	c.awaitSuccessor(b.number, func() {
 		longer := time.Duration(b.random.Int64N(int64(1500 * time.Millisecond)))
 		w.scheduler.At(b.scope, longer, func() {
-			if !instance.over && instance.paused {
-				c.network.resend(b.number)
+			if !instance.Over() && instance.Paused() {
+				c.network.Resend(b.number)
 				b.resume()
 			}
 		})
@@ -89,9 +87,9 @@ func (c *Cluster) oversleep() {
 
 // resume resumes a paused broker.
 func (b *Broker) resume() {
-	b.world.trace.event(b.name, "resumed", "")
+	b.world.trace.Event(b.name, "resumed", "")
 	b.world.scheduler.Resume(b.instance)
-	b.cluster.network.dialAll(b.number)
+	b.cluster.network.DialAll(b.number)
 }
 
 // missetClock skews, shifts or corrects the broker's clock.
@@ -99,13 +97,13 @@ func (b *Broker) missetClock() {
 	w := b.world
 	switch b.random.IntN(4) {
 	case 0:
-		if pace := between(b.random, 85, 115); w.plan.strike(FaultClockSkew, fmt.Sprintf(
+		if pace := engine.Between(b.random, 85, 115); w.plan.Strike(FaultClockSkew, fmt.Sprintf(
 			"%s, timer durations scaled to %d %%", b.name, pace)) {
 			b.drift.pace = pace
 		}
 	case 1:
 		jump := time.Duration(b.random.Int64N(int64(2*time.Hour))) - time.Hour
-		if w.plan.strike(FaultClockJump, fmt.Sprintf("%s, by %v", b.name, jump.Round(time.Millisecond))) {
+		if w.plan.Strike(FaultClockJump, fmt.Sprintf("%s, by %v", b.name, jump.Round(time.Millisecond))) {
 			b.setClock(b.drift.ahead + jump)
 		}
 	case 2:
@@ -114,14 +112,14 @@ func (b *Broker) missetClock() {
 		b.drift.pace = 100
 		b.setClock(0)
 	}
-	w.trace.event(b.name, "clock", "%v ahead, timer durations scaled to %d %%", b.drift.ahead, b.drift.pace)
+	w.trace.Event(b.name, "clock", "%v ahead, timer durations scaled to %d %%", b.drift.ahead, b.drift.pace)
 }
 
 // aheadForAMoment sets the broker's clock ahead by up to a month, and corrects it soon after.
 func (b *Broker) aheadForAMoment() {
 	ahead := time.Duration(b.random.Int64N(int64(30 * 24 * time.Hour)))
 	lasts := time.Duration(b.random.Int64N(int64(2 * time.Second)))
-	if b.world.plan.strike(FaultClockAhead, fmt.Sprintf("%s, by %v, for %v", b.name, ahead.Round(time.Second), lasts.Round(time.Millisecond))) {
+	if b.world.plan.Strike(FaultClockAhead, fmt.Sprintf("%s, by %v, for %v", b.name, ahead.Round(time.Second), lasts.Round(time.Millisecond))) {
 		b.setClock(ahead)
 		b.world.scheduler.At(b.scope, lasts, func() { b.setClock(0) })
 	}
@@ -130,20 +128,20 @@ func (b *Broker) aheadForAMoment() {
 // panicSoon makes the next partition that handles a tick panic.
 func (b *Broker) panicSoon() {
 	b.drift.panics = func() bool {
-		if !b.world.plan.strike(FaultActorPanic, b.name) {
+		if !b.world.plan.Strike(FaultActorPanic, b.name) {
 			return false
 		}
-		b.world.trace.event(b.name, "panics", "while a partition handles a timer tick")
+		b.world.trace.Event(b.name, "panics", "while a partition handles a timer tick")
 		return true
 	}
 }
 
 // blackout cuts the power of all brokers at once.
 func (c *Cluster) blackout() {
-	if !c.world.plan.strike(FaultBlackout, "all brokers") {
+	if !c.world.plan.Strike(FaultBlackout, "all brokers") {
 		return
 	}
-	c.world.trace.event("cluster", "blackout", "all brokers lose power")
+	c.world.trace.Event("cluster", "blackout", "all brokers lose power")
 	for _, b := range c.brokers {
 		b.losePower("on all brokers")
 	}
@@ -153,10 +151,10 @@ func (c *Cluster) blackout() {
 // roll restarts the brokers gracefully, each once the previous one is back.
 func (c *Cluster) roll() {
 	order := c.random.Perm(len(c.brokers))
-	if !c.world.plan.strike(FaultRolling, "all brokers") {
+	if !c.world.plan.Strike(FaultRolling, "all brokers") {
 		return
 	}
-	c.world.trace.event("cluster", "rolling restart", "")
+	c.world.trace.Event("cluster", "rolling restart", "")
 	var next func(i int)
 	next = func(i int) {
 		if i == len(order) || !c.world.injecting {
@@ -168,7 +166,7 @@ func (c *Cluster) roll() {
 			return
 		}
 		instance := b.instance
-		if b.Up() && !instance.paused {
+		if b.Up() && !instance.Paused() {
 			b.stop()
 		}
 		var wait func()
@@ -187,19 +185,19 @@ func (c *Cluster) roll() {
 // Heal ends the broker's faults. It crashes the broker once more in half of the runs, and always if
 // its register rejects writes, for which the broker asks its operator for a restart.
 func (b *Broker) Heal() {
-	b.free = simulatedBytes
+	b.free = disk.Capacity
 	b.speedUp()
 	b.setClock(0)
 	b.drift = Drift{pace: 100}
-	if b.instance.paused {
-		b.world.trace.record(timeline.Event{Kind: timeline.KindResume, Source: b.name, What: "resumed"})
+	if b.instance.Paused() {
+		b.world.trace.Record(timeline.Event{Kind: timeline.KindResume, Source: b.name, What: "resumed"})
 		b.world.scheduler.Resume(b.instance)
 	}
-	if b.staysDown && b.instance.over && !b.absent {
+	if b.staysDown && b.instance.Over() && !b.absent {
 		b.Start()
 	}
 	b.staysDown = false
-	if again := chance(b.random, 50); b.disk.rejecting() || again && !b.instance.over && b.world.plan.strike(FaultCrash, b.name) {
+	if again := engine.Chance(b.random, 50); b.drive.Rejecting() || again && !b.instance.Over() && b.world.plan.Strike(FaultCrash, b.name) {
 		b.die("for the last time in this run")
 	}
 }

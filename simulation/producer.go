@@ -7,6 +7,7 @@ import (
 	"troupe/gateway/protocol"
 	"troupe/partitions/batch"
 	"troupe/partitions/id"
+	"troupe/simulation/internal/engine"
 )
 
 // producing is the kind of a simulated producer.
@@ -75,7 +76,7 @@ type Producer struct {
 func newProducer(w *World, number int, kind producing) *Producer {
 	p := &Producer{world: w, kind: kind, number: number, random: w.streams.Named("producer " + kind.String() + string(rune('a'+number)))}
 	p.client = w.newClient("producer-" + string(rune('a'+number)))
-	if kind != producingRecords && chance(p.random, 30) {
+	if kind != producingRecords && engine.Chance(p.random, 30) {
 		p.codec = batch.Codec(p.random.IntN(int(batch.Zstd) + 1))
 	}
 	return p
@@ -154,12 +155,12 @@ func (p *Producer) produce() {
 	t := topics[p.random.IntN(len(topics))]
 	s := p.stream(t, p.random.Int32N(t.Partitions))
 	switch {
-	case !p.world.plan.turn(p.client.name):
-	case p.kind == producingIdempotent && chance(p.random, 1) && p.settled():
+	case !p.world.plan.Turn(p.client.name):
+	case p.kind == producingIdempotent && engine.Chance(p.random, 1) && p.settled():
 		p.renew()
 		return
 	case s.readOnly() && len(s.window) == 0:
-	case p.kind == producingIdempotent && len(s.acked) > 0 && chance(p.random, 5) && p.world.plan.strike(FaultStaleResend, p.client.name):
+	case p.kind == producingIdempotent && len(s.acked) > 0 && engine.Chance(p.random, 5) && p.world.plan.Strike(FaultStaleResend, p.client.name):
 		s.resendAcked(s.acked[p.random.IntN(len(s.acked))])
 	case len(s.window) < p.inFlight() && !s.holdsBack() && !s.topic.Deleted:
 		s.send()

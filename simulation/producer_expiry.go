@@ -6,6 +6,7 @@ import (
 	"troupe/gateway/protocol"
 	"troupe/partitions/catalog"
 	"troupe/partitions/id"
+	"troupe/simulation/internal/engine"
 	"troupe/simulation/oracle"
 )
 
@@ -13,10 +14,10 @@ import (
 // the replicas agree on the rest. It must not run under load, because a batch that is retried after
 // its producer has expired may be appended twice.
 func (w *World) expireProducers(admin *Admin) {
-	if w.over() || !chance(w.streams.Named("producer expiry"), 20) {
+	if w.over() || !engine.Chance(w.streams.Named("producer expiry"), 20) {
 		return
 	}
-	w.trace.event("run", "expire", "idle producers")
+	w.trace.Event("run", "expire", "idle producers")
 	req := &protocol.ClusterSettingsRequest{Settings: map[string]string{catalog.ProducerIDExpiration: "1"}}
 	admin.client.Call(req, time.Second, func(protocol.Message, error) {}) // it fails below feature level 10
 	w.scheduler.Run(w.scheduler.Now()+2*time.Second, w.over)

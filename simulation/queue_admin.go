@@ -11,6 +11,7 @@ import (
 
 	"troupe/gateway/protocol"
 	"troupe/partitions/id"
+	"troupe/simulation/internal/engine"
 	"troupe/simulation/oracle"
 )
 
@@ -40,10 +41,10 @@ func (a *queueAdmin) done() {
 		}
 		x.busy++
 		switch draw := x.random.IntN(100); {
-		case !x.world.plan.turn(a.client.name):
+		case !x.world.plan.Turn(a.client.name):
 			a.done()
 		case q.role == briefQueue && draw < 70:
-			q.paused = chance(x.random, 70)
+			q.paused = engine.Chance(x.random, 70)
 			a.remove()
 		case q.role == rewoundQueue && draw < 30:
 			q.paused = true
@@ -51,7 +52,7 @@ func (a *queueAdmin) done() {
 		case q.role == rewoundQueue && draw < 85 && q.requested.DeadLetters:
 			a.redrive(&protocol.RedriveQueueRequest{Queue: q.name, Missing: protocol.Missing(x.random.IntN(3))})
 		case draw%2 == 0:
-			if chance(x.random, 15) {
+			if engine.Chance(x.random, 15) {
 				q.requested.KeyOrder = !q.requested.KeyOrder
 			}
 			x.world.marks.count(MarkQueueAltered)
@@ -69,7 +70,7 @@ func (a *queueAdmin) configure(done func()) {
 	// Earlier settings stay possible: a late request may restore them.
 	q.requested.Since, q.requested.Until = x.world.scheduler.Now(), oracle.Never
 	q.settings = append(q.settings, new(q.requested.QueueSettings))
-	x.world.trace.event(a.client.name, "configures", "%+v", q.requested)
+	x.world.trace.Event(a.client.name, "configures", "%+v", q.requested)
 	if q.role == briefQueue {
 		a.setNatively(done)
 	} else {
@@ -122,13 +123,13 @@ func (a *queueAdmin) setNatively(done func()) {
 func (a *queueAdmin) remove() {
 	x := a.workload
 	x.after(time.Second, func() {
-		req := &protocol.DeleteQueueRequest{Queue: a.queue.name, Force: chance(x.random, 50)}
+		req := &protocol.DeleteQueueRequest{Queue: a.queue.name, Force: engine.Chance(x.random, 50)}
 		known := x.logs
 		a.client.Call(req, x.timeout(), func(_ protocol.Message, err error) {
 			for _, log := range known {
 				log.deleted = log.deleted || log.queue == a.queue && err == nil
 			}
-			x.world.trace.event(a.client.name, "deletes", "%s: %v", req.Queue, err)
+			x.world.trace.Event(a.client.name, "deletes", "%s: %v", req.Queue, err)
 			x.world.checkError(x.jobs, err)
 			a.configure(a.done)
 		})
@@ -145,7 +146,7 @@ func (a *queueAdmin) reset(attempts int) {
 	if h := x.world.compaction.histories[p]; h != nil {
 		req.Offset = max(0, h.next-id.Offset(x.random.IntN(40)))
 	}
-	if chance(x.random, 10) {
+	if engine.Chance(x.random, 10) {
 		req.To, req.Offset = protocol.ResetLatest, 0
 	}
 	a.client.Call(req, x.timeout(), func(m protocol.Message, err error) {
@@ -162,7 +163,7 @@ func (a *queueAdmin) reset(attempts int) {
 func (a *queueAdmin) redrive(req *protocol.RedriveQueueRequest) {
 	a.client.Call(req, a.workload.timeout(), func(m protocol.Message, err error) {
 		resp, _ := m.(*protocol.RedriveQueueResponse)
-		a.workload.world.trace.event(a.client.name, "redrives", "%+v: %v", resp, err)
+		a.workload.world.trace.Event(a.client.name, "redrives", "%+v: %v", resp, err)
 		if err != nil || resp.Err != nil || resp.Done {
 			a.done()
 			return
@@ -187,11 +188,11 @@ func (x *queueWorkload) createDeadLetterTopic() {
 func (x *queueWorkload) disturbDeadLetters() {
 	x.busy--
 	x.after(20*time.Second, func() {
-		if !x.world.load || !x.world.plan.turn(x.admin.client.name) {
+		if !x.world.load || !x.world.plan.Turn(x.admin.client.name) {
 			return
 		}
 		x.busy++
-		if chance(x.random, 40) {
+		if engine.Chance(x.random, 40) {
 			x.removeDeadLetterTopic()
 			return
 		}

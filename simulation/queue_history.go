@@ -116,7 +116,7 @@ func (x *queueWorkload) rewound(log *queueLog, op queues.Op, rewinds []*oracle.Q
 		return
 	}
 	w, invoked := x.world, rewinds[0].Invoked
-	w.trace.event("queues", "rewind", "%s: %+v: status %+v, redriven %v, error %v",
+	w.trace.Event("queues", "rewind", "%s: %+v: status %+v, redriven %v, error %v",
 		log.Name, *rewinds[0], a.Status, a.Redriven, a.Err)
 	if errors.Is(a.Err, partitions.ErrOutcomeUnknown) {
 		return
@@ -151,7 +151,7 @@ func (x *queueWorkload) applyLetters(payload []byte) {
 			return
 		}
 		log := x.logs[i]
-		w.trace.event("queues", "dead letter", "%s: %+v", log.Name, letter)
+		w.trace.Event("queues", "dead letter", "%s: %+v", log.Name, letter)
 		w.marks.count(MarkQueueDeadLetter)
 		copied := oracle.DeadLetter{Offset: letter.Offset, Count: int(letter.Count), Deleted: letter.Copy == queues.CopyDeleted}
 		if !copied.Deleted {

@@ -12,6 +12,7 @@ import (
 	"troupe/partitions/catalog"
 	"troupe/partitions/id"
 	"troupe/partitions/queues"
+	"troupe/simulation/internal/engine"
 	"troupe/simulation/oracle"
 )
 
@@ -66,7 +67,7 @@ func (x *queueWorkload) startMember(q *simulatedQueue, slot, run int) {
 		queueWorker: queueWorker{workload: x, queue: q, name: name, random: w.streams.Named(name)}, slot: slot, run: run,
 		heartbeats: w.newKafkaClient(name + "-heartbeats"), fetches: w.newKafkaClient(name),
 	}
-	m.stalls = chance(m.random, 15)
+	m.stalls = engine.Chance(m.random, 15)
 	m.expiry = m.mayRelease(w.scheduler.Now() + earliestExpiry)
 	m.heartbeat(m.heartbeats.Bootstrap())
 	m.work()
@@ -140,7 +141,7 @@ func (m *shareMember) work() {
 	w.scheduler.At(m.fetches.instance, duration, func() {
 		switch draw := m.random.IntN(100); {
 		case m.over || x.stopped:
-		case len(m.assigned) == 0 || !x.draining && !(w.load && w.plan.turn(fmt.Sprint("share-member-", m.slot))):
+		case len(m.assigned) == 0 || !x.draining && !(w.load && w.plan.Turn(fmt.Sprint("share-member-", m.slot))):
 			x.after(200*time.Millisecond, m.work)
 		case m.sessionEpoch == openingEpoch:
 			m.fetch(nil)
@@ -205,7 +206,7 @@ func (m *shareMember) send(req kmsg.Request, wait time.Duration, code func(kmsg.
 			done(r)
 			return
 		}
-		w.trace.event(m.name, "session lost", "%v", err)
+		w.trace.Event(m.name, "session lost", "%v", err)
 		m.leaveSession()
 		done(nil)
 	})
@@ -214,7 +215,7 @@ func (m *shareMember) send(req kmsg.Request, wait time.Duration, code func(kmsg.
 // leaveSession makes the next fetch open a new session. Like Kafka's clients, the member forgets the
 // records that it holds.
 func (m *shareMember) leaveSession() {
-	if m.sessionEpoch > openingEpoch && !m.stalls && chance(m.random, 60) {
+	if m.sessionEpoch > openingEpoch && !m.stalls && engine.Chance(m.random, 60) {
 		m.restart()
 	}
 	m.sessionEpoch, m.sessionLoss, m.held = openingEpoch, nil, nil
@@ -280,11 +281,11 @@ func (m *shareMember) acknowledge(acks []pendingAck, epoch int32) {
 // to 8 partitions, so the member asks for all.
 func (m *shareMember) fetch(acks []pendingAck) {
 	x, req, invoked := m.workload, kmsg.NewPtrShareFetchRequest(), m.workload.world.scheduler.Now()
-	req.Version, req.GroupID, req.MemberID = int16(between(m.random, 1, 2)), &m.queue.name, &m.name
+	req.Version, req.GroupID, req.MemberID = int16(engine.Between(m.random, 1, 2)), &m.queue.name, &m.name
 	req.ShareSessionEpoch, req.ShareAcquireMode = m.sessionEpoch, int8(m.random.IntN(2))
-	req.MinBytes, req.MaxBytes, req.MaxWaitMillis = 1, 1<<between(m.random, 7, 14), m.random.Int32N(400)
-	req.MaxRecords = int32(between(m.random, 1, 12))
-	req.BatchSize = int32(between(m.random, 1, int(req.MaxRecords)))
+	req.MinBytes, req.MaxBytes, req.MaxWaitMillis = 1, 1<<engine.Between(m.random, 7, 14), m.random.Int32N(400)
+	req.MaxRecords = int32(engine.Between(m.random, 1, 12))
+	req.BatchSize = int32(engine.Between(m.random, 1, int(req.MaxRecords)))
 	if m.random.IntN(4) == 0 {
 		req.MinBytes += m.random.Int32N(req.MaxBytes)
 	}

@@ -7,6 +7,7 @@ import (
 	"troupe/gateway/protocol"
 	"troupe/partitions/id"
 	"troupe/partitions/queues"
+	"troupe/simulation/internal/engine"
 	"troupe/simulation/oracle"
 )
 
@@ -37,9 +38,9 @@ func (k *nativeWorker) work() {
 		case x.stopped:
 		case renew:
 			k.acknowledge(k.acknowledgements(true))
-		case len(k.held) > 0 && (k.queue.paused || chance(k.random, 40)):
+		case len(k.held) > 0 && (k.queue.paused || engine.Chance(k.random, 40)):
 			k.acknowledge(k.acknowledgements(false))
-		case k.queue.paused || !x.draining && !(w.load && w.plan.turn(k.name)):
+		case k.queue.paused || !x.draining && !(w.load && w.plan.Turn(k.name)):
 			x.after(200*time.Millisecond, k.work)
 		default:
 			k.acquire(k.acknowledgements(false))
@@ -78,7 +79,7 @@ func (k *nativeWorker) acknowledge(acks []pendingAck) {
 			k.failed(acks, err)
 		}
 		for _, a := range acks {
-			if a.Outcome == oracle.OutcomeUnknown && chance(k.random, 60) {
+			if a.Outcome == oracle.OutcomeUnknown && engine.Chance(k.random, 60) {
 				again = append(again, k.sending(a.log, *a.QueueAck))
 			}
 		}
@@ -126,8 +127,8 @@ func (k *nativeWorker) acquire(acks []pendingAck) {
 	x, invoked := k.workload, k.workload.world.scheduler.Now()
 	encoded, groups := encodeAcks(acks)
 	req := &protocol.AcquireRequest{
-		Queue: k.queue.name, Topics: k.queue.topicNames(), Acks: encoded, MaxRecords: int32(between(k.random, 1, 12)),
-		MaxBytes: 1 << between(k.random, 7, 14), WaitMillis: k.random.Int32N(400),
+		Queue: k.queue.name, Topics: k.queue.topicNames(), Acks: encoded, MaxRecords: int32(engine.Between(k.random, 1, 12)),
+		MaxBytes: 1 << engine.Between(k.random, 7, 14), WaitMillis: k.random.Int32N(400),
 	}
 	k.client.Call(req, x.timeout()+time.Duration(req.WaitMillis)*time.Millisecond, func(m protocol.Message, err error) {
 		if err != nil {
@@ -144,7 +145,7 @@ func (k *nativeWorker) acquire(acks []pendingAck) {
 			x.world.violate(oracle.NewViolation("malformed-answer", "%s asked for %d records and received %d",
 				k.name, req.MaxRecords, len(k.held)))
 		}
-		if len(k.held) == 0 && chance(k.random, 20) {
+		if len(k.held) == 0 && engine.Chance(k.random, 20) {
 			k.client.moveOn() // a broker that is cut off has no records
 		}
 		k.work()

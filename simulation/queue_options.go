@@ -7,6 +7,7 @@ import (
 	"time"
 
 	"troupe/partitions"
+	"troupe/simulation/internal/engine"
 	"troupe/simulation/oracle"
 )
 
@@ -53,7 +54,7 @@ type QueueOptions struct {
 
 // enableQueues adapts the options of a run to queues.
 func (o *Options) enableQueues(r *rand.Rand) {
-	o.Queues = QueueOptions{Workers: between(r, 1, 3), Members: r.IntN(3), Keys: 1 << between(r, 2, 5)}
+	o.Queues = QueueOptions{Workers: engine.Between(r, 1, 3), Members: r.IntN(3), Keys: 1 << engine.Between(r, 2, 5)}
 	// The queues' clients replace some of the others, which keeps the cost of a seed down.
 	o.Producers, o.Consumers = 2, 1
 	if !o.Compaction && o.Transactions.Producers == 0 {
@@ -96,10 +97,12 @@ func defaultQueueSettings() *oracle.QueueSettings {
 
 // redraw returns s with new limits and durations.
 func (s queueSettings) redraw(r *rand.Rand) queueSettings {
-	millis := func(low, high int) time.Duration { return time.Duration(between(r, low, high)) * time.Millisecond }
-	s.LockDuration, s.DeliveryLimit, s.maxLocks = millis(1000, 2000), between(r, 1, 5), 1<<between(r, 2, 9)
+	millis := func(low, high int) time.Duration {
+		return time.Duration(engine.Between(r, low, high)) * time.Millisecond
+	}
+	s.LockDuration, s.DeliveryLimit, s.maxLocks = millis(1000, 2000), engine.Between(r, 1, 5), 1<<engine.Between(r, 2, 9)
 	s.Backoff, s.MaxBackoff = 0, millis(200, 800)
-	if chance(r, 60) {
+	if engine.Chance(r, 60) {
 		s.Backoff = millis(20, 200)
 	}
 	return s

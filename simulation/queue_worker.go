@@ -9,6 +9,7 @@ import (
 	"troupe/partitions/batch"
 	"troupe/partitions/id"
 	"troupe/partitions/queues"
+	"troupe/simulation/internal/engine"
 	"troupe/simulation/oracle"
 )
 
@@ -44,7 +45,7 @@ const poisonEvery = 16
 func (k *queueWorker) receive(log *queueLog, template oracle.Delivery, span queues.Span, batches [][]byte) {
 	w := k.workload.world
 	template.Worker, template.Completed = k.name, w.scheduler.Now()
-	w.trace.event(k.name, "acquired", "%s, offsets %d to %d, delivery %d, lock %d",
+	w.trace.Event(k.name, "acquired", "%s, offsets %d to %d, delivery %d, lock %d",
 		log.Name, span.First, span.Next-1, template.Count, template.Lock)
 	found := 0
 	for _, b := range batches {
@@ -109,7 +110,7 @@ func (k *queueWorker) decide(d *oracle.Delivery) (t queues.AckType, delay time.D
 	case draw < 17:
 		return queues.AckRelease, 0, true
 	case draw < 21 && native:
-		return queues.AckRelease, time.Duration(between(k.random, 1, 1000)) * time.Millisecond, true
+		return queues.AckRelease, time.Duration(engine.Between(k.random, 1, 1000)) * time.Millisecond, true
 	case draw < 25 && native:
 		return queues.AckReturn, 0, true
 	}
@@ -158,7 +159,7 @@ func (k *queueWorker) complete(a pendingAck, outcome oracle.Outcome, result any)
 	if outcome == oracle.OutcomeAcknowledged {
 		w.marks.count(ackMarks[a.Type])
 	}
-	w.trace.event(k.name, "acknowledges", "%s, offset %d: %v: %v", a.log.Name, a.Offset, a.QueueAck, result)
+	w.trace.Event(k.name, "acknowledges", "%s, offset %d: %v: %v", a.log.Name, a.Offset, a.QueueAck, result)
 }
 
 // continues reports whether b directly follows a in the same partition.

@@ -13,6 +13,7 @@ import (
 	"troupe/partitions/catalog"
 	"troupe/partitions/id"
 	"troupe/partitions/queues"
+	"troupe/simulation/internal/engine"
 	"troupe/simulation/oracle"
 )
 
@@ -82,7 +83,7 @@ func (x *queueWorkload) setUp() {
 	w, name := x.world, "queue-admin"
 	w.requested[deadLetterTopic] = requestedCompaction{}
 	x.admin = &Admin{world: w, client: w.newClient(name), kafka: w.newKafkaClient(name), random: w.streams.Named(name)}
-	x.admin.create(jobsTopic, int32(between(x.random, 1, 3)), func(t *Topic) { x.jobs = t })
+	x.admin.create(jobsTopic, int32(engine.Between(x.random, 1, 3)), func(t *Topic) { x.jobs = t })
 }
 
 func (x *queueWorkload) ready() bool { return !x.enabled() || x.jobs != nil }
@@ -122,7 +123,7 @@ func (x *queueWorkload) awaitLevel(waited bool) {
 		w.marks.count(MarkQueueUpgraded)
 	}
 	x.startQueue("steady", steadyQueue)
-	if chance(x.random, 60) {
+	if engine.Chance(x.random, 60) {
 		x.startQueue("rewound", rewoundQueue)
 	} else {
 		x.startQueue("brief", briefQueue)
@@ -134,10 +135,10 @@ func (x *queueWorkload) awaitLevel(waited bool) {
 // startQueue sets a queue's settings, and then starts its workers and its administrator.
 func (x *queueWorkload) startQueue(name string, role queueRole) {
 	w, q := x.world, &simulatedQueue{name: name, role: role, topics: []*Topic{x.jobs}, ids: map[id.TopicID]queues.ID{}}
-	q.requested.KeyOrder = chance(x.random, 50)
-	q.requested.DeadLetters = role != briefQueue && chance(x.random, 80)
+	q.requested.KeyOrder = engine.Chance(x.random, 50)
+	q.requested.DeadLetters = role != briefQueue && engine.Chance(x.random, 80)
 	if output := w.transactions.output; role == steadyQueue && output != nil {
-		q.topics, q.requested.readCommitted = append(q.topics, output), chance(x.random, 70)
+		q.topics, q.requested.readCommitted = append(q.topics, output), engine.Chance(x.random, 70)
 	}
 	if role == briefQueue {
 		q.settings = append(q.settings, defaultQueueSettings()) // a late request creates it again
@@ -164,14 +165,14 @@ func (x *queueWorkload) produce(c *Client) {
 			return
 		}
 		x.produce(c)
-		if !w.plan.turn(c.name) {
+		if !w.plan.Turn(c.name) {
 			return
 		}
 		builder := batch.NewBuilder(batch.Codec(0))
-		for range between(x.random, 1, 6) {
+		for range engine.Between(x.random, 1, 6) {
 			v := w.newValue()
 			r := x.newJob(v)
-			builder.Append(w.scheduler.rightNow()-v.Lag(), r.Key, r.Value, r.Headers)
+			builder.Append(w.scheduler.Time()-v.Lag(), r.Key, r.Value, r.Headers)
 		}
 		built, err := builder.Build(batch.NoProducer, batch.NoEpoch, batch.NoSequence)
 		panicOnError(err)
@@ -186,13 +187,13 @@ func (x *queueWorkload) produce(c *Client) {
 // newJob draws the record that carries v.
 func (x *queueWorkload) newJob(v oracle.Value) batch.Record {
 	w, record := x.world, batch.Record{Value: v.Encode(x.random.IntN(64))}
-	if w.requestedCompaction(jobsTopic).policy != "" || chance(x.random, 90) {
+	if w.requestedCompaction(jobsTopic).policy != "" || engine.Chance(x.random, 90) {
 		record.Key = strconv.AppendInt([]byte("key-"), int64(x.random.IntN(w.options.Queues.Keys)), 10)
 	}
-	if chance(x.random, 3) {
+	if engine.Chance(x.random, 3) {
 		record.Value = nil
 	}
-	if record.Value == nil || chance(x.random, 20) {
+	if record.Value == nil || engine.Chance(x.random, 20) {
 		record.Headers = []batch.RecordHeader{{Key: valueHeader, Value: v.Encode(0)}}
 	}
 	w.keyed.add(v, &record)
@@ -211,7 +212,7 @@ func (x *queueWorkload) trim(t *Trimmer) {
 		}
 		number := x.random.Int32N(x.jobs.Partitions)
 		h := w.compaction.histories[id.Partition{Topic: x.jobs.ID, Number: number}]
-		if h != nil && !h.Unknown && w.plan.turn("job-trimmer") {
+		if h != nil && !h.Unknown && w.plan.Turn("job-trimmer") {
 			t.trim(x.jobs, number, t.upTo(h.next))
 		}
 		x.trim(t)
@@ -228,7 +229,7 @@ func (x *queueWorkload) finish() bool {
 	if !x.enabled() || w.cluster.newestLevel() < catalog.Queues {
 		return true
 	}
-	w.trace.event("run", "drain", "all queues")
+	w.trace.Event("run", "drain", "all queues")
 	x.draining = true
 	lowest, deadline := int64(1<<62), w.scheduler.Now()+queueTimeout
 	for !w.over() {

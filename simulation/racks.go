@@ -10,6 +10,7 @@ import (
 	"troupe/gateway/protocol"
 	"troupe/partitions/catalog"
 	"troupe/partitions/id"
+	"troupe/simulation/internal/engine"
 	"troupe/simulation/oracle"
 )
 
@@ -21,7 +22,7 @@ const firstRackConsumer = 30
 
 // drawRacks draws the number of racks, or 0 for a run without any.
 func drawRacks(r *rand.Rand, nodes int) int {
-	if nodes == 1 || chance(r, 50) {
+	if nodes == 1 || engine.Chance(r, 50) {
 		return 0
 	}
 	return 3
@@ -71,14 +72,14 @@ func (x *transactionWorkload) startRackReaders() {
 // setRack adds the client's rack to most of its fetches under load. The others go to the leader, and
 // so take the client ahead of its follower.
 func (c *Client) setRack(request protocol.Message) {
-	if fetch, ok := request.(*protocol.FetchRequest); ok && c.rack != "" && c.world.load && chance(c.random, 85) {
+	if fetch, ok := request.(*protocol.FetchRequest); ok && c.rack != "" && c.world.load && engine.Chance(c.random, 85) {
 		fetch.Rack = c.rack
 	}
 }
 
 // nearby usually returns the brokers in the client's rack, and otherwise all.
 func (c *Client) nearby(brokers []*Broker) []*Broker {
-	if c.rack == "" || chance(c.random, 20) {
+	if c.rack == "" || engine.Chance(c.random, 20) {
 		return brokers
 	}
 	near := slices.DeleteFunc(slices.Clone(brokers), func(b *Broker) bool { return b.rack() != c.rack })

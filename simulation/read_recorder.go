@@ -17,7 +17,7 @@ type readRecorder struct {
 // Fetch implements gateway.Broker.
 func (r readRecorder) Fetch(p id.Partition, f partitions.Fetch, done func(partitions.FetchAnswer)) (giveUp func()) {
 	w := r.broker.world
-	check, invoked, step := w.compaction.fetching(p, f.Offset), w.scheduler.Now(), w.trace.steps
+	check, invoked, step := w.compaction.fetching(p, f.Offset), w.scheduler.Now(), w.trace.Steps()
 	checkDeleted := w.watchDeleted(p, f.Offset)
 	return r.Router.Fetch(p, f, func(a partitions.FetchAnswer) {
 		if w.leases.readBefore(a.Batches, step) {

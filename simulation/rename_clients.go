@@ -11,6 +11,7 @@ import (
 	"troupe/partitions/batch"
 	"troupe/partitions/catalog"
 	"troupe/partitions/id"
+	"troupe/simulation/internal/engine"
 	"troupe/simulation/oracle"
 )
 
@@ -57,11 +58,11 @@ func (p *nameProducer) step() {
 	x := p.workload
 	brokers := x.world.cluster.brokers
 	b, _ := x.world.cluster.leads(id.Partition{Topic: x.catalog.ByName.At(producedName)})
-	if b == nil || chance(x.random, 30) {
+	if b == nil || engine.Chance(x.random, 30) {
 		b = brokers[x.random.IntN(len(brokers))]
 	}
 	// A producer that is idle while the name is free keeps the former topic's ID.
-	idle := x.catalog.Topic(producedName) == nil && chance(x.random, 80)
+	idle := x.catalog.Topic(producedName) == nil && engine.Chance(x.random, 80)
 	if p.busy || idle || !b.Up() || b.node.Router().Catalog().Version < p.seen {
 		return
 	}
@@ -177,7 +178,7 @@ func (k *nameWorker) step() {
 		return
 	}
 	name := producedName
-	if t := x.catalog.Topics.At(x.topics[x.random.IntN(len(x.topics))].ID); t != nil && chance(x.random, 50) {
+	if t := x.catalog.Topics.At(x.topics[x.random.IntN(len(x.topics))].ID); t != nil && engine.Chance(x.random, 50) {
 		name = string(t.Name)
 	}
 	k.busy = true

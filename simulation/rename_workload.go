@@ -10,6 +10,7 @@ import (
 	"troupe/gateway/protocol"
 	"troupe/partitions/catalog"
 	"troupe/partitions/id"
+	"troupe/simulation/internal/engine"
 	"troupe/simulation/oracle"
 )
 
@@ -42,7 +43,7 @@ func newRenameWorkload(u *undeleteWorkload, h *hooks) *renameWorkload {
 	h.start.add(func() { x.repeat(name, time.Second, x.operate) })
 	h.upgraded.add(func() bool { return w.reach("renames", func() bool { return !x.creating }) })
 	for n, style := range []nameProducerStyle{{version: 9}, {version: 13}, {version: 13, restarts: true}} {
-		name := "name-producer-" + letter(n)
+		name := "name-producer-" + engine.Letter(n)
 		p := &nameProducer{nameProducerStyle: style, workload: x, client: w.newKafkaClient(name)}
 		h.appending.add(p.appending)
 		h.start.add(func() { x.repeat(name, 400*time.Millisecond, p.step) })
@@ -59,7 +60,7 @@ func (x *renameWorkload) repeat(client string, within time.Duration, turn func()
 		if !w.load || x.excused() {
 			return
 		}
-		if x.catalog.Level >= catalog.SafeDeletion && x.catalog.DeletedRetention() > 0 && w.plan.turn(client) {
+		if x.catalog.Level >= catalog.SafeDeletion && x.catalog.DeletedRetention() > 0 && w.plan.Turn(client) {
 			turn()
 		}
 		x.repeat(client, within, turn)
@@ -67,7 +68,7 @@ func (x *renameWorkload) repeat(client string, within time.Duration, turn func()
 }
 
 // anyName returns one of the two names that clients use, mostly the first.
-func (x *renameWorkload) anyName() string { return contestedPrefix + letter(x.random.IntN(4)/3) }
+func (x *renameWorkload) anyName() string { return contestedPrefix + engine.Letter(x.random.IntN(4)/3) }
 
 // request makes one attempt. The workload learns the outcome from the catalog.
 func (x *renameWorkload) request(m protocol.Message) {
@@ -87,17 +88,17 @@ func (x *renameWorkload) operate() {
 	case t == nil || !slices.ContainsFunc(live, func(known *Topic) bool { return known.ID == t.ID }):
 		x.creating = true
 		x.admin.create(name, 1, func(*Topic) { x.creating = false })
-	case chance(x.random, 15) || t.Protected() && chance(x.random, 50):
+	case engine.Chance(x.random, 15) || t.Protected() && engine.Chance(x.random, 50):
 		settings := map[string]string{catalog.DeletionProtection: strconv.FormatBool(!t.Protected())}
 		x.request(&protocol.AlterTopicRequest{Topic: name, TopicID: t.ID, Settings: settings})
-	case chance(x.random, 60):
+	case engine.Chance(x.random, 60):
 		x.request(&protocol.DeleteTopicRequest{Topic: name, TopicID: t.ID})
 	}
 }
 
 // bringBack may undelete one of the workload's topics. It mostly waits until the name is taken.
 func (x *renameWorkload) bringBack(t *catalog.Topic) {
-	req := &protocol.UndeleteTopicRequest{Topic: string(t.Name), TopicID: t.ID, AllowSkips: chance(x.random, 50)}
+	req := &protocol.UndeleteTopicRequest{Topic: string(t.Name), TopicID: t.ID, AllowSkips: engine.Chance(x.random, 50)}
 	taken := x.catalog.Topic(t.Name) != nil
 	switch n := x.random.IntN(100); {
 	case strings.Count(req.Topic, "-") > 1 && x.world.load: // it has been set aside, so it may expire
@@ -130,6 +131,6 @@ func (x *renameWorkload) changed(before, after *catalog.State, topic id.TopicID)
 			mark = MarkTopicReplaced
 		}
 		w.marks.count(mark)
-		w.trace.event("catalog", "renamed", "%s (%v) to %s", was.Name, topic, t.Name)
+		w.trace.Event("catalog", "renamed", "%s (%v) to %s", was.Name, topic, t.Name)
 	}
 }

@@ -43,7 +43,7 @@ func (r *Report) Replay() string {
 		flags += " --" + m[0] + " " + m[1]
 	}
 	return fmt.Sprintf("troupe-sim --seed %d --nodes %d --length %v%s%s --trace",
-		r.Seed, r.Options.Nodes, r.Length, flags, r.Choice.flags())
+		r.Seed, r.Options.Nodes, r.Length, flags, choiceFlags(r.Choice))
 }
 
 // modes returns the name and value of each storage or workload option that is not at its default.
@@ -69,4 +69,17 @@ func ShellQuote(word string) string {
 		return word
 	}
 	return "'" + strings.ReplaceAll(word, "'", `'\''`) + "'"
+}
+
+// choiceFlags returns a choice as command-line flags, each preceded by a space.
+func choiceFlags(c Choice) string {
+	text := ""
+	for _, f := range []struct{ name, value string }{
+		{"faults", c.Faults.String()}, {"only", c.Only.String()}, {"operations", c.Operations.String()},
+	} {
+		if f.value != "all" {
+			text += " --" + f.name + " " + ShellQuote(f.value)
+		}
+	}
+	return text
 }

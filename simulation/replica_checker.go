@@ -10,6 +10,7 @@ import (
 	"troupe/partitions/batch"
 	"troupe/partitions/catalog"
 	"troupe/partitions/id"
+	"troupe/simulation/internal/engine"
 	"troupe/simulation/oracle"
 )
 
@@ -232,7 +233,7 @@ func (l *ReplicaChecker) reopened(log *recordedLog) {
 func (l *ReplicaChecker) appended(p id.Partition, r id.Replica, e *partitions.Entry, before id.Term) {
 	g := l.group(p)
 	key := entryKey{e.Index, e.Term}
-	sum := entrySum{sum: crc32.Checksum(e.Payload, castagnoli) ^ uint32(e.Type)<<24 ^ uint32(e.AppendTime), before: before, time: e.AppendTime}
+	sum := entrySum{sum: crc32.Checksum(e.Payload, engine.Castagnoli) ^ uint32(e.Type)<<24 ^ uint32(e.AppendTime), before: before, time: e.AppendTime}
 	sum.kind, sum.size, sum.appended = e.Type, len(e.Payload), l.world.scheduler.Now()
 	if began, ok := g.appending[attempt{key, e.AppendTime}]; ok {
 		sum.appended = began

@@ -6,6 +6,7 @@ import (
 	"troupe/partitions"
 	"troupe/partitions/batch"
 	"troupe/partitions/id"
+	"troupe/simulation/internal/engine"
 )
 
 var somewhere = id.Partition{Topic: 3, Number: 1}
@@ -18,7 +19,7 @@ type checkerFixture struct {
 }
 
 func newCheckerFixture() *checkerFixture {
-	w := &World{trace: NewTrace(nil), cluster: &Cluster{}, scheduler: &Scheduler{}}
+	w := &World{trace: engine.NewTrace(nil), cluster: &Cluster{}, scheduler: &engine.Scheduler{}}
 	w.operator, w.compaction = &Operator{world: w}, newCompactionChecker(w)
 	w.tiering = newTieringChecker(w)
 	s := &checkerFixture{ReplicaChecker: newReplicaChecker(w), logs: map[id.Replica]*recordedLog{}}
@@ -180,7 +181,7 @@ func TestFailedAppendReplacesALostEntry(t *testing.T) {
 // sealed, the old voters may be asked for votes, so no replica may be damaged.
 func TestAChangeOfVotersLastsUntilItsSeal(t *testing.T) {
 	s := newCheckerFixture()
-	s.world.scheduler = NewScheduler(Streams{}.Named("scheduler"), s.world.trace)
+	s.world.scheduler = engine.NewScheduler(engine.NewStreams(0).Named("scheduler"), s.world.trace)
 	for _, step := range []struct {
 		status       partitions.RaftStatus
 		stableVoters int

@@ -29,7 +29,7 @@ func (w *World) retentionOf(p id.Partition) (requestedRetention, bool) {
 // latestClock returns the highest time that a broker may trust.
 func (w *World) latestClock() id.Timestamp {
 	_, ahead := w.believedError(w.scheduler.Now())
-	return w.scheduler.rightNow() + id.Timestamp(ahead/time.Millisecond)
+	return w.scheduler.Time() + id.Timestamp(ahead/time.Millisecond)
 }
 
 // startProposed checks a new log start offset that no client requested. Retention by size must
@@ -152,10 +152,10 @@ func (w *World) beyondRetention() string {
 				return fmt.Sprintf("%v has more than retention.bytes=%d in the bucket", p, kept.bytes)
 			}
 		}
-		overdue := int64(w.scheduler.rightNow()-first) - kept.millis - retentionSlackMillis
+		overdue := int64(w.scheduler.Time()-first) - kept.millis - retentionSlackMillis
 		if found && kept.byAge() && overdue > 0 && overdue > w.leaderTime(p).lag.Milliseconds() {
 			return fmt.Sprintf("%v starts with a batch that is %d ms old, with retention.ms=%d",
-				p, w.scheduler.rightNow()-first, kept.millis)
+				p, w.scheduler.Time()-first, kept.millis)
 		}
 	}
 	return ""

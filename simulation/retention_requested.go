@@ -9,6 +9,7 @@ import (
 	"github.com/twmb/franz-go/pkg/kmsg"
 
 	"troupe/partitions/catalog"
+	"troupe/simulation/internal/engine"
 )
 
 // requestedRetention is the retention that a client requests. The checks use it instead of the
@@ -36,15 +37,15 @@ func (w *World) requestedRetention(topic string) requestedRetention {
 		return a
 	}
 	r := w.streams.Named("retention of " + topic)
-	a.viaKafka = strings.HasPrefix(topic, "steady-") && chance(r, 50) && w.cluster.initialLevel() >= catalog.KafkaParity
+	a.viaKafka = strings.HasPrefix(topic, "steady-") && engine.Chance(r, 50) && w.cluster.initialLevel() >= catalog.KafkaParity
 	kind := r.IntN(100)
 	if kind < 30 {
-		a.millis = int64(between(r, 1000, 8000))
+		a.millis = int64(engine.Between(r, 1000, 8000))
 	}
 	if kind >= 25 && kind < 45 {
-		a.bytes = int64(between(r, 1<<12, 1<<17))
+		a.bytes = int64(engine.Between(r, 1<<12, 1<<17))
 	}
-	if w.cluster.initialLevel() >= catalog.KafkaParity && chance(r, 5) {
+	if w.cluster.initialLevel() >= catalog.KafkaParity && engine.Chance(r, 5) {
 		a.millis, a.bytes = min(a.millis, 0), min(a.bytes, 0)
 	}
 	if compaction.permanent() {
@@ -81,7 +82,7 @@ func (a *Admin) setRetentionViaKafka(t *Topic) {
 			a.later(func() { a.setRetentionViaKafka(t) })
 			return
 		}
-		a.world.trace.event("catalog", "retention", "%s has %+v", t.Name, a.world.requestedRetention(t.Name))
+		a.world.trace.Event("catalog", "retention", "%s has %+v", t.Name, a.world.requestedRetention(t.Name))
 	})
 }
 

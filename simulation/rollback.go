@@ -1,13 +1,16 @@
 package simulation
 
 import (
+	"errors"
 	"math/rand/v2"
 	"slices"
 	"time"
 
 	"troupe/actors"
+	"troupe/partitions"
 	"troupe/partitions/catalog"
 	"troupe/partitions/id"
+	"troupe/simulation/internal/engine"
 )
 
 // rollback is the last phase of some runs, in which disks lose data that they had made durable:
@@ -47,14 +50,14 @@ const (
 func (w *World) testRollback() {
 	random := w.streams.Named("rollback")
 	kind := []Fault{FaultRollback, FaultRollback, FaultRestore, FaultRestore, FaultTornDamage}[random.IntN(5)]
-	if w.over() || !chance(random, rollbackPercent) || len(w.cluster.present()) < rollbackReplicas || !w.isWhole() ||
-		!w.plan.strike(kind, "in the last phase") {
+	if w.over() || !engine.Chance(random, rollbackPercent) || len(w.cluster.present()) < rollbackReplicas || !w.isWhole() ||
+		!w.plan.Strike(kind, "in the last phase") {
 		return
 	}
-	together := kind == FaultRestore && chance(random, 40)
+	together := kind == FaultRestore && engine.Chance(random, 40)
 	x := newRollback(w, random)
 	x.together, x.tiered = together, w.operator.catalog().TierBucket() != ""
-	w.trace.event("run", "rollback", "%s", kind.Meaning())
+	w.trace.Event("run", "rollback", "%s", kind.Meaning())
 	if x.setUp() && x.inject(kind) && x.recover() && x.takeOver() {
 		x.failOver()
 	}
@@ -78,17 +81,17 @@ func (w *World) isWhole() bool {
 // setUp ends the earlier clients, restarts the brokers with the phase's checkers and creates its topics.
 func (x *rollback) setUp() bool {
 	w := x.world
-	w.scheduler.dropAll()
+	w.scheduler.DropAll()
 	w.rollback, w.hooks = x, hooks{}
 	w.hooks.describe.add(func() string { return "; " + x.logs.behind() + "; " + x.load.waiting() })
 	for _, b := range x.brokers {
 		for _, wire := range b.wires {
-			wire.client.over = true // it would reconnect
+			wire.client.End() // it would reconnect
 		}
 		b.dark = false
 		x.powerOff(b)
 	}
-	w.cluster.network.heal()
+	w.cluster.network.Heal()
 	for _, b := range x.brokers {
 		x.startWithin(b, time.Millisecond)
 	}
@@ -130,14 +133,14 @@ func (x *rollback) inject(kind Fault) bool {
 	for _, b := range hit {
 		x.within(rollbackLoadTime-time.Millisecond, func() {
 			if kind != FaultTornDamage {
-				w.trace.event(b.name, "snapshot", "of its disk")
+				w.trace.Event(b.name, "snapshot", "of its disk")
 				restores[b] = b.snapshot()
 				x.load.countCopies(b)
 			}
 		})
 	}
 	// The worst case for one disk: it forms a majority with a broker that was down, while the others are.
-	outvoted := kind != FaultRestore && chance(x.random, 50)
+	outvoted := kind != FaultRestore && engine.Chance(x.random, 50)
 	if outvoted {
 		x.within(rollbackLoadTime/2, func() { x.powerOff(x.brokers[1]) })
 	}
@@ -151,7 +154,7 @@ func (x *rollback) inject(kind Fault) bool {
 		if i < len(hit) || outvoted {
 			x.powerOff(b)
 			downtime := maxDowntime
-			if i >= 2 && chance(x.random, 60) {
+			if i >= 2 && engine.Chance(x.random, 60) {
 				downtime = rollbackLoadTime
 			}
 			x.startWithin(b, downtime)
@@ -180,7 +183,7 @@ func (x *rollback) lose(b *Broker, restore func()) {
 	if x.together {
 		x.readmitted[b] = actors.ReadmittedWithAll
 	}
-	x.world.trace.event(b.name, "rolled back", "to its snapshot; readmitted with all brokers: %t", x.together)
+	x.world.trace.Event(b.name, "rolled back", "to its snapshot; readmitted with all brokers: %t", x.together)
 }
 
 // recover runs the load after the loss, ends the faults and checks that the replicas converge.
@@ -190,7 +193,7 @@ func (x *rollback) recover() bool {
 		return false
 	}
 	w.injecting = false
-	w.trace.event("run", "settle", "no more faults are injected")
+	w.trace.Event("run", "settle", "no more faults are injected")
 	w.cluster.Heal()
 	x.load.stop()
 	if x.together && len(x.logs.moved) > 0 {
@@ -226,8 +229,8 @@ func (x *rollback) trouble() {
 	w, c := x.world, x.world.cluster
 	w.injecting = true
 	c.repeat(w.options.CrashEvery, func() { c.any().crash("at a random moment") })
-	if chance(x.random, 50) {
-		c.network.Trouble(c.repeat, c)
+	if engine.Chance(x.random, 50) {
+		c.network.Trouble(c.repeat, leadersOf(c))
 	}
 }
 
@@ -238,7 +241,7 @@ func (x *rollback) powerOff(b *Broker) {
 
 func (x *rollback) startWithin(b *Broker, limit time.Duration) {
 	x.within(limit, func() {
-		if b.staysDown = false; b.instance.over {
+		if b.staysDown = false; b.instance.Over() {
 			b.Start()
 		}
 	})
@@ -264,4 +267,49 @@ func (x *rollback) reach(phase string, settled func() bool) bool {
 		}
 		return reached
 	})
+}
+
+var errRepairRuns = errors.New("the repair has not ended")
+
+// tieredSettings returns the settings of a topic of the rollback phase.
+func (x *rollback) tieredSettings() map[string]string {
+	if !x.tiered {
+		return nil
+	}
+	return map[string]string{catalog.RemoteStorageEnable: "true", localMillis: "200", "segment.ms": "300"}
+}
+
+// takeOver does what `troupe tier takeover --keep local` does, because clients have written since
+// the loss. It reports whether that has left no problem.
+func (x *rollback) takeOver() bool {
+	if !x.tiered {
+		return true
+	}
+	l := x.load
+	l.call("take over the bucket in", catalog.Partition(), func(r *actors.Router, accept func(error) bool) {
+		r.ChangeBucket(partitions.BucketChange{Takeover: true}, func(err error) { accept(err) })
+	})
+	if !x.reach("takeover", x.converged) {
+		return false
+	}
+	for _, t := range l.topics {
+		if x.world.operator.catalog().Topics.At(t.partition.Topic) == nil {
+			continue
+		}
+		request := partitions.TierRepair{ID: 1, Action: partitions.TierKeepLocal}
+		l.call("adopt the uploads of", t.partition, func(r *actors.Router, accept func(error) bool) {
+			r.RepairTier(t.partition, request, func(a partitions.TierRepairAnswer) {
+				switch {
+				case a.Err != nil:
+				case !a.Done:
+					a.Err = errRepairRuns
+				case a.Problem != "":
+					a.Err = errors.New(a.Problem)
+					request.ID++
+				}
+				accept(a.Err)
+			})
+		})
+	}
+	return x.reach("adoption", x.converged)
 }

@@ -10,6 +10,7 @@ import (
 	"troupe/partitions"
 	"troupe/partitions/catalog"
 	"troupe/partitions/id"
+	"troupe/simulation/internal/disk"
 	"troupe/simulation/oracle"
 )
 
@@ -91,7 +92,7 @@ func (d *forkDisk) Create(p id.Partition, r id.Replica, initial *partitions.Chec
 		delete(c.world.replicas.replicas, r)
 	}
 	c.world.replicas.created(p, r, d.broker.identity)
-	return d.brokerDisk.Create(p, r, initial, s)
+	return d.Logs.Create(p, r, initial, s)
 }
 
 // requestedBeforeLoss reports whether a topic may stem from a command in a snapshot's uncommitted tail.
@@ -107,7 +108,7 @@ func (d *forkDisk) requestedBeforeLoss(topic id.TopicID) bool {
 // Open implements actors.Disk.
 func (d *forkDisk) Open(p id.Partition, r id.Replica) (partitions.Log, error) {
 	delete(d.status, r)
-	log, err := d.brokerDisk.Open(p, r)
+	log, err := d.Logs.Open(p, r)
 	if err != nil {
 		return nil, err
 	}
@@ -193,7 +194,7 @@ func (d *forkDisk) SaveQuarantine(p id.Partition, r id.Replica, q partitions.Sto
 	if q.Diverged && (!c.afterLoss() || c.phase.together && !c.moved[p]) || !q.Diverged && !c.lossy[d.broker] {
 		c.world.violate(falseQuarantine(p, r, q))
 	}
-	err, known := d.brokerDisk.SaveQuarantine(p, r, q), c.replicas[r]
+	err, known := d.Logs.SaveQuarantine(p, r, q), c.replicas[r]
 	if known.reached = true; q.Diverged {
 		c.world.marks.count(MarkDiverged)
 		known.diverged, known.stored = true, known.stored || err == nil
@@ -369,8 +370,8 @@ func (f *forkReplica) checkQuarantine(r id.Replica, history partitions.Log, last
 }
 
 func (f *forkReplica) setAside(r id.Replica) bool {
-	name := strings.TrimPrefix(replicaDirectory(f.partition, r), "replicas/")
-	paths, _ := f.broker.disk.Diverged()
+	name := strings.TrimPrefix(disk.ReplicaDirectory(f.partition, r), "replicas/")
+	paths, _ := f.broker.drive.Logs().Diverged()
 	return slices.ContainsFunc(paths, func(path string) bool { return strings.HasSuffix(path, name) }) &&
 		strings.Contains(fmt.Sprint(f.broker.node.Problems()), "diverged")
 }

@@ -58,7 +58,7 @@ func (x *rollbackDeletions) start() {
 func (x *rollbackDeletions) afterStep() {
 	running := 0
 	for _, b := range x.phase.brokers {
-		if !b.instance.over {
+		if !b.instance.Over() {
 			running++
 		}
 		if running == 2 && x.lostAt != 0 && x.resumedAt == 0 {

@@ -12,6 +12,7 @@ import (
 	"troupe/partitions/batch"
 	"troupe/partitions/catalog"
 	"troupe/partitions/id"
+	"troupe/simulation/internal/engine"
 	"troupe/simulation/oracle"
 )
 
@@ -20,7 +21,7 @@ import (
 type rollbackLoad struct {
 	phase    *rollback
 	world    *World
-	instance *Life // of the clients, which are replaced after the rollback
+	instance *engine.Life // of the clients, which are replaced after the rollback
 	running  bool
 	topics   []*rollbackTopic
 	names    int        // topics requested so far
@@ -65,7 +66,7 @@ const (
 )
 
 func newRollbackLoad(x *rollback) *rollbackLoad {
-	return &rollbackLoad{phase: x, world: x.world, instance: &Life{}}
+	return &rollbackLoad{phase: x, world: x.world, instance: &engine.Life{}}
 }
 
 // replicas returns the replication factor of the topics. A disaster can have a single broker.
@@ -85,7 +86,7 @@ func (l *rollbackLoad) call(what string, p id.Partition, attempt func(r *actors.
 		}
 		ended := false
 		accept := func(err error) bool {
-			if ended || instance.over {
+			if ended || instance.Over() {
 				return false
 			}
 			if ended, c.err = true, err; err != nil {
@@ -181,7 +182,7 @@ func (l *rollbackLoad) createTopic() {
 				return
 			}
 			t := &rollbackTopic{
-				partition: id.Partition{Topic: created.ID}, trims: chance(x.random, 30),
+				partition: id.Partition{Topic: created.ID}, trims: engine.Chance(x.random, 30),
 				unsure: l.running && !x.logs.afterLoss(),
 			}
 			l.topics, l.world.names.topics[created.ID] = append(l.topics, t), string(command.Name)
@@ -198,7 +199,7 @@ func (l *rollbackLoad) produce(t *rollbackTopic) {
 		return
 	}
 	builder := batch.NewBuilder(batch.None)
-	builder.Append(w.scheduler.rightNow(), nil, w.newValue().Encode(random.IntN(1<<w.options.ValueBits)), nil)
+	builder.Append(w.scheduler.Time(), nil, w.newValue().Encode(random.IntN(1<<w.options.ValueBits)), nil)
 	built, err := builder.Build(t.producer, 0, t.sequence)
 	panicOnError(err)
 	t.sequence++
@@ -212,11 +213,11 @@ func (l *rollbackLoad) produce(t *rollbackTopic) {
 			if !l.running {
 				return
 			}
-			if chance(random, 3) {
+			if engine.Chance(random, 3) {
 				t.producer = 0
 			}
 			l.later(pollInterval, func() {
-				if t.trims && chance(random, 10) {
+				if t.trims && engine.Chance(random, 10) {
 					l.trim(t, a.Base)
 				}
 				if l.running {
@@ -250,7 +251,7 @@ func (l *rollbackLoad) trim(t *rollbackTopic, before id.Offset) {
 // acknowledged checks that a batch is durable on a quorum.
 func (l *rollbackLoad) acknowledged(t *rollbackTopic, a *ackedBatch) {
 	t.acked = append(t.acked, a)
-	l.world.trace.event("producer", "acknowledged", "offset %d of %v", a.base, t.partition)
+	l.world.trace.Event("producer", "acknowledged", "offset %d of %v", a.base, t.partition)
 	l.world.cluster.checkHolders("a producer", l.replicas()/2+1, t.partition, a.base, a.bytes)
 }
 
@@ -265,7 +266,7 @@ func (l *rollbackLoad) countCopies(b *Broker) {
 			if !l.phase.logs.reachedTerm(b, t.partition, a.term) {
 				continue
 			}
-			if !a.retried && b.disk.missing(t.partition, a.base, a.bytes) == "" {
+			if !a.retried && b.drive.Missing(t.partition, a.base, a.bytes) == "" {
 				a.copies++
 			}
 		}
@@ -274,8 +275,8 @@ func (l *rollbackLoad) countCopies(b *Broker) {
 
 // restart decides which batches must have survived the rollback, and starts new producers.
 func (l *rollbackLoad) restart() {
-	l.instance.over = true
-	l.instance, l.calls = &Life{}, nil
+	l.instance.End()
+	l.instance, l.calls = &engine.Life{}, nil
 	for _, t := range l.topics {
 		needed := rollbackQuorum
 		if l.phase.logs.moved[t.partition] {

@@ -8,6 +8,9 @@ import (
 	"time"
 
 	"troupe/partitions/id"
+	"troupe/simulation/internal/engine"
+	"troupe/simulation/internal/fault"
+	"troupe/simulation/internal/network"
 	"troupe/simulation/oracle"
 	"troupe/simulation/timeline"
 )
@@ -126,16 +129,12 @@ func (w *World) takeRandomness() (restore func()) {
 }
 
 func newWorld(c Config) *World {
-	streams := Streams{c.Seed}
+	streams := engine.NewStreams(c.Seed)
 	w := &World{
-		streams: streams, realFiles: c.realFiles(), options: drawOptions(streams.Named("options")), trace: NewTrace(c.Trace),
-		deleted: map[id.Partition]bool{}, owners: map[ownerKey]string{}, kafka: newKafkaAddresses(), ids: map[id.Producer]bool{}, plan: &Plan{choice: c.Choice},
-	}
-	if c.Recorder != nil {
-		w.trace.recorder = c.Recorder
+		streams: streams, realFiles: c.realFiles(), options: drawOptions(streams.Named("options")), trace: engine.NewTrace(c.Trace),
+		deleted: map[id.Partition]bool{}, owners: map[ownerKey]string{}, kafka: newKafkaAddresses(), ids: map[id.Producer]bool{},
 	}
 	w.names = newNames(w)
-	w.trace.names = w.names
 	w.options.Nodes = drawNodes(streams.Named("nodes"))
 	if c.Nodes > 0 {
 		w.options.Nodes = c.Nodes
@@ -147,12 +146,13 @@ func newWorld(c Config) *World {
 	w.options.Late = drawLate(streams.Named("late"), w.options.Nodes)
 	w.options.AwakeLogs = drawAwake(streams.Named("awake logs"))
 	upgrade := streams.Named("upgrade")
-	w.options.Earlier, w.options.UpgradeEvery = drawEarlier(upgrade, w.options.Nodes), time.Duration(between(upgrade, 2000, 20_000))*time.Millisecond
+	w.options.Earlier, w.options.UpgradeEvery = drawEarlier(upgrade, w.options.Nodes), time.Duration(engine.Between(upgrade, 2000, 20_000))*time.Millisecond
 	w.options.EarlierLevel = drawRelease(upgrade)
-	w.scheduler = NewScheduler(streams.Named("scheduler"), w.trace)
-	w.trace.now, w.plan.now = w.scheduler.Now, w.scheduler.Now
+	w.scheduler = engine.NewScheduler(streams.Named("scheduler"), w.trace)
+	w.trace.Attach(w.scheduler.Now, w.names.rewrite, c.Recorder)
+	w.plan = fault.NewPlan(c.Choice, w.scheduler.Now)
 	w.options.Faults = c.Choice.Faults
-	w.options.Damage, w.options.Weather = drawDamage(streams.Named("damage")), drawWeather(streams.Named("weather"))
+	w.options.Damage, w.options.Weather = drawDamage(streams.Named("damage")), network.DrawWeather(streams.Named("weather"))
 	for _, x := range workloads {
 		if x.selected(c) {
 			x.enable(w, c)
@@ -169,7 +169,7 @@ func newWorld(c Config) *World {
 	for _, x := range workloads {
 		x.attach(w, &w.hooks)
 	}
-	w.scheduler.after = w.cluster.afterStep
+	w.scheduler.AfterStep(w.cluster.afterStep)
 	w.leaderProbe, w.security = newLeaderProbe(w), newSecurityAdmin(w)
 	return w
 }
@@ -177,7 +177,7 @@ func newWorld(c Config) *World {
 // runPhases runs all phases, or stops at the first violation.
 func (w *World) runPhases(length time.Duration) {
 	w.long = newLongRun(w, length)
-	w.trace.event("run", "setup", "%+v", w.options)
+	w.trace.Event("run", "setup", "%+v", w.options)
 	if w.options.RoughBirth {
 		w.injecting = true
 		w.cluster.Trouble()
@@ -189,7 +189,7 @@ func (w *World) runPhases(length time.Duration) {
 	if !w.reach("setup", ready) {
 		return
 	}
-	w.trace.event("run", "load", "for %v", length)
+	w.trace.Event("run", "load", "for %v", length)
 	w.load, w.loaded = true, w.scheduler.Now()
 	w.startClients(admin)
 	if !w.injecting {
@@ -207,7 +207,7 @@ func (w *World) runPhases(length time.Duration) {
 // guarantees.
 func (w *World) settle(admin *Admin) {
 	w.load, w.injecting, w.healed = false, false, w.scheduler.Now()
-	w.trace.event("run", "settle", "no more faults are injected")
+	w.trace.Event("run", "settle", "no more faults are injected")
 	w.cluster.Heal()
 	if !w.reach("rest", w.settled) {
 		return
@@ -220,13 +220,13 @@ func (w *World) settle(admin *Admin) {
 	if !w.reach("upgrade", w.cluster.raised) || !allTrue(w.hooks.upgraded) {
 		return
 	}
-	if w.several() && chance(w.cluster.random, 40) {
+	if w.several() && engine.Chance(w.cluster.random, 40) {
 		w.scheduler.Run(w.healed+settleTime, w.over) // until every partition's voters are stable
 		if !w.cluster.loseDuringMove() {
 			w.cluster.dark()
 		}
 	}
-	w.trace.event("run", "write", "to every partition")
+	w.trace.Event("run", "write", "to every partition")
 	probe := newProducer(w, len(w.producers), producingIdempotent)
 	w.producers = append(w.producers, probe)
 	probe.Probe()
@@ -236,7 +236,7 @@ func (w *World) settle(admin *Admin) {
 	if !w.checkEntryTimes() || !allTrue(w.hooks.drain) || !allTrue(w.hooks.finish) {
 		return
 	}
-	w.trace.event("run", "read", "all partitions, from the start")
+	w.trace.Event("run", "read", "all partitions, from the start")
 	reader, kafka := newConsumer(w, len(w.consumers)), w.lastKafkaReader()
 	reader.ReadAll()
 	kafka.ReadAll()
@@ -323,7 +323,7 @@ func (w *World) setUp() *Admin {
 	runAll(w.hooks.prepare)
 	draw := w.streams.Named("topics")
 	for i := range w.options.Topics {
-		admin.create("steady-"+strconv.Itoa(i), int32(between(draw, 1, w.options.Partitions)), func(*Topic) {})
+		admin.create("steady-"+strconv.Itoa(i), int32(engine.Between(draw, 1, w.options.Partitions)), func(*Topic) {})
 	}
 	runAll(w.hooks.setUp)
 	return admin
@@ -367,12 +367,12 @@ func (w *World) settled() bool {
 }
 
 func (w *World) report(c Config) *Report {
-	_ = w.trace.recorder.Flush() // the recorder keeps the error for its owner
+	w.trace.Flush()
 	r, totals := NewReport(c), w.history.Totals()
-	r.Options, r.Simulated, r.Steps, r.Loaded = w.options, w.scheduler.Now(), w.trace.steps, w.loaded
+	r.Options, r.Simulated, r.Steps, r.Loaded = w.options, w.scheduler.Now(), w.trace.Steps(), w.loaded
 	r.Sends, r.Acked, r.Unknown = totals.Sends, totals.Acknowledged, totals.Unknown
 	r.Records, r.Polls, r.Faults, r.Marks = totals.Records, totals.Polls, w.plan.Faults, w.marks
 	r.Hash, r.Violation = fmt.Sprintf("%016x", w.trace.Hash()), w.broken
-	r.Struck, r.Done, r.strikes = w.plan.struck(), w.plan.done(), w.plan.strikes
+	r.Struck, r.Done, r.strikes = w.plan.Struck(), w.plan.Done(), w.plan.Strikes()
 	return r
 }

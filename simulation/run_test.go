@@ -5,6 +5,7 @@ import (
 	"os"
 	"os/exec"
 	"path/filepath"
+	"slices"
 	"strconv"
 	"strings"
 	"testing"
@@ -234,5 +235,59 @@ func TestSetDemandsEveryFault(t *testing.T) {
 	s.Add(&Report{Seed: 9, Violation: &oracle.Violation{Invariant: "lost-write", Evidence: "it is gone"}})
 	if err := s.Err(); err == nil || !strings.Contains(err.Error(), "--seed 9") {
 		t.Errorf("a broken promise is told as %v", err)
+	}
+}
+
+// TestOnlyChosenFaultsHappen checks that whole runs inject only the enabled faults.
+func TestOnlyChosenFaultsHappen(t *testing.T) {
+	testenv.Long(t)
+	if !apart(t) {
+		return
+	}
+	everything := Run(Config{Seed: 4, Nodes: 3, Length: 5 * time.Second})
+	for _, text := range []string{"none", "crash", "disk-full,lost-frame,blackout", "lost-create,write-error,bit-flip,cut-one-way"} {
+		set, err := ParseFaults(text)
+		must(t, err)
+		choice := Choice{Faults: set}
+		r := Run(Config{Seed: 4, Nodes: 3, Length: 5 * time.Second, Choice: choice})
+		if r.Violation != nil {
+			t.Errorf("%s: %v", text, r.Violation)
+		}
+		consequences := []Fault{FaultNoRoom, FaultRetry, FaultCrashInOpen}
+		for kind, n := range r.Faults {
+			if n > 0 && !set.Has(Fault(kind)) && !slices.Contains(consequences, Fault(kind)) {
+				t.Errorf("--faults %s: %v happened %d times", text, Fault(kind), n)
+			}
+		}
+		if r.Hash == everything.Hash || !strings.Contains(r.Replay(), " --faults "+text+" ") || r.Options.Faults != set {
+			t.Errorf("--faults %s: hash %s, options %v, replay %s", text, r.Hash, r.Options.Faults, r.Replay())
+		}
+	}
+}
+
+// TestChosenByNumber checks that selecting exactly what happened in a run reproduces it, and that
+// selecting less gives a different but deterministic run.
+func TestChosenByNumber(t *testing.T) {
+	run := func(c Choice) *Report {
+		return Run(Config{Seed: 4, Nodes: 3, Length: 3 * time.Second, Choice: c})
+	}
+	whole := run(Choice{})
+	if r := run(Choice{Only: whole.Struck, Operations: whole.Done}); r.Hash != whole.Hash {
+		t.Errorf("hash %s, and %s of what happened in it", whole.Hash, r.Hash)
+	}
+	less := Choice{Only: Selection{"crash": {{First: 1, Last: 1}}, "lost-frame": {{First: 1, Last: 3}}}, Operations: Selection{"producer-a": {{First: 1, Last: 10}}, "consumer-a": {{First: 2, Last: 5}}}}
+	first, second := run(less), run(less)
+	if first.Hash != second.Hash || first.Violation != nil {
+		t.Errorf("hash %s, then %s; %v", first.Hash, second.Hash, first.Violation)
+	}
+	if n := first.Faults[FaultCrash]; n > 1 || first.Faults[FaultLostFrame] > 3 || first.Sends == 0 || first.Sends > 20 {
+		t.Errorf("%d crashes, %d lost frames, %d batches", n, first.Faults[FaultLostFrame], first.Sends)
+	}
+}
+
+func must(t testing.TB, err error) {
+	t.Helper()
+	if err != nil {
+		t.Fatal(err)
 	}
 }

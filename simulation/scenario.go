@@ -6,6 +6,7 @@ import (
 	"time"
 
 	"troupe/partitions/id"
+	"troupe/simulation/internal/fault"
 	"troupe/simulation/oracle"
 	"troupe/simulation/timeline"
 )
@@ -105,7 +106,7 @@ func (s *Scenario) config(trace io.Writer) Config {
 	}
 	return Config{
 		Seed: s.Seed, Nodes: s.machines, Trace: trace, RealDisk: s.realDisk || s.needsFiles, Compaction: s.compaction(),
-		Tiering: s.tiering(), calm: true, Choice: Choice{Faults: only(fates)},
+		Tiering: s.tiering(), calm: true, Choice: Choice{Faults: fault.Only(fates)},
 	}
 }
 
@@ -169,8 +170,8 @@ func (s *Scenario) newScript(w *World) *script {
 // scenario's time starts then.
 func (p *script) setUp() bool {
 	w := p.world
-	w.trace.awaitOrigin()
-	w.trace.event("run", "scenario", "%s", p.Name)
+	w.trace.AwaitOrigin()
+	w.trace.Event("run", "scenario", "%s", p.Name)
 	w.injecting = true // as in any run with faults, although none is drawn
 	w.cluster.Start()
 	if !p.setBucket() {
@@ -182,7 +183,7 @@ func (p *script) setUp() bool {
 	if !w.reach("setup", p.ready) {
 		return false
 	}
-	w.trace.setOrigin()
+	w.trace.SetOrigin()
 	w.load, w.loaded, p.begun, p.marks = true, w.scheduler.Now(), w.scheduler.Now(), w.marks
 	return true
 }
@@ -197,7 +198,7 @@ func (p *script) run() {
 		if w.over() {
 			return
 		}
-		w.trace.event("scenario", "step", "line %d: %s", l.Line, l.text)
+		w.trace.Event("scenario", "step", "line %d: %s", l.Line, l.text)
 		err := l.act(p)
 		if w.over() {
 			return

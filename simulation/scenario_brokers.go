@@ -1,31 +1,35 @@
 package simulation
 
 import (
+	"errors"
 	"fmt"
+	"time"
 
 	"troupe/partitions"
+	"troupe/partitions/catalog"
+	"troupe/simulation/internal/disk"
 )
 
 // kill kills a broker's process, or its machine if power is set. It stays down until the scenario
 // starts it.
 func (b *Broker) kill(power bool) error {
-	if b.instance.over {
+	if b.instance.Over() {
 		return stateErrorf("%s is down", b.name)
 	}
 	b.staysDown = true
-	b.world.plan.count(FaultCrash)
+	b.world.plan.Count(FaultCrash)
 	if power {
 		b.losePower("by the scenario")
 		return nil
 	}
-	b.world.trace.event(b.name, "killed", "by the scenario")
+	b.world.trace.Event(b.name, "killed", "by the scenario")
 	b.end(false)
 	return nil
 }
 
 // stop shuts a broker down gracefully, and waits until it has stopped.
 func (p *script) stop(b *Broker) error {
-	if b.instance.over || b.instance.paused {
+	if b.instance.Over() || b.instance.Paused() {
 		return stateErrorf("%s is not running", b.name)
 	}
 	if !b.Up() && !p.wait(scenarioTimeout, b.Up) { // it has just been started
@@ -33,16 +37,16 @@ func (p *script) stop(b *Broker) error {
 	}
 	instance := b.instance
 	b.staysDown = true
-	p.world.plan.count(FaultStop)
+	p.world.plan.Count(FaultStop)
 	b.stop()
-	if !p.wait(scenarioTimeout, func() bool { return instance.over }) {
+	if !p.wait(scenarioTimeout, func() bool { return instance.Over() }) {
 		return p.stuck("stop " + b.name)
 	}
 	return nil
 }
 
 func (p *script) start(b *Broker) error {
-	if !b.instance.over {
+	if !b.instance.Over() {
 		return stateErrorf("%s is already running", b.name)
 	}
 	if b.absent {
@@ -55,7 +59,7 @@ func (p *script) start(b *Broker) error {
 
 // restart starts a broker, after stopping it if it is running.
 func (p *script) restart(b *Broker) error {
-	if !b.instance.over {
+	if !b.instance.Over() {
 		if err := p.stop(b); err != nil {
 			return err
 		}
@@ -71,23 +75,23 @@ func (p *script) wipe(b *Broker) error {
 		return fmt.Errorf("cannot wipe %s: a partition would lose its quorum, or its voters are changing", b.name)
 	}
 	b.staysDown = true
-	p.world.plan.count(FaultWipedDisk)
+	p.world.plan.Count(FaultWipedDisk)
 	p.world.cluster.replace(b, lost)
 	return nil
 }
 
 func (p *script) pause(b *Broker) error {
-	if b.instance.over || b.instance.paused {
+	if b.instance.Over() || b.instance.Paused() {
 		return stateErrorf("%s is not running", b.name)
 	}
-	p.world.plan.count(FaultPause)
-	p.world.trace.event(b.name, "paused", "")
+	p.world.plan.Count(FaultPause)
+	p.world.trace.Event(b.name, "paused", "")
 	p.world.scheduler.Pause(b.instance)
 	return nil
 }
 
 func (p *script) resume(b *Broker) error {
-	if !b.instance.paused || b.instance.over {
+	if !b.instance.Paused() || b.instance.Over() {
 		return stateErrorf("%s is not paused", b.name)
 	}
 	b.resume()
@@ -98,9 +102,9 @@ func (p *script) resume(b *Broker) error {
 func (w *words) filling() (action, error) {
 	free := int64(0)
 	act, err := each(func(p *script, b *Broker) error {
-		p.world.plan.count(FaultDiskFull)
+		p.world.plan.Count(FaultDiskFull)
 		b.free = free
-		p.world.trace.event(b.name, "disk full", "filled by the scenario; %d bytes are free", free)
+		p.world.trace.Event(b.name, "disk full", "filled by the scenario; %d bytes are free", free)
 		p.endAfter(w.lasts, p.world.cluster.scope, func() { _ = p.free(b) })
 		return nil
 	})(w)
@@ -108,12 +112,65 @@ func (w *words) filling() (action, error) {
 		return nil, err
 	}
 	if w.word("partly") {
-		free = partitions.DefaultReserve(simulatedBytes) / 2
+		free = partitions.DefaultReserve(disk.Capacity) / 2
 	}
 	return act, w.lasting()
 }
 
 func (p *script) free(b *Broker) error {
-	b.free = simulatedBytes
+	b.free = disk.Capacity
 	return nil
+}
+
+var slowParts = map[string]Fault{"disk": FaultDegradedDisk, "link": FaultDegradedLink, "process": FaultDegradedProcess}
+
+// slowing parses a line that slows down a part of some brokers. A delay of 0s ends that.
+func (w *words) slowing() (action, error) {
+	var kind Fault
+	var delay time.Duration
+	act, err := each(func(p *script, b *Broker) error {
+		if delay > 0 {
+			p.world.plan.Count(kind)
+		}
+		b.slowDown(kind, delay)
+		p.endAfter(w.lasts, p.world.cluster.scope, func() { b.slowDown(kind, 0) })
+		return nil
+	})(w)
+	if err != nil {
+		return nil, err
+	}
+	kind, known := slowParts[w.keyword()]
+	if !known {
+		return nil, errors.New(`expected "disk", "link" or "process"`)
+	}
+	if delay, err = w.duration("delay", 0); err != nil {
+		return nil, err
+	}
+	if delay == 0 {
+		w.role = roleRecovery
+	}
+	return act, w.lasting()
+}
+
+func (p *script) demote(b *Broker) error {
+	p.world.plan.Count(FaultDemotion)
+	return p.setDemoted(b, true)
+}
+
+func (p *script) promote(b *Broker) error { return p.setDemoted(b, false) }
+
+// setDemoted repeats the operator's command until the catalog has applied or rejected it.
+func (p *script) setDemoted(b *Broker, on bool) error {
+	answered, rejection := false, error(nil)
+	for range scenarioTimeout / commandTimeout {
+		p.world.operator.demote(b, on, func(err error) {
+			if err == nil || errors.Is(err, catalog.ErrNodeInUse) {
+				answered, rejection = true, err
+			}
+		})
+		if p.wait(commandTimeout, func() bool { return answered }) {
+			return rejection
+		}
+	}
+	return p.stuck("demote or promote " + b.name)
 }

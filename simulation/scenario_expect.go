@@ -11,6 +11,7 @@ import (
 	"troupe/partitions"
 	"troupe/partitions/catalog"
 	"troupe/partitions/id"
+	"troupe/simulation/internal/spelling"
 	"troupe/simulation/oracle"
 )
 
@@ -285,7 +286,7 @@ func (w *words) marked() (condition, error) {
 	i := slices.Index(markNames[:], name)
 	var err error
 	if i < 0 {
-		err = withClosest(fmt.Errorf("unknown mark %q", name), catalog.Nearest(name, markNames[:]), "")
+		err = spelling.Suggest(fmt.Errorf("unknown mark %q", name), catalog.Nearest(name, markNames[:]), "")
 	}
 	return func(p *script) (func() string, error) {
 		return func() string {

@@ -26,7 +26,7 @@ func (p *script) join(b *Broker) error {
 	if !b.absent {
 		return fmt.Errorf("%s is already in the cluster", b.name)
 	}
-	p.world.plan.count(FaultJoin)
+	p.world.plan.Count(FaultJoin)
 	b.join()
 	return nil
 }
@@ -38,7 +38,7 @@ func (w *words) draining() (action, error) {
 		if undo {
 			return p.refill(b)
 		}
-		p.world.plan.count(FaultDrain)
+		p.world.plan.Count(FaultDrain)
 		return p.empty(b, oracle.Never)
 	})(w)
 	if undo = w.word("undo"); undo {
@@ -50,7 +50,7 @@ func (w *words) draining() (action, error) {
 // decommission removes a broker permanently once it is empty. Its machine can join again as a new
 // broker.
 func (p *script) decommission(b *Broker) error {
-	p.world.plan.count(FaultDecommission)
+	p.world.plan.Count(FaultDecommission)
 	return p.empty(b, 0)
 }
 
@@ -120,7 +120,7 @@ func (p *script) assign(at id.Partition, to []*Broker) error {
 		return fmt.Errorf("cannot reduce the replicas of %s while one of them is damaged or lost: the last intact "+
 			"copy could be removed", p.called(at))
 	}
-	w.plan.count(FaultMove)
+	w.plan.Count(FaultMove)
 	answered, rejection := false, error(nil)
 	var send func()
 	send = func() {

@@ -5,6 +5,8 @@ import (
 	"slices"
 	"strings"
 	"time"
+
+	"troupe/simulation/internal/fault"
 )
 
 // MaxNodes is the highest number of brokers in a run. They are named after the letters a to z.
@@ -55,7 +57,7 @@ func extend(s *Selection, text string, parse func(string) (Selection, error)) er
 		return err
 	}
 	for name, spans := range more { // any order: the names are independent
-		(*s)[name] = joined(append((*s)[name], spans...))
+		(*s)[name] = fault.Merge(append((*s)[name], spans...))
 	}
 	return nil
 }
@@ -67,7 +69,7 @@ func (r *Report) ReplayFile() string {
 	for _, s := range r.modes() {
 		fmt.Fprintf(&b, "%s %s\n", s[0], s[1])
 	}
-	if kinds := r.Choice.Faults.String(); kinds != selectAll {
+	if kinds := r.Choice.Faults.String(); kinds != "all" {
 		fmt.Fprintf(&b, "faults %s\n", kinds)
 	}
 	if only := r.Choice.Only; only.Len() > 0 && only.Len() == len(r.strikes) && only.String() == r.Struck.String() {

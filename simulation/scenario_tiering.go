@@ -95,5 +95,5 @@ func (w *World) loseTail(survivor *recordedLog) {
 	all.Sends = slices.DeleteFunc(all.Sends, func(s *oracle.Send) bool { return lost(s.Partition, s.Base+1) })
 	all.Polls = slices.DeleteFunc(all.Polls, func(r *oracle.Poll) bool { return lost(r.Partition, r.HighWatermark) })
 	all.Lists = slices.DeleteFunc(all.Lists, func(l *oracle.List) bool { return lost(l.Partition, l.Latest) })
-	w.trace.event("tiering", "lost", "%v loses the entries after %d, and the records from offset %d on", p, last, h.next)
+	w.trace.Event("tiering", "lost", "%v loses the entries after %d, and the records from offset %d on", p, last, h.next)
 }

@@ -10,6 +10,10 @@ import (
 
 	"troupe/partitions/compaction"
 	"troupe/partitions/id"
+	"troupe/simulation/internal/disk"
+	"troupe/simulation/internal/engine"
+	"troupe/simulation/internal/network"
+	"troupe/simulation/internal/spelling"
 )
 
 // verb defines the syntax of an event line after its time.
@@ -117,7 +121,7 @@ func (w *words) action() (l line, err error) {
 		return l, errors.New("missing action after the time")
 	case !ok && settings[canonical(name, settingSynonyms)].set != nil:
 		return l, fmt.Errorf("%q is a setting: remove the time", name)
-	case !ok && w.scenario.hosted && closest(name, slices.Sorted(maps.Keys(processActions))) != "":
+	case !ok && w.scenario.hosted && spelling.Closest(name, slices.Sorted(maps.Keys(processActions))) != "":
 		return l, unknownWord("action", name, processActions)
 	case !ok:
 		return l, unknownWord("action", name, verbs, verbSynonyms, relatedVerbs)
@@ -196,7 +200,7 @@ func lasting(do, undo func(*script, *Broker) error) func(*words) (action, error)
 }
 
 // endAfter schedules the end of a fault, unless its duration is 0. The run lasts until then.
-func (p *script) endAfter(lasts time.Duration, scope *Life, end func()) {
+func (p *script) endAfter(lasts time.Duration, scope *engine.Life, end func()) {
 	if lasts > 0 {
 		p.ends = max(p.ends, p.world.scheduler.Now()+lasts)
 		p.world.scheduler.At(scope, lasts, end)
@@ -215,7 +219,7 @@ func (w *words) naming() (action, error) {
 		found, err := selector(p)
 		if err == nil {
 			p.names[name] = found[0]
-			p.world.trace.event("scenario", "name", "%s is %s", name, found[0].name)
+			p.world.trace.Event("scenario", "name", "%s is %s", name, found[0].name)
 		}
 		return err
 	}, err
@@ -239,7 +243,7 @@ func (w *words) settingClock() (action, error) {
 		if err != nil {
 			return err
 		}
-		p.world.plan.count(FaultClockJump)
+		p.world.plan.Count(FaultClockJump)
 		found[0].setClock(sign * by)
 		return nil
 	}, err
@@ -333,19 +337,19 @@ func (p *script) part(one, other []*Broker, bothWays bool, lasts time.Duration) 
 	if bothWays {
 		kind = FaultCutHalves
 	}
-	p.world.plan.count(kind)
-	p.world.trace.event("network", "partition", "%v", blockedPairs(pairs))
-	network := p.world.cluster.network
-	network.block(pairs)
-	p.endAfter(lasts, network.scope, func() {
-		p.world.trace.event("network", "healed", "%v", blockedPairs(pairs))
-		network.unblock(pairs)
+	p.world.plan.Count(kind)
+	p.world.trace.Event("network", "partition", "%v", network.Pairs(pairs))
+	n := p.world.cluster.network
+	n.Block(pairs)
+	p.endAfter(lasts, n.Faults(), func() {
+		p.world.trace.Event("network", "healed", "%v", network.Pairs(pairs))
+		n.Unblock(pairs)
 	})
 	return nil
 }
 
 func (p *script) heal() error {
-	p.world.cluster.network.heal()
+	p.world.cluster.network.Heal()
 	return nil
 }
 
@@ -367,8 +371,8 @@ func (w *words) corrupting() (action, error) {
 	file := "0"
 	if w.word("compacted") {
 		file = compaction.SegmentPrefix
-	} else if w.word(manifestFile) {
-		file = manifestFile
+	} else if w.word(disk.ManifestFile) {
+		file = disk.ManifestFile
 	}
 	return func(p *script) error {
 		found, err := selector(p)
@@ -381,33 +385,32 @@ func (w *words) corrupting() (action, error) {
 
 // corrupt damages the first file whose name has the given prefix.
 func (p *script) corrupt(b *Broker, at id.Partition, prefix string, how Fault) error {
-	if !b.instance.over {
+	if !b.instance.Over() {
 		return fmt.Errorf("%s is running: kill, unplug or stop it first", b.name)
 	}
 	if p.world.realFiles {
 		b.cutPower() // real files are accessible only after a power loss
 	}
 	for _, v := range b.victims() {
-		if v.partition != at || !strings.HasPrefix(v.name, prefix) {
+		if v.Partition != at || !strings.HasPrefix(v.Name, prefix) {
 			continue
 		}
-		if !p.world.damageMap.permits(v.partition, v.owner) {
+		if !p.world.damageMap.permits(v.Partition, v.Owner) {
 			return fmt.Errorf(
 				"cannot corrupt the replica on %s: a quorum of replicas would be damaged, or the voters are changing",
 				b.name)
 		}
 		hit := func(path string) (Fault, int, int) {
-			f := b.volume.files[path]
-			f.sync()
-			low, high := f.damage(how, len(f.synced)/2, 0)
+			panicOnError(b.drive.Volume().Sync(path))
+			low, high := b.drive.DamageAt(path, how, int(b.drive.Volume().Size(path)/2), 0)
 			return how, low, high
 		}
-		noted := func(what Fault, _ string) bool { p.world.plan.count(what); return true }
+		noted := func(what Fault, _ string) bool { p.world.plan.Count(what); return true }
 		if !b.corrupt(v, hit, noted) {
 			return fmt.Errorf(
 				"on %s, %s is too short to corrupt, because the damage would look like a torn write: produce more "+
 					"records first",
-				b.name, v.name)
+				b.name, v.Name)
 		}
 		return nil
 	}

@@ -1,6 +1,7 @@
 package simulation
 
 import (
+	"cmp"
 	"errors"
 	"fmt"
 	"maps"
@@ -14,6 +15,7 @@ import (
 	"troupe/partitions"
 	"troupe/partitions/catalog"
 	"troupe/partitions/id"
+	"troupe/simulation/internal/spelling"
 )
 
 // words holds the unparsed words of a scenario line. Keywords and broker names match in any case.
@@ -70,7 +72,7 @@ func (w *words) finish(usage string, err error) error {
 	if err == nil && len(w.rest) > 0 {
 		err = fmt.Errorf("unexpected %q", strings.Join(w.rest, " "))
 	}
-	if err != nil && !errors.As(err, new(misspelling)) {
+	if err != nil && !errors.As(err, new(spelling.Error)) {
 		return fmt.Errorf("%w (usage: %s)", err, usage)
 	}
 	return err
@@ -156,8 +158,8 @@ func (s *Scenario) unknownTopic(name string) error {
 	for _, t := range s.topics {
 		names = append(names, t.name)
 	}
-	if near := closest(name, names); near != "" {
-		return withClosest(fmt.Errorf("unknown topic %q", name), near, "")
+	if near := spelling.Closest(name, names); near != "" {
+		return spelling.Suggest(fmt.Errorf("unknown topic %q", name), near, "")
 	}
 	return fmt.Errorf("unknown topic %q: declare it with the setting %q", name, "topic "+name)
 }
@@ -232,11 +234,11 @@ func (w *words) brokerNamed(name string) (brokerSelector, error) {
 	}
 	rest := fmt.Sprintf(": must be %s, leader, follower, catalog-leader or a name defined earlier with `name`",
 		strings.Join(strings.Split(letters[:w.scenario.machines], ""), ", "))
-	near := closest(name, slices.Concat(brokerRoles[:3], slices.Sorted(maps.Keys(w.outline.aliases))))
+	near := spelling.Closest(name, slices.Concat(brokerRoles[:3], slices.Sorted(maps.Keys(w.outline.aliases))))
 	if near == "" && brokerNumber(name) >= 0 {
 		rest = fmt.Sprintf(" (the setting \"brokers\" is %d)%s", w.scenario.brokers, rest)
 	}
-	return nil, withClosest(fmt.Errorf("unknown broker %q", name), near, rest)
+	return nil, spelling.Suggest(fmt.Errorf("unknown broker %q", name), near, rest)
 }
 
 const letters = "abcdefg"
@@ -282,7 +284,7 @@ func (p *script) role(leads bool) ([]*Broker, error) {
 	for _, b := range p.world.cluster.brokers {
 		// The log of a replica that has moved away is still recorded.
 		assigned := slices.ContainsFunc(a.All(), func(r partitions.Placed) bool { return r.Node == b.identity })
-		if b != leader[0] && !b.instance.over && assigned && b.logs.of(at) != nil {
+		if b != leader[0] && !b.instance.Over() && assigned && b.logs.of(at) != nil {
 			return []*Broker{b}, nil
 		}
 	}
@@ -309,4 +311,41 @@ func (d *logRecorder) of(p id.Partition) *recordedLog {
 		}
 	}
 	return newest
+}
+
+// These synonyms are accepted in place of the words that they map to.
+var (
+	settingSynonyms   = map[string]string{"nodes": "brokers", "broker": "brokers"}
+	conditionSynonyms = map[string]string{"write": "writes", "no-writes": "no-write"}
+	verbSynonyms      = map[string]string{
+		"crash": "kill", "shutdown": "stop", "power-off": "unplug", "poweroff": "unplug", "suspend": "pause",
+		"freeze": "pause", "unpause": "resume", "unfreeze": "resume", "reassign": "assign", "assert": "expect",
+	}
+)
+
+// relatedVerbs maps words that are not accepted to the action that the author probably means.
+var relatedVerbs = map[string]string{
+	"cut": "partition", "split": "partition", "block": "partition", "disconnect": "isolate", "reconnect": "heal",
+	"connect": "heal", "send": "produce", "write": "produce", "publish": "produce", "read": "consume",
+	"fetch": "consume", "subscribe": "consume", "add": "join", "remove": "decommission", "move": "assign",
+	"delete": "trim", "truncate": "trim", "skew": "clock", "reboot": "restart", "bounce": "restart", "fail": "kill",
+	"terminate": "kill", "stall": "pause", "check": "expect", "verify": "expect", "wait": "expect", "sleep": "expect",
+}
+
+// canonical returns the word that a synonym stands for, or else the word itself.
+func canonical(word string, synonyms map[string]string) string { return cmp.Or(synonyms[word], word) }
+
+// unknownWord returns the error for a word that is not a key of table. It suggests a key with a
+// related meaning or a similar spelling, or else lists the keys.
+func unknownWord[V any](what, word string, table map[string]V, related ...map[string]string) error {
+	names := slices.Sorted(maps.Keys(table))
+	meanings := map[string]string{}
+	for _, more := range related {
+		maps.Copy(meanings, more)
+	}
+	near := canonical(spelling.Closest(word, slices.Concat(names, slices.Sorted(maps.Keys(meanings)))), meanings)
+	if near == "" {
+		return fmt.Errorf("unknown %s %q: must be one of %s", what, word, strings.Join(names, ", "))
+	}
+	return spelling.Suggest(fmt.Errorf("unknown %s %q", what, word), near, "")
 }

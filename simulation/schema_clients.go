@@ -10,6 +10,8 @@ import (
 	"troupe/gateway/exchange"
 	"troupe/gateway/protocol"
 	"troupe/partitions/schemas"
+	"troupe/simulation/internal/engine"
+	"troupe/simulation/internal/schemacheck"
 	"troupe/simulation/oracle"
 )
 
@@ -27,7 +29,7 @@ func (c *schemaClient) repeat() {
 		if !w.load {
 			return
 		}
-		if !w.plan.turn(c.name) {
+		if !w.plan.Turn(c.name) {
 			c.repeat()
 			return
 		}
@@ -56,7 +58,7 @@ const operationsPerSubject = 100
 // an unknown outcome weakens the checks of its subject.
 func (x *schemaWorkload) drawSubject() string {
 	oldest := x.operations / operationsPerSubject
-	if chance(x.random, 10) {
+	if engine.Chance(x.random, 10) {
 		first := x.retirement.firsts[0]
 		oldest = first + x.random.IntN(oldest-first+1)
 	}
@@ -65,7 +67,7 @@ func (x *schemaWorkload) drawSubject() string {
 
 // drawID returns an ID that was deleted, or is in use, or is about to be assigned.
 func (x *schemaWorkload) drawID() schemas.ID {
-	if len(x.purged) > 0 && chance(x.random, 40) {
+	if len(x.purged) > 0 && engine.Chance(x.random, 40) {
 		return x.purged[x.random.IntN(len(x.purged))]
 	}
 	return max(1, x.highestID+3-schemas.ID(x.random.IntN(10)))
@@ -82,10 +84,10 @@ func (x *schemaWorkload) drawVersion(subject string) (v schemas.Version, ok bool
 
 // drawSchema returns a recent schema or a new one, which may have a reference.
 func (x *schemaWorkload) drawSchema() schemas.Schema {
-	if len(x.recent) > 0 && chance(x.random, 40) {
+	if len(x.recent) > 0 && engine.Chance(x.random, 40) {
 		return x.recent[x.random.IntN(len(x.recent))]
 	}
-	if v, ok := x.drawVersion(x.drawSubject()); ok && chance(x.random, 20) {
+	if v, ok := x.drawVersion(x.drawSubject()); ok && engine.Chance(x.random, 20) {
 		return x.invent([]schemas.Reference{{Name: "other", Subject: v.Subject, Version: v.Number, ID: v.ID}})
 	}
 	return x.invent(nil)
@@ -96,7 +98,7 @@ func (x *schemaWorkload) invent(references []schemas.Reference) schemas.Schema {
 	x.invented++
 	text := fmt.Sprintf("schema %d%*s", x.invented, x.random.IntN(200), "")
 	s := schemas.Schema{Type: "AVRO", Text: text, References: references}
-	s.Hash = hashSchema(&s)
+	s.Hash = schemacheck.Hash(&s)
 	s.GUID = schemas.GUID(s.Hash[:])
 	x.recent = append(x.recent[max(0, len(x.recent)-7):], s)
 	return s
@@ -110,11 +112,11 @@ func (c *schemaClient) register(subject string) {
 			return
 		}
 		req := &schemas.Register{Subject: subject, Revision: view.Revision, Schema: c.drawSchema()}
-		c.call(req, func(call *schemaCall, resp schemas.Response) {
+		c.call(req, func(call *schemacheck.Call, resp schemas.Response) {
 			switch {
 			case resp.Err == nil:
 				c.world.marks.count(MarkSchemaRegistered)
-				c.history.checkBasis(call, view.Versions)
+				c.history.CheckBasis(call, view.Versions)
 			case errors.Is(resp.Err, schemas.ErrStale):
 				c.world.marks.count(MarkSchemaStale)
 			case errors.Is(resp.Err, schemas.ErrMode):
@@ -124,27 +126,27 @@ func (c *schemaClient) register(subject string) {
 			c.repeat()
 		})
 	}
-	if chance(c.random, 15) {
+	if engine.Chance(c.random, 15) {
 		propose(c.views[subject])
 		return
 	}
-	c.call(&schemas.GetSubject{Subject: subject}, func(_ *schemaCall, view schemas.Response) { propose(view) })
+	c.call(&schemas.GetSubject{Subject: subject}, func(_ *schemacheck.Call, view schemas.Response) { propose(view) })
 }
 
 // importSchema imports a schema under an ID that often has, or had, the same or another one.
 func (c *schemaClient) importSchema(subject string) {
-	req := &schemas.Import{Subject: subject, Deleted: chance(c.random, 20), AnyMode: chance(c.random, 80)}
+	req := &schemas.Import{Subject: subject, Deleted: engine.Chance(c.random, 20), AnyMode: engine.Chance(c.random, 80)}
 	n := c.drawID()
-	original, known := c.history.schemas[n]
-	if req.Schema = original; !known || chance(c.random, 50) {
+	original, known := c.history.Schema(n)
+	if req.Schema = original; !known || engine.Chance(c.random, 50) {
 		req.Schema = c.drawSchema()
 	}
 	req.Schema.ID = n
-	if v, ok := c.drawVersion(subject); ok && chance(c.random, 50) {
+	if v, ok := c.drawVersion(subject); ok && engine.Chance(c.random, 50) {
 		req.Version = v.Number + c.random.Int32N(3)
 	}
-	send := func(*schemaCall, schemas.Response) {
-		c.call(req, func(_ *schemaCall, resp schemas.Response) {
+	send := func(*schemacheck.Call, schemas.Response) {
+		c.call(req, func(_ *schemacheck.Call, resp schemas.Response) {
 			if resp.Err == nil {
 				c.world.marks.count(MarkSchemaImported)
 			} else if errors.Is(resp.Err, schemas.ErrConflict) {
@@ -163,19 +165,19 @@ func (c *schemaClient) importSchema(subject string) {
 // delete soft-deletes a version or a subject, and then often deletes it permanently.
 func (c *schemaClient) delete(subject string) {
 	v, _ := c.drawVersion(subject) // without one, Number is AllVersions
-	if chance(c.random, 10) {
+	if engine.Chance(c.random, 10) {
 		v.Number = []int32{schemas.AllVersions, schemas.LatestVersion}[c.random.IntN(2)]
 	}
-	c.call(&schemas.Delete{Subject: subject, Version: v.Number}, func(_ *schemaCall, resp schemas.Response) {
+	c.call(&schemas.Delete{Subject: subject, Version: v.Number}, func(_ *schemacheck.Call, resp schemas.Response) {
 		if errors.Is(resp.Err, schemas.ErrReferenced) {
 			c.world.marks.count(MarkSchemaReferenced)
 		}
-		if chance(c.random, 40) {
+		if engine.Chance(c.random, 40) {
 			c.repeat()
 			return
 		}
 		req := &schemas.Delete{Subject: subject, Version: v.Number, Permanent: true}
-		c.call(req, func(_ *schemaCall, resp schemas.Response) {
+		c.call(req, func(_ *schemacheck.Call, resp schemas.Response) {
 			for _, v := range resp.Versions {
 				c.world.marks.count(MarkSchemaPurged)
 				c.purged = append(c.purged, v.ID)
@@ -186,12 +188,12 @@ func (c *schemaClient) delete(subject string) {
 }
 
 func (c *schemaClient) callAndRepeat(req schemas.Request) {
-	c.call(req, func(*schemaCall, schemas.Response) { c.repeat() })
+	c.call(req, func(*schemacheck.Call, schemas.Response) { c.repeat() })
 }
 
 // insist repeats a request until it succeeds.
 func (c *schemaClient) insist(req schemas.Request, done func()) {
-	c.call(req, func(_ *schemaCall, resp schemas.Response) {
+	c.call(req, func(_ *schemacheck.Call, resp schemas.Response) {
 		if resp.Err == nil {
 			done()
 			return
@@ -203,12 +205,12 @@ func (c *schemaClient) insist(req schemas.Request, done func()) {
 // call sends a request and records it in the history. done is called once, with errLost after a
 // timeout; a response that arrives later is still checked. A request or response is lost if its broker
 // stops, and waits while that is paused.
-func (c *schemaClient) call(req schemas.Request, done func(*schemaCall, schemas.Response)) {
+func (c *schemaClient) call(req schemas.Request, done func(*schemacheck.Call, schemas.Response)) {
 	w := c.world
-	if c.broker == nil || chance(c.random, 10) {
+	if c.broker == nil || engine.Chance(c.random, 10) {
 		c.broker = w.cluster.brokers[c.random.IntN(len(w.cluster.brokers))]
 	}
-	b, instance, call, over := c.broker, c.broker.instance, c.history.sent(c.name, req), false
+	b, instance, call, over := c.broker, c.broker.instance, c.history.Sent(c.name, req), false
 	end := func(resp schemas.Response) {
 		c.record(call, resp)
 		if !over {
@@ -239,25 +241,25 @@ var schemaRejections = []error{
 }
 
 // record passes the outcome of a call to the history, and remembers what later operations need.
-func (c *schemaClient) record(call *schemaCall, resp schemas.Response) {
+func (c *schemaClient) record(call *schemacheck.Call, resp schemas.Response) {
 	w := c.world
-	w.trace.mixBytes(schemas.EncodeResponse(resp))
-	if subject, _ := call.target(); subject != "" {
-		w.trace.event(c.name, "schemas", "%v", schemaOutcome{call.request, resp})
+	w.trace.MixBytes(schemas.EncodeResponse(resp))
+	if subject, _ := call.Target(); subject != "" {
+		w.trace.Event(c.name, "schemas", "%v", schemaOutcome{call.Request(), resp})
 	}
 	switch {
 	case resp.Err == nil:
-		c.history.succeeded(call, resp)
-		if req, ok := call.request.(*schemas.GetSubject); ok {
+		c.history.Succeeded(call, resp)
+		if req, ok := call.Request().(*schemas.GetSubject); ok {
 			c.views[req.Subject] = resp
 		}
 		for _, v := range resp.Versions {
 			c.highestID = max(c.highestID, v.ID)
 		}
 	case slices.ContainsFunc(schemaRejections, func(err error) bool { return errors.Is(resp.Err, err) }):
-		c.history.rejected(call)
+		c.history.Rejected(call)
 	case errors.Is(resp.Err, errRefused):
-		c.history.rejected(call)
+		c.history.Rejected(call)
 		c.broker = nil
 	case errors.Is(resp.Err, errLost):
 		c.broker = nil
@@ -268,7 +270,7 @@ func (c *schemaClient) record(call *schemaCall, resp schemas.Response) {
 			w.violate(oracle.NewViolation("refused", "a valid request of %s failed: %v", c.name, resp.Err))
 		}
 		if kind, _ := code.Kind(); kind.Outcome == protocol.NotDone {
-			c.history.rejected(call)
+			c.history.Rejected(call)
 		}
 	}
 }

@@ -1,10 +1,10 @@
 package simulation
 
 import (
-	"slices"
 	"strconv"
 
 	"troupe/partitions/schemas"
+	"troupe/simulation/internal/schemacheck"
 )
 
 // subjectRetirement is the state with which a long run deletes old subjects.
@@ -31,12 +31,12 @@ func (x *schemaWorkload) retire() {
 	r.idle = nil
 	for _, subject := range subjects {
 		c := &schemaClient{schemaWorkload: x, name: "schema-cleaner"}
-		c.call(&schemas.GetSubject{Subject: subject}, func(_ *schemaCall, view schemas.Response) {
+		c.call(&schemas.GetSubject{Subject: subject}, func(_ *schemacheck.Call, view schemas.Response) {
 			if view.Err == nil && len(view.Versions) == 0 {
 				x.world.scheduler.At(x.world.cluster.scope, maxInFlight, func() { c.forget(subject) })
 				return
 			}
-			c.call(&schemas.SetMode{Subject: subject}, func(*schemaCall, schemas.Response) {
+			c.call(&schemas.SetMode{Subject: subject}, func(*schemacheck.Call, schemas.Response) {
 				c.purge(subject, view.Versions)
 			})
 		})
@@ -50,22 +50,14 @@ func (c *schemaClient) purge(subject string, versions []schemas.Version) {
 		return
 	}
 	last := len(versions) - 1
-	c.call(&schemas.Delete{Subject: subject, Version: versions[last].Number}, func(*schemaCall, schemas.Response) {
+	c.call(&schemas.Delete{Subject: subject, Version: versions[last].Number}, func(*schemacheck.Call, schemas.Response) {
 		req := &schemas.Delete{Subject: subject, Version: versions[last].Number, Permanent: true}
-		c.call(req, func(*schemaCall, schemas.Response) { c.purge(subject, versions[:last]) })
+		c.call(req, func(*schemacheck.Call, schemas.Response) { c.purge(subject, versions[:last]) })
 	})
 }
 
-// forget drops the history of an empty subject. No write then explains a version that returns.
+// forget drops what is known of an empty subject.
 func (x *schemaWorkload) forget(subject string) {
-	h := x.history
-	for _, w := range slices.Clone(h.subject(subject).writes) {
-		h.rejected(w)
-		if _, added := w.target(); added != nil && len(h.creators[added.Hash]) == 0 {
-			delete(h.creators, added.Hash)
-		}
-	}
-	delete(h.subjects, subject)
+	x.history.Forget(subject)
 	delete(x.views, subject)
-	h.names = slices.DeleteFunc(h.names, func(name string) bool { return name == subject })
 }

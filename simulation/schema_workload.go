@@ -10,6 +10,8 @@ import (
 	"troupe/partitions"
 	"troupe/partitions/id"
 	"troupe/partitions/schemas"
+	"troupe/simulation/internal/engine"
+	"troupe/simulation/internal/schemacheck"
 	"troupe/simulation/oracle"
 )
 
@@ -53,12 +55,12 @@ type SchemaOptions struct {
 
 // enableSchemas adapts the options of a run to the schema registry.
 func (o *Options) enableSchemas(r *rand.Rand) {
-	o.Schemas = SchemaOptions{Clients: between(r, 4, 8), LogBytes: 1 << between(r, 9, 12)}
+	o.Schemas = SchemaOptions{Clients: engine.Between(r, 4, 8), LogBytes: 1 << engine.Between(r, 9, 12)}
 	// The registry's log must be trimmed often, so that restarts and lagging replicas need snapshots.
 	o.SegmentBytes, o.Checkpoint = min(o.SegmentBytes, 8<<10), min(o.Checkpoint, 16<<10)
 	// The registry starts only after the last upgrade.
 	o.UpgradeEvery = min(o.UpgradeEvery, time.Second)
-	if chance(r, 50) {
+	if engine.Chance(r, 50) {
 		o.Earlier = nil
 	}
 }
@@ -70,8 +72,8 @@ var registryPartition = id.Partition{Topic: schemas.TopicID}
 type schemaWorkload struct {
 	world   *World
 	random  *rand.Rand
-	scope   *Life // never ends: clients do not crash
-	history *schemaHistory
+	scope   *engine.Life // never ends: clients do not crash
+	history *schemacheck.History
 
 	operations int
 	invented   int                         // schemas
@@ -87,10 +89,10 @@ type schemaWorkload struct {
 
 func newSchemaWorkload(w *World) *schemaWorkload {
 	x := &schemaWorkload{
-		world: w, random: w.streams.Named("schema workload"), scope: &Life{},
+		world: w, random: w.streams.Named("schema workload"), scope: &engine.Life{},
 		views: map[string]schemas.Response{}, states: map[id.Index]uint32{},
 	}
-	x.history = newSchemaHistory(func(v *oracle.Violation) {
+	x.history = schemacheck.New(func(v *oracle.Violation) {
 		if !x.excused() {
 			w.violate(v)
 		}
@@ -126,7 +128,7 @@ func (x *schemaWorkload) finish() bool {
 	if !x.exists() || x.excused() {
 		return true
 	}
-	x.world.trace.event("run", "schemas", "register one, and read all")
+	x.world.trace.Event("run", "schemas", "register one, and read all")
 	c, done := &schemaClient{schemaWorkload: x, name: "schema-auditor"}, false
 	all := &schemas.GetSchemas{}
 	c.insist(&schemas.Register{Subject: "last", Schema: x.invent(nil)}, func() {
@@ -149,7 +151,7 @@ func (x *schemaWorkload) checkReplica(l *recordedLog, applied id.Index) {
 	if applied > 256 && applied%16 != 0 {
 		return // encoding a large state after every entry would dominate the run
 	}
-	sum := crc32.Checksum(l.owner.StateMachine().Snapshot(), castagnoli)
+	sum := crc32.Checksum(l.owner.StateMachine().Snapshot(), engine.Castagnoli)
 	if other, known := x.states[applied]; known && other != sum {
 		x.world.violate(oracle.NewViolation("schema-state-differs",
 			"after entry %d of %v, replica %d has another state than a replica had before", applied, l.partition, l.replica))

@@ -10,6 +10,7 @@ import (
 	"troupe/gateway/access"
 	"troupe/partitions/catalog"
 	"troupe/partitions/id"
+	"troupe/simulation/internal/engine"
 	"troupe/simulation/oracle"
 )
 
@@ -19,7 +20,7 @@ import (
 type securityAdmin struct {
 	world    *World
 	random   *rand.Rand
-	instance *Life
+	instance *engine.Life
 	grants   []*grant
 	tested   bool // the final test of deletions has finished
 }
@@ -38,16 +39,16 @@ type grant struct {
 }
 
 func newSecurityAdmin(w *World) *securityAdmin {
-	return &securityAdmin{world: w, random: w.streams.Named("users and rules"), instance: &Life{}}
+	return &securityAdmin{world: w, random: w.streams.Named("users and rules"), instance: &engine.Life{}}
 }
 
 // Start periodically creates or deletes a grant until the load ends.
 func (a *securityAdmin) Start() {
-	a.world.scheduler.At(a.instance, time.Duration(between(a.random, 200, 2500))*time.Millisecond, func() {
+	a.world.scheduler.At(a.instance, time.Duration(engine.Between(a.random, 200, 2500))*time.Millisecond, func() {
 		if !a.world.load {
 			return
 		}
-		if a.world.plan.turn("security") {
+		if a.world.plan.Turn("security") {
 			a.act()
 		}
 		a.Start()
@@ -62,7 +63,7 @@ func (a *securityAdmin) act() {
 		}
 		return !g.there || g.ending
 	})
-	if len(existing) > 0 && chance(a.random, 50) {
+	if len(existing) > 0 && engine.Chance(a.random, 50) {
 		g := existing[a.random.IntN(len(existing))]
 		g.ending = true
 		a.change(g.remove, func(err error) { g.gone = g.gone || err == nil })
@@ -70,7 +71,7 @@ func (a *securityAdmin) act() {
 	}
 	name := fmt.Sprintf("user-%d", len(a.grants))
 	g := userGrant(name, make([]byte, catalog.ScramSHA256.KeyBytes()))
-	if chance(a.random, 50) {
+	if engine.Chance(a.random, 50) {
 		g = ruleGrant(name)
 	}
 	a.grants = append(a.grants, g)

@@ -40,7 +40,7 @@ func (s *Set) Add(r *Report) {
 	if r.Violation != nil {
 		s.Failed = append(s.Failed, r)
 	}
-	s.Chosen = s.Chosen || r.Choice.flags() != "" || r.Scenario != ""
+	s.Chosen = s.Chosen || choiceFlags(r.Choice) != "" || r.Scenario != ""
 	s.Several = s.Several || r.Options.Nodes > 1
 	s.Single = s.Single || r.Options.Nodes <= 1
 	for _, x := range workloads {

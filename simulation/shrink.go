@@ -4,6 +4,8 @@ import (
 	"fmt"
 	"slices"
 	"time"
+
+	"troupe/simulation/internal/fault"
 )
 
 // Shrunk is the result of shrinking a failed run. Whole is the original run, and Least the smallest
@@ -56,12 +58,6 @@ type shrinking struct {
 	run      func([]Config) ([]*Report, error)
 }
 
-// part is one fault or client operation that can be disabled.
-type part struct {
-	name   string
-	number int
-}
-
 // aspect gives access to either the faults or the operations of a report and a choice.
 type aspect struct {
 	parts  func(*Report) Selection
@@ -76,18 +72,18 @@ var (
 // division groups the parts of a run into units that are disabled together.
 type division struct {
 	aspect
-	units func(*Report) [][]part
+	units func(*Report) [][]fault.Part
 }
 
 // byName makes a unit of each kind of fault, or each client.
 func byName(a aspect) division {
-	return division{a, func(r *Report) [][]part {
-		var units [][]part
-		for p := range a.parts(r).all() {
-			if last := len(units) - 1; last >= 0 && units[last][0].name == p.name {
+	return division{a, func(r *Report) [][]fault.Part {
+		var units [][]fault.Part
+		for p := range fault.Parts(a.parts(r)) {
+			if last := len(units) - 1; last >= 0 && units[last][0].Name == p.Name {
 				units[last] = append(units[last], p)
 			} else {
-				units = append(units, []part{p})
+				units = append(units, []fault.Part{p})
 			}
 		}
 		return units
@@ -96,22 +92,22 @@ func byName(a aspect) division {
 
 // oneByOne makes a unit of each part.
 func oneByOne(a aspect) division {
-	return division{a, func(r *Report) [][]part {
-		var units [][]part
-		for p := range a.parts(r).all() {
-			units = append(units, []part{p})
+	return division{a, func(r *Report) [][]fault.Part {
+		var units [][]fault.Part
+		for p := range fault.Parts(a.parts(r)) {
+			units = append(units, []fault.Part{p})
 		}
 		return units
 	}}
 }
 
 // without returns the config of a run without the units in [from, below).
-func (d division) without(r *Report, units [][]part, from, below int) Config {
+func (d division) without(r *Report, units [][]fault.Part, from, below int) Config {
 	rest := Selection{}
 	for i, unit := range units {
 		for _, p := range unit {
 			if i < from || i >= below {
-				rest.add(p.name, p.number)
+				p.AddTo(rest)
 			}
 		}
 	}

@@ -9,10 +9,11 @@ import (
 	"testing"
 	"time"
 
+	"github.com/google/go-cmp/cmp"
+
+	"troupe/simulation/internal/fault"
 	"troupe/simulation/oracle"
 	"troupe/simulation/testenv"
-
-	"github.com/google/go-cmp/cmp"
 )
 
 // TestShrinkKeepsWhatIsNeeded fakes all runs but the last. A run fails if the second crash, the
@@ -22,14 +23,14 @@ func TestShrinkKeepsWhatIsNeeded(t *testing.T) {
 	if !apart(t) {
 		return
 	}
-	needed := Choice{Only: Selection{"crash": {{2, 2}}, "lost-frame": {{4, 4}}}, Operations: Selection{"producer-a": {{7, 7}}}}
-	happened := Choice{Only: Selection{"crash": {{1, 9}}, "lost-frame": {{1, 200}}, "pause": {{1, 3}}}, Operations: Selection{"producer-a": {{1, 90}}, "consumer-a": {{1, 50}}}}
+	needed := Choice{Only: Selection{"crash": {{First: 2, Last: 2}}, "lost-frame": {{First: 4, Last: 4}}}, Operations: Selection{"producer-a": {{First: 7, Last: 7}}}}
+	happened := Choice{Only: Selection{"crash": {{First: 1, Last: 9}}, "lost-frame": {{First: 1, Last: 200}}, "pause": {{First: 1, Last: 3}}}, Operations: Selection{"producer-a": {{First: 1, Last: 90}}, "consumer-a": {{First: 1, Last: 50}}}}
 	var left []string
 	for _, width := range []int{1, 3} {
 		pretend := func(c Config) *Report {
 			r := Run(Config{Seed: 1, Nodes: 1, Length: time.Millisecond, Choice: c.Choice})
-			r.Length, r.Struck, r.Done = c.Length, happened.Only.within(c.Choice.Only), happened.Operations.within(c.Choice.Operations)
-			if len(needed.Only.within(r.Struck)) == 2 && len(needed.Operations.within(r.Done)) == 1 {
+			r.Length, r.Struck, r.Done = c.Length, intersect(happened.Only, c.Choice.Only), intersect(happened.Operations, c.Choice.Operations)
+			if len(intersect(needed.Only, r.Struck)) == 2 && len(intersect(needed.Operations, r.Done)) == 1 {
 				r.Violation = &oracle.Violation{Invariant: "pretended"}
 			}
 			return r
@@ -56,7 +57,7 @@ func TestShrinkKeepsWhatIsNeeded(t *testing.T) {
 
 func TestShrinkKeepsToItsRuns(t *testing.T) {
 	runs := 0
-	whole := &Report{Seed: 1, Length: time.Second, Violation: &oracle.Violation{Invariant: "pretended"}, Struck: Selection{"crash": {{1, 100}}}, Done: Selection{}}
+	whole := &Report{Seed: 1, Length: time.Second, Violation: &oracle.Violation{Invariant: "pretended"}, Struck: Selection{"crash": {{First: 1, Last: 100}}}, Done: Selection{}}
 	whole.Options.Nodes = 1
 	_, err := Shrink(whole, 17, 4, func(all []Config) ([]*Report, error) {
 		runs += len(all)
@@ -67,12 +68,12 @@ func TestShrinkKeepsToItsRuns(t *testing.T) {
 	}
 }
 
-// within returns the intersection of two selections.
-func (s Selection) within(other Selection) Selection {
+// intersect returns the intersection of two selections.
+func intersect(s, other Selection) Selection {
 	both := Selection{}
-	for p := range s.all() {
-		if other.has(p.name, p.number) {
-			both.add(p.name, p.number)
+	for p := range fault.Parts(s) {
+		if p.In(other) {
+			p.AddTo(both)
 		}
 	}
 	return both

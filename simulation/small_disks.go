@@ -5,6 +5,7 @@ import (
 	"time"
 
 	"troupe/partitions"
+	"troupe/simulation/internal/engine"
 )
 
 // hasSmallDisks reports whether a run has disks of unequal sizes. That needs a spare broker to which
@@ -26,11 +27,11 @@ func (c *Cluster) shrinkDisks() {
 		if !b.Up() {
 			return
 		}
-		size := b.logs.storedBytes() * int64(between(random, 110, 130)) / 100
+		size := b.logs.storedBytes() * int64(engine.Between(random, 110, 130)) / 100
 		if before := c.smallDisks[b.number]; (before == 0 || size < before) &&
-			w.plan.strike(FaultDiskFull, fmt.Sprintf("%s has room for only %d bytes of logs", b.name, size)) {
+			w.plan.Strike(FaultDiskFull, fmt.Sprintf("%s has room for only %d bytes of logs", b.name, size)) {
 			c.smallDisks[b.number] = size
-			w.trace.event(b.name, "small disk", "it has room for %d bytes of logs", size)
+			w.trace.Event(b.name, "small disk", "it has room for %d bytes of logs", size)
 		}
 	}
 	w.scheduler.At(c.scope, time.Second, shrink)
@@ -39,7 +40,7 @@ func (c *Cluster) shrinkDisks() {
 // Space implements actors.Disk. A small disk keeps an eighth of its logs' size free, so that the
 // load continues if no replica can move. It keeps less while there are deleted topics to purge.
 func (d *logRecorder) Space() (partitions.Space, error) {
-	space, err := d.brokerDisk.Space()
+	space, err := d.Logs.Space()
 	if size := d.broker.cluster.smallDisks[d.broker.number]; size > 0 && d.broker.world.injecting {
 		stored := d.storedBytes()
 		room := max(size-stored, stored/8)

@@ -14,6 +14,7 @@ import (
 	"time"
 
 	"troupe/partitions/tier"
+	"troupe/simulation/internal/engine"
 	"troupe/simulation/oracle"
 )
 
@@ -39,11 +40,11 @@ var (
 type objectStore struct {
 	world  *World
 	random *rand.Rand
-	scope  *Life // never ends
+	scope  *engine.Life // never ends
 	// written has the bytes of every Put, whether or not it took effect. objects has those that exist.
 	written, objects map[string][]byte
 	// listers has the broker instances that have listed each prefix, and listedAt when it was first empty.
-	listers  map[string][]*Life
+	listers  map[string][]*engine.Life
 	listedAt map[string]time.Duration
 	created  map[string]time.Duration // when each Put took effect
 	putAt    map[string]time.Duration // when each Put was sent
@@ -55,9 +56,9 @@ type objectStore struct {
 
 func newObjectStore(w *World) *objectStore {
 	return &objectStore{
-		world: w, random: w.streams.Named("object store"), scope: &Life{},
+		world: w, random: w.streams.Named("object store"), scope: &engine.Life{},
 		written: map[string][]byte{}, objects: map[string][]byte{}, putAt: map[string]time.Duration{},
-		listers: map[string][]*Life{}, listedAt: map[string]time.Duration{}, created: map[string]time.Duration{},
+		listers: map[string][]*engine.Life{}, listedAt: map[string]time.Duration{}, created: map[string]time.Duration{},
 	}
 }
 
@@ -69,8 +70,8 @@ func (s *objectStore) trouble() {
 	}
 	begin := func(kind Fault, until *time.Duration) {
 		lasts := s.upTo(6 * time.Second)
-		if w.plan.strike(kind, fmt.Sprintf("for %v", lasts)) {
-			w.trace.event("store", kind.String(), "for %v", lasts)
+		if w.plan.Strike(kind, fmt.Sprintf("for %v", lasts)) {
+			w.trace.Event("store", kind.String(), "for %v", lasts)
 			*until = max(*until, w.scheduler.Now()+lasts)
 		}
 	}
@@ -102,10 +103,10 @@ type storeFate struct {
 // strikes reports whether a request suffers a fault.
 func (s *objectStore) strikes(kind Fault, what string) bool {
 	w := s.world
-	if !w.injecting || s.random.IntN(1000) >= w.options.Tiering.FaultRate || !w.plan.strike(kind, what) {
+	if !w.injecting || s.random.IntN(1000) >= w.options.Tiering.FaultRate || !w.plan.Strike(kind, what) {
 		return false
 	}
-	w.trace.event("store", kind.String(), "%s", what)
+	w.trace.Event("store", kind.String(), "%s", what)
 	return true
 }
 
@@ -121,7 +122,7 @@ func (s *objectStore) drawFate(what string, writes bool) storeFate {
 		f.acts, f.err = false, errStoreFailed
 	case s.strikes(FaultStoreHang, what):
 		f.respondAt += s.upTo(maxStoreHang >> s.random.IntN(4))
-		if f.actsAt = s.upTo(f.respondAt + 1); chance(s.random, 30) {
+		if f.actsAt = s.upTo(f.respondAt + 1); engine.Chance(s.random, 30) {
 			f.acts, f.err = false, errStoreTimeout
 		}
 	case writes && s.strikes(FaultStoreLostResponse, what):
@@ -135,7 +136,7 @@ func (s *objectStore) drawFate(what string, writes bool) storeFate {
 // storeClient implements actors.Store for one instance of a broker.
 type storeClient struct {
 	*objectStore
-	instance *Life
+	instance *engine.Life
 	broker   string
 }
 
@@ -156,7 +157,7 @@ func (c storeClient) send(bucket, what string, writes bool, act func() error, do
 	if f.acts {
 		w.scheduler.At(c.scope, f.actsAt, func() {
 			err := act()
-			w.trace.event("store", "request", "%s (error: %v)", what, err)
+			w.trace.Event("store", "request", "%s (error: %v)", what, err)
 			if f.err == nil {
 				respond(f.respondAt-f.actsAt, err)
 			}
@@ -173,7 +174,7 @@ func (c storeClient) Put(bucket, key string, data []byte, done func(error)) {
 	}
 	data = slices.Clone(data)
 	c.written[key], c.putAt[key] = data, c.world.scheduler.Now()
-	c.world.trace.mixBytes(data)
+	c.world.trace.MixBytes(data)
 	put := func() error {
 		c.objects[key], c.created[key] = data, c.world.scheduler.Now()
 		c.unsettled--

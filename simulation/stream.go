@@ -8,6 +8,7 @@ import (
 	"troupe/gateway/protocol"
 	"troupe/partitions/batch"
 	"troupe/partitions/id"
+	"troupe/simulation/internal/engine"
 	"troupe/simulation/oracle"
 )
 
@@ -65,12 +66,12 @@ func (s *stream) send() {
 	builder := batch.NewBuilder(p.codec)
 	builder.ShareCompressor(&p.compressor)
 	size := 1 << p.random.IntN(p.world.options.ValueBits+1)
-	now, records := w.scheduler.rightNow(), protocol.NewRecordsWriter()
+	now, records := w.scheduler.Time(), protocol.NewRecordsWriter()
 	for range 1 + p.random.IntN(8) {
 		v := w.newValue()
 		b.Values = append(b.Values, v)
 		r := w.newRecord(s.topic, v, p.random.IntN(size), p.random)
-		if p.keyless && chance(p.random, 3) {
+		if p.keyless && engine.Chance(p.random, 3) {
 			r, b.keyless = w.withoutKey(v, r), true
 		}
 		stamp := now - v.Lag()
@@ -107,7 +108,7 @@ func (s *stream) transmit(b *sending) {
 	b.flying, b.tried = true, s.producer.world.scheduler.Now()
 	b.Tries++
 	if b.maybe {
-		s.producer.world.plan.count(FaultRetry)
+		s.producer.world.plan.Count(FaultRetry)
 	}
 	s.call(b, func(result *protocol.ProducedPartition, err error) {
 		b.flying = false
@@ -254,7 +255,7 @@ func (s *stream) giveUp(b *sending, err error) {
 	if !b.maybe {
 		b.Outcome = oracle.OutcomeFailed
 	}
-	s.producer.world.trace.event(s.producer.client.name, "gave up",
+	s.producer.world.trace.Event(s.producer.client.name, "gave up",
 		"%v: %d records starting with value %d, after %d attempts: %v",
 		b.Partition, len(b.Values), b.Values[0], b.Tries, err)
 	s.drop(b)

@@ -7,6 +7,7 @@ import (
 
 	"troupe/gateway/protocol"
 	"troupe/partitions/catalog"
+	"troupe/simulation/internal/engine"
 	"troupe/simulation/oracle"
 )
 
@@ -32,7 +33,7 @@ func (c *tieringChecker) hasBucket() bool { return c.catalog.TierBucket() != "" 
 func (c *tieringChecker) addSettings(topic string, settings map[string]string) {
 	if c.scripted[topic] {
 		maps.Copy(settings, scenarioTiering)
-	} else if c.scripted == nil && c.hasBucket() && c.world.mayBeTiered(topic) && chance(c.random, 50) {
+	} else if c.scripted == nil && c.hasBucket() && c.world.mayBeTiered(topic) && engine.Chance(c.random, 50) {
 		maps.Copy(settings, c.world.drawUploadSettings(topic, c.random))
 	}
 }
@@ -55,14 +56,14 @@ func (w *World) startTieringClients() {
 // topic's local retention, stops its uploads, or turns tiering off, which deletes the tiered records.
 func (c *tieringChecker) administer() {
 	w := c.world
-	w.scheduler.At(w.store.scope, time.Duration(between(c.random, 50, 1000))*time.Millisecond, func() {
+	w.scheduler.At(w.store.scope, time.Duration(engine.Between(c.random, 50, 1000))*time.Millisecond, func() {
 		if !w.load {
 			return
 		}
 		for _, t := range c.topics() {
 			stored := c.catalog.Topics.At(t.ID)
 			switch n := c.random.IntN(100); {
-			case stored == nil || !w.plan.turn("tiering-admin"):
+			case stored == nil || !w.plan.Turn("tiering-admin"):
 			case !stored.Tiered || !uploads(stored) && n < 40 || n < 5:
 				c.alter(t, w.drawUploadSettings(t.Name, c.random))
 			case n >= 98:
@@ -92,10 +93,10 @@ func (c *tieringChecker) alter(t *Topic, settings map[string]string) {
 	done := func(ok bool) {
 		if ok {
 			w.marks.count(MarkTierAltered)
-			w.trace.event("catalog", "tiering", "%s has %v", t.Name, settings)
+			w.trace.Event("catalog", "tiering", "%s has %v", t.Name, settings)
 		}
 	}
-	if chance(c.random, 50) {
+	if engine.Chance(c.random, 50) {
 		c.admin.alterViaKafka(t, settings, done)
 		return
 	}

@@ -17,6 +17,7 @@ import (
 	"troupe/partitions/compaction"
 	"troupe/partitions/id"
 	"troupe/partitions/tier"
+	"troupe/simulation/internal/engine"
 	"troupe/simulation/oracle"
 )
 
@@ -126,7 +127,7 @@ func (c *tieringChecker) afterStep() {
 // recordSum is a checksum of all that a record consists of, except its offset.
 func recordSum(r *batch.Record) uint32 {
 	shape := fmt.Appendf(nil, "%d %d %t %t %v", r.Timestamp, len(r.Key), r.Key == nil, r.Value == nil, r.Headers)
-	return crc32.Update(crc32.Update(crc32.Checksum(shape, castagnoli), castagnoli, r.Key), castagnoli, r.Value)
+	return crc32.Update(crc32.Update(crc32.Checksum(shape, engine.Castagnoli), engine.Castagnoli, r.Key), engine.Castagnoli, r.Value)
 }
 
 // apply checks a committed EntryTier, and adds it to the history.
@@ -134,7 +135,7 @@ func (c *tieringChecker) apply(h *keyedHistory, e *proposal) {
 	w, previous := c.world, h.tiered()
 	state, err := tier.ParseState(e.Payload)
 	panicOnError(err)
-	w.trace.event("tiering", "committed", "entry %d of %v: %+v", e.Index, h.partition, state)
+	w.trace.Event("tiering", "committed", "entry %d of %v: %+v", e.Index, h.partition, state)
 	fail := func(invariant string, err error) {
 		w.violate(oracle.NewViolation(invariant, "entry %d of %v commits the manifest %+v: %v", e.Index, h.partition, state, err))
 	}

@@ -7,6 +7,7 @@ import (
 
 	"troupe/partitions"
 	"troupe/partitions/catalog"
+	"troupe/simulation/internal/engine"
 )
 
 // TieringMode selects the seeds that have tiered topics.
@@ -57,22 +58,22 @@ func (o *TieringOptions) claimWait() time.Duration { return 300*time.Millisecond
 // enableTiering adapts the options of a run to tiered storage.
 func (o *Options) enableTiering(r *rand.Rand) {
 	o.Tiering = TieringOptions{
-		SegmentBytes: 1 << between(r, 10, 15), ChunkBytes: 1 << between(r, 9, 13), CacheBytes: 1 << between(r, 12, 18),
-		SweepAfter: time.Duration(between(r, 200, 2000)) * time.Millisecond, Latency: time.Millisecond << between(r, 0, 5),
-		FaultRate: r.IntN(30), OutageEvery: time.Duration(between(r, 5000, 30_000)) * time.Millisecond,
+		SegmentBytes: 1 << engine.Between(r, 10, 15), ChunkBytes: 1 << engine.Between(r, 9, 13), CacheBytes: 1 << engine.Between(r, 12, 18),
+		SweepAfter: time.Duration(engine.Between(r, 200, 2000)) * time.Millisecond, Latency: time.Millisecond << engine.Between(r, 0, 5),
+		FaultRate: r.IntN(30), OutageEvery: time.Duration(engine.Between(r, 5000, 30_000)) * time.Millisecond,
 	}
-	o.SegmentBytes = min(o.SegmentBytes, 1<<between(r, 11, 13)) // a trim drops only whole segments
+	o.SegmentBytes = min(o.SegmentBytes, 1<<engine.Between(r, 11, 13)) // a trim drops only whole segments
 	if o.Compaction {
 		o.Topics = 2 // the first one is compacted
 	} else {
-		o.CompactionLimits.BlockBytes, o.CompactionLimits.StepBytes = 1<<between(r, 8, 11), 1<<between(r, 10, 16)
+		o.CompactionLimits.BlockBytes, o.CompactionLimits.StepBytes = 1<<engine.Between(r, 8, 11), 1<<engine.Between(r, 10, 16)
 		o.TrimEvery *= 6 // frequent trims would leave little to upload
 		// An upload needs a partition's leader and the catalog's to stay up for many steps.
 		o.DiskCrash, o.DiskError = o.DiskCrash/2, o.DiskError/2
 	}
 	// Uploads start only after the last upgrade.
 	o.UpgradeEvery = min(o.UpgradeEvery, time.Second)
-	if chance(r, 50) {
+	if engine.Chance(r, 50) {
 		o.Earlier = nil
 	}
 }
@@ -109,14 +110,14 @@ func (w *World) drawUploadSettings(topic string, r *rand.Rand) map[string]string
 	}
 	settings := map[string]string{
 		catalog.RemoteStorageEnable: "true", copyDisable: "false", localMillis: "-2", localBytes: "-2",
-		"segment.ms": strconv.Itoa(between(r, 100, 2000)),
+		"segment.ms": strconv.Itoa(engine.Between(r, 100, 2000)),
 	}
 	kind := r.IntN(100)
 	if kind < 70 {
 		settings[localMillis] = below(r.IntN(2000), total.millis)
 	}
 	if kind >= 50 {
-		settings[localBytes] = below(r.IntN(1<<between(r, 8, 14)), total.bytes)
+		settings[localBytes] = below(r.IntN(1<<engine.Between(r, 8, 14)), total.bytes)
 	}
 	return settings
 }

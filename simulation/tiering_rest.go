@@ -10,6 +10,7 @@ import (
 	"troupe/partitions/catalog"
 	"troupe/partitions/id"
 	"troupe/partitions/tier"
+	"troupe/simulation/internal/engine"
 )
 
 // finishTiering runs after the last write. It requires every tiered partition to upload what has left
@@ -19,7 +20,7 @@ func (w *World) finishTiering() bool {
 	if !w.options.Tiering.enabled() {
 		return true
 	}
-	w.trace.event("run", "tier", "all tiered partitions")
+	w.trace.Event("run", "tier", "all tiered partitions")
 	w.awaitPurgeBacklog()
 	var check func()
 	check = func() {
@@ -121,7 +122,7 @@ func (c *tieringChecker) predatesOwner(p id.Partition, key string) bool {
 func (c *tieringChecker) outlivedPurge(key string) bool {
 	s, prefix := c.world.store, strings.Join(strings.SplitAfter(key, "/")[:2], "")
 	empty, was := s.listedAt[prefix]
-	return was && s.created[key] > empty && slices.ContainsFunc(s.listers[prefix], func(l *Life) bool { return l.over })
+	return was && s.created[key] > empty && slices.ContainsFunc(s.listers[prefix], func(l *engine.Life) bool { return l.Over() })
 }
 
 // awaitsLostBroker reports whether a deleted topic has a replica on a broker that never returns. The

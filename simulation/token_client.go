@@ -14,6 +14,7 @@ import (
 	"troupe/gateway/protocol"
 	"troupe/partitions/catalog"
 	"troupe/partitions/id"
+	"troupe/simulation/internal/engine"
 	"troupe/simulation/oracle"
 )
 
@@ -29,7 +30,7 @@ type tokenClient struct {
 	protocol tokenProtocol
 	issuer   *tokenProvider
 	random   *rand.Rand
-	instance *Life
+	instance *engine.Life
 	name     string
 	renews   bool // otherwise it ignores the lifetime, and reconnects when the broker hangs up
 	stopped  bool
@@ -81,7 +82,7 @@ func (c *tokenClient) call(frame []byte, handle func(payload []byte)) {
 
 func (c *tokenClient) logIn() {
 	c.call(c.protocol.handshake(), func([]byte) {
-		expires := (c.world.scheduler.rightNow()/1000 + 4) * 1000 // in 3 to 4 s
+		expires := (c.world.scheduler.Time()/1000 + 4) * 1000 // in 3 to 4 s
 		message := "n,,\x01auth=Bearer " + c.issuer.token(c.name, expires) + "\x01\x01"
 		c.call(c.protocol.login([]byte(message)), func(payload []byte) {
 			lifetime, err := c.protocol.lifetime(payload)
@@ -89,7 +90,7 @@ func (c *tokenClient) logIn() {
 				c.world.violate(oracle.NewViolation("token-renewal", "%v cannot log in with a valid token: %v", c, err))
 				return
 			}
-			c.world.trace.event(c.name, "logged in", "for %v", lifetime)
+			c.world.trace.Event(c.name, "logged in", "for %v", lifetime)
 			if c.logins, c.expires, c.renewAt = c.logins+1, expires, 0; lifetime > 0 {
 				c.renewAt = c.world.scheduler.Now() + lifetime*9/10
 			}
@@ -100,7 +101,7 @@ func (c *tokenClient) logIn() {
 
 // next sends a request after a pause, or logs in again if that is due.
 func (c *tokenClient) next() {
-	c.world.scheduler.At(c.wire.instance, time.Duration(between(c.random, 50, 600))*time.Millisecond, func() {
+	c.world.scheduler.At(c.wire.instance, time.Duration(engine.Between(c.random, 50, 600))*time.Millisecond, func() {
 		switch {
 		case c.stopped:
 		case c.renews && c.renewAt != 0 && c.world.scheduler.Now() >= c.renewAt:
@@ -112,7 +113,7 @@ func (c *tokenClient) next() {
 }
 
 func (c *tokenClient) list() {
-	late := time.Duration(c.world.scheduler.rightNow()-c.expires) * time.Millisecond
+	late := time.Duration(c.world.scheduler.Time()-c.expires) * time.Millisecond
 	c.call(c.protocol.request(), func(payload []byte) {
 		switch served, denied := c.protocol.outcome(payload); {
 		case served && late > 0:

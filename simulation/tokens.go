@@ -14,6 +14,7 @@ import (
 	"troupe/gateway/access"
 	"troupe/partitions/catalog"
 	"troupe/partitions/id"
+	"troupe/simulation/internal/engine"
 	"troupe/simulation/oracle"
 )
 
@@ -31,14 +32,14 @@ const tokenTestTime = 9 * time.Second
 // phase, so it changes no earlier event of a seed.
 func (w *World) testTokens() {
 	random := w.streams.Named("tokens")
-	if w.over() || !chance(random, 20) || w.operator.catalog().Level < catalog.OIDC {
+	if w.over() || !engine.Chance(random, 20) || w.operator.catalog().Level < catalog.OIDC {
 		return
 	}
-	w.trace.event("run", "tokens", "clients log in with tokens")
+	w.trace.Event("run", "tokens", "clients log in with tokens")
 	if !w.enableTokens() {
 		return
 	}
-	issuer, instance := newTokenProvider(), &Life{}
+	issuer, instance := newTokenProvider(), &engine.Life{}
 	var clients []*tokenClient
 	for _, b := range w.security.reachable() {
 		for _, p := range []tokenProtocol{nativeTokens{}, kafkaTokens{}} {

@@ -5,6 +5,7 @@ import (
 
 	"troupe/partitions"
 	"troupe/partitions/id"
+	"troupe/simulation/internal/disk"
 )
 
 // Damage that destroys the only evidence of its data's durability looks like a torn write. The replica
@@ -14,16 +15,16 @@ import (
 
 // spareTail returns the last entry of a replica if a quorum of the other voters has made it durable,
 // and otherwise 0.
-func (b *Broker) spareTail(v victim) id.Index {
+func (b *Broker) spareTail(v disk.File) id.Index {
 	w := b.world
-	if b.logs == nil || b.logs.logs[v.owner] == nil {
+	if b.logs == nil || b.logs.logs[v.Owner] == nil {
 		return 0
 	}
-	l, voters, holders := b.logs.logs[v.owner], b.cluster.voters(v.partition), 0
+	l, voters, holders := b.logs.logs[v.Owner], b.cluster.voters(v.Partition), 0
 	last := l.first + id.Index(len(l.terms)) - 1
 	for _, other := range voters {
 		c := w.replicas.replicas[other.Replica]
-		sound := c != nil && other.Replica != v.owner && !w.damageMap.unrepaired(other.Replica)
+		sound := c != nil && other.Replica != v.Owner && !w.damageMap.unrepaired(other.Replica)
 		if sound && c.last.term == l.term(last) && c.last.index >= last {
 			holders++
 		}
@@ -54,18 +55,18 @@ func (a *DamageMap) regained(l *recordedLog, s partitions.RaftStatus) {
 
 // tear truncates the last segment of a partition's log by a byte, if that looks like a torn write.
 func (b *Broker) tear(p id.Partition) {
-	for _, v := range slices.Backward(b.filesOf(func(other id.Partition) bool { return other == p })) {
-		if !v.segment() {
+	for _, v := range slices.Backward(b.drive.Files(func(other id.Partition) bool { return other == p })) {
+		if !v.Segment() {
 			continue
 		}
-		f := b.volume.files[v.directory+"/"+v.name]
-		end := len(f.synced)
-		if first, _ := unproven(b.volume.bytesIn(v.directory), v, end-1, end); first > 0 {
-			f.damage(FaultCutFile, end-1, 0)
+		path := v.Directory + "/" + v.Name
+		end := len(b.drive.Volume().Synced(path))
+		if first, _ := disk.Unproven(b.drive.BytesIn(v.Directory), v, end-1, end); first > 0 {
+			b.drive.DamageAt(path, FaultCutFile, end-1, 0)
 			if b.world.realFiles { // a later entry in the commit journal can reveal the damage
-				b.world.damageMap.markDamaged(p, v.owner)
+				b.world.damageMap.markDamaged(p, v.Owner)
 			}
-			b.world.trace.storageEvent(b.name, "damage", "undetectable", "%v from entry %d", p, first)
+			b.world.trace.StorageEvent(b.name, "damage", "undetectable", "%v from entry %d", p, first)
 		}
 		return
 	}

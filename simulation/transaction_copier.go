@@ -7,6 +7,7 @@ import (
 
 	"troupe/gateway/protocol"
 	"troupe/partitions/id"
+	"troupe/simulation/internal/engine"
 	"troupe/simulation/oracle"
 )
 
@@ -84,7 +85,7 @@ func (c *copier) poll(s *producerSession) {
 		for _, t := range resp.Partitions {
 			assigned = append(assigned, t.Partitions...)
 		}
-		if !slices.Equal(assigned, c.assigned) || chance(s.random, 30) {
+		if !slices.Equal(assigned, c.assigned) || engine.Chance(s.random, 30) {
 			c.rewind()
 		}
 		c.epoch, c.assigned = resp.Epoch, assigned

@@ -153,7 +153,7 @@ func (x *transactionWorkload) applyMarker(h *keyedHistory, payload []byte, at id
 	w, l := x.world, h.transactions
 	m, err := batch.ParseMarker(payload)
 	panicOnError(err)
-	w.trace.event("transactions", "marker", "offset %d of %v: %+v", at, h.partition, m)
+	w.trace.Event("transactions", "marker", "offset %d of %v: %+v", at, h.partition, m)
 	i := l.find(m.Producer)
 	if i < 0 {
 		return

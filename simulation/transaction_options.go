@@ -5,6 +5,7 @@ import (
 	"strings"
 
 	"troupe/partitions"
+	"troupe/simulation/internal/engine"
 )
 
 // TransactionMode selects the seeds that have transactional clients.
@@ -54,11 +55,11 @@ const lateFirstEpoch = 32_760
 
 // enableTransactions adapts the options of a run to transactions.
 func (o *Options) enableTransactions(r *rand.Rand) {
-	o.Transactions = TransactionOptions{Producers: between(r, 3, 4), AbortedRanges: 1 << between(r, 1, 5)}
-	if chance(r, 60) {
-		o.Transactions.Copiers = between(r, 2, 3)
+	o.Transactions = TransactionOptions{Producers: engine.Between(r, 3, 4), AbortedRanges: 1 << engine.Between(r, 1, 5)}
+	if engine.Chance(r, 60) {
+		o.Transactions.Copiers = engine.Between(r, 2, 3)
 	}
-	if chance(r, 50) {
+	if engine.Chance(r, 50) {
 		o.Transactions.FirstEpoch = lateFirstEpoch
 	}
 	// A transaction needs several partitions at once, and the internal topics multiply the storage

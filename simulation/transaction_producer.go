@@ -9,6 +9,7 @@ import (
 	"troupe/gateway/protocol"
 	"troupe/partitions/id"
 	"troupe/partitions/transactions"
+	"troupe/simulation/internal/engine"
 	"troupe/simulation/oracle"
 )
 
@@ -59,7 +60,7 @@ func (p *transactionalProducer) restart() *producerSession {
 	s := &producerSession{
 		transactionalProducer: p, world: p.workload.world, client: p.newClient(),
 		id: fmt.Sprintf("%s-id-%d", p.name, p.ids), writer: transactions.NoWriter,
-		timeout: time.Duration(between(p.random, 1000, 5000)) * time.Millisecond,
+		timeout: time.Duration(engine.Between(p.random, 1000, 5000)) * time.Millisecond,
 	}
 	s.init()
 	return s
@@ -93,10 +94,10 @@ func (s *producerSession) backOff(f func()) { s.workload.after(200*time.Millisec
 
 // strikes draws whether a fault happens.
 func (s *producerSession) strikes(f Fault, percent int) bool {
-	if !s.world.injecting || !chance(s.random, percent) || !s.world.plan.strike(f, s.client.name) {
+	if !s.world.injecting || !engine.Chance(s.random, percent) || !s.world.plan.Strike(f, s.client.name) {
 		return false
 	}
-	s.world.trace.event(s.client.name, f.String(), "%s", f.Meaning())
+	s.world.trace.Event(s.client.name, f.String(), "%s", f.Meaning())
 	return true
 }
 
@@ -116,7 +117,7 @@ func (s *producerSession) check(request string, err error) {
 	}
 	s.lastError = err
 	s.client.moveOn()
-	s.world.trace.event(s.client.name, "failed", "%s: %v", request, err)
+	s.world.trace.Event(s.client.name, "failed", "%s: %v", request, err)
 	if isAny(err, protocol.CodeInternal, protocol.CodeMalformed, protocol.CodeInvalidRequest, protocol.CodeTooManyTransactions) {
 		s.world.violate(oracle.NewViolation("refused", "a valid %s request from %s failed: %v", request, s.client.name, err))
 	}
@@ -146,7 +147,7 @@ func (s *producerSession) abandonConnection() {
 	}
 	for _, wire := range wires {
 		if wire != nil && len(wire.up.queue) > 0 && s.strikes(FaultLateRequest, 8) {
-			wire.abandon(time.Duration(between(s.random, 20, 800)) * time.Millisecond)
+			wire.abandon(time.Duration(engine.Between(s.random, 20, 800)) * time.Millisecond)
 		}
 	}
 }
@@ -186,7 +187,7 @@ func (s *producerSession) begin() {
 	case x.stopped || s.finished || s.successor != nil && !s.world.load:
 	case s.needsEpoch:
 		s.init()
-	case !x.draining && (!s.world.load || !s.world.plan.turn(s.name)):
+	case !x.draining && (!s.world.load || !s.world.plan.Turn(s.name)):
 		s.backOff(s.begin)
 	case s.copier != nil:
 		s.copier.poll(s)
@@ -197,9 +198,9 @@ func (s *producerSession) begin() {
 				s.addBatch(t, p.topic, p.number, 1)
 			}
 		}
-		for range between(s.random, 1, 3) {
+		for range engine.Between(s.random, 1, 3) {
 			topic, number := x.pick(s.random)
-			s.addBatch(t, topic, number, between(s.random, 1, 4))
+			s.addBatch(t, topic, number, engine.Between(s.random, 1, 4))
 		}
 		s.write(t, func() { s.decide(t) })
 	}
@@ -208,7 +209,7 @@ func (s *producerSession) begin() {
 func (s *producerSession) newTransaction() *transaction {
 	s.transactions++
 	s.writing = &transaction{name: fmt.Sprintf("transaction %d of %s", s.transactions, s.name)}
-	s.world.trace.event(s.client.name, "begins", "%s as %s %+v", s.writing.name, s.id, s.writer)
+	s.world.trace.Event(s.client.name, "begins", "%s as %s %+v", s.writing.name, s.id, s.writer)
 	return s.writing
 }
 
@@ -249,7 +250,7 @@ func (s *producerSession) retry(t *transaction, send func(done func(error)), don
 
 // write sends a transaction's batches, and calls done once all are acknowledged.
 func (s *producerSession) write(t *transaction, done func()) {
-	if s.world.load && chance(s.random, 10) { // abort while the writes are in flight
+	if s.world.load && engine.Chance(s.random, 10) { // abort while the writes are in flight
 		s.workload.after(40*time.Millisecond, func() {
 			if s.writing == t {
 				s.abandon(t)
@@ -308,7 +309,7 @@ func (s *producerSession) abandon(t *transaction) {
 	if s.copier != nil {
 		s.copier.rewind()
 	}
-	if chance(s.random, 30) {
+	if engine.Chance(s.random, 30) {
 		s.later(s.init)
 		return
 	}
@@ -318,13 +319,13 @@ func (s *producerSession) abandon(t *transaction) {
 // decide ends a transaction whose writes are all acknowledged, unless a fault intervenes.
 func (s *producerSession) decide(t *transaction) {
 	s.writing = nil
-	commit := !s.world.load || chance(s.random, 70)
+	commit := !s.world.load || engine.Chance(s.random, 70)
 	end := func() { s.end(t, commit, false, s.ended) }
 	switch {
 	case s.successor != nil:
 		end()
 	case s.strikes(FaultProducerVanishes, 3):
-		if chance(s.random, 50) {
+		if engine.Chance(s.random, 50) {
 			s.ids++ // only the timeout can end the transaction
 		}
 		if s.copier != nil {
@@ -340,7 +341,7 @@ func (s *producerSession) decide(t *transaction) {
 		s.successor = s.restart()
 		s.backOff(end)
 	case s.copier == nil && s.protocol != nativeTransactions && s.strikes(FaultResumedCommit, 8):
-		s.resume(t, between(s.random, 1, 2))
+		s.resume(t, engine.Between(s.random, 1, 2))
 	default:
 		end()
 	}
@@ -379,7 +380,7 @@ func (s *producerSession) end(t *transaction, commit, maybe bool, done func(*pro
 				result, mark = committed, MarkTransactionCommitted
 			}
 			w.marks.count(mark)
-			w.trace.event(s.client.name, result.String(), "%s", t.name)
+			w.trace.Event(s.client.name, result.String(), "%s", t.name)
 			w.violate(t.observe(result, "the response to "+s.client.name))
 			s.finished = s.finished || s.copier == nil && s.workload.draining && commit
 			done(m.(*protocol.EndTransactionResponse))
@@ -405,7 +406,7 @@ func (s *producerSession) ended(resp *protocol.EndTransactionResponse) {
 	} else if s.protocol != kafkaV1 {
 		s.adopt(resp.Producer, resp.Epoch)
 	}
-	if chance(s.random, 50) { // while the markers are in flight
+	if engine.Chance(s.random, 50) { // while the markers are in flight
 		s.begin()
 		return
 	}

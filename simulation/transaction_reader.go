@@ -10,6 +10,7 @@ import (
 	"troupe/gateway/protocol"
 	"troupe/partitions/batch"
 	"troupe/partitions/id"
+	"troupe/simulation/internal/engine"
 	"troupe/simulation/oracle"
 )
 
@@ -68,14 +69,14 @@ func (r *committedReader) follow() {
 		if !x.world.load {
 			return
 		}
-		if !x.world.plan.turn(r.client.name) {
+		if !x.world.plan.Turn(r.client.name) {
 			r.follow()
 			return
 		}
 		t, number := x.pick(r.random)
 		p := &position{topic: t, number: number}
 		p.next = r.next[p.partition()]
-		if chance(r.random, 10) {
+		if engine.Chance(r.random, 10) {
 			p.next = id.Offset(r.random.Int64N(int64(p.next) + 1))
 		}
 		r.fetch(p, r.random.Int32N(100), func(*protocol.FetchedPartition, []oracle.Seen) {

@@ -13,6 +13,7 @@ import (
 	"troupe/partitions/catalog"
 	"troupe/partitions/groups"
 	"troupe/partitions/id"
+	"troupe/simulation/internal/engine"
 	"troupe/simulation/oracle"
 )
 
@@ -54,8 +55,8 @@ func (x *transactionWorkload) setUp() {
 	w, name := x.world, "transaction-admin"
 	w.requested[inputTopic] = requestedCompaction{}
 	x.admin = &Admin{world: w, client: w.newClient(name), kafka: w.newKafkaClient(name), random: w.streams.Named(name)}
-	x.admin.create(inputTopic, int32(between(x.random, 1, 2)), func(t *Topic) { x.input = t })
-	x.admin.create(outputTopic, int32(between(x.random, 1, 2)), func(t *Topic) { x.output = t })
+	x.admin.create(inputTopic, int32(engine.Between(x.random, 1, 2)), func(t *Topic) { x.input = t })
+	x.admin.create(outputTopic, int32(engine.Between(x.random, 1, 2)), func(t *Topic) { x.output = t })
 }
 
 func (x *transactionWorkload) ready() bool { return !x.enabled() || x.input != nil && x.output != nil }
@@ -108,7 +109,7 @@ func (x *transactionWorkload) newBatch(t *Topic, number int32, n int) (*sentBatc
 	for range n {
 		v := w.newValue()
 		r := w.newRecord(t, v, x.random.IntN(64), x.random)
-		builder.Append(w.scheduler.rightNow()-v.Lag(), r.Key, r.Value, r.Headers)
+		builder.Append(w.scheduler.Time()-v.Lag(), r.Key, r.Value, r.Headers)
 		b.values, b.keys = append(b.values, v), append(b.keys, r.Key)
 	}
 	return b, builder
@@ -154,9 +155,9 @@ func (x *transactionWorkload) writePlain(c *Client) {
 		if !x.world.load {
 			return
 		}
-		if x.world.plan.turn(c.name) {
+		if x.world.plan.Turn(c.name) {
 			t, number := x.pick(x.random)
-			b, builder := x.newBatch(t, number, between(x.random, 1, 3))
+			b, builder := x.newBatch(t, number, engine.Between(x.random, 1, 3))
 			built, err := builder.Build(batch.NoProducer, batch.NoEpoch, batch.NoSequence)
 			x.register(b, built, err)
 			x.produce(c, "", b, func(error) {})
@@ -176,7 +177,7 @@ func (x *transactionWorkload) trim(t *Trimmer) {
 			return
 		}
 		number := x.random.Int32N(x.output.Partitions)
-		if h := x.history(id.Partition{Topic: x.output.ID, Number: number}); h != nil && w.plan.turn("transaction-trimmer") {
+		if h := x.history(id.Partition{Topic: x.output.ID, Number: number}); h != nil && w.plan.Turn("transaction-trimmer") {
 			t.random = x.random
 			t.trim(x.output, number, t.upTo(h.transactions.end))
 		}
@@ -187,7 +188,7 @@ func (x *transactionWorkload) trim(t *Trimmer) {
 // churn creates a topic, and deletes it while transactions write to it.
 func (x *transactionWorkload) churn() {
 	x.after(8*time.Second, func() {
-		if !x.world.load || !x.world.plan.turn(x.admin.client.name) {
+		if !x.world.load || !x.world.plan.Turn(x.admin.client.name) {
 			return
 		}
 		x.admin.create(transactionTopicPrefix+"brief-"+strconv.Itoa(len(x.topics)), 1, func(t *Topic) {
@@ -199,18 +200,18 @@ func (x *transactionWorkload) churn() {
 // repeatMarker sometimes sends an applied marker again, as a deposed coordinator would.
 func (x *transactionWorkload) repeatMarker(p id.Partition, m batch.Marker, hasOffsets bool) {
 	w := x.world
-	if !w.injecting || !chance(x.random, 20) {
+	if !w.injecting || !engine.Chance(x.random, 20) {
 		return
 	}
-	if hasOffsets && chance(x.random, 50) {
+	if hasOffsets && engine.Chance(x.random, 50) {
 		p = groups.PartitionOf(copyingGroup)
 	}
 	x.after(500*time.Millisecond, func() {
 		b := w.cluster.brokers[x.random.IntN(len(w.cluster.brokers))]
-		if !b.Up() || b.instance.paused || !w.plan.strike(FaultRepeatedMarker, fmt.Sprintf("%s, %v", b.name, p)) {
+		if !b.Up() || b.instance.Paused() || !w.plan.Strike(FaultRepeatedMarker, fmt.Sprintf("%s, %v", b.name, p)) {
 			return
 		}
-		w.trace.event(b.name, "repeats marker", "%v: %+v", p, m)
+		w.trace.Event(b.name, "repeats marker", "%v: %+v", p, m)
 		b.node.Router().Mark(p, partitions.Marker{
 			Producer: m.Producer, Epoch: m.Epoch, Number: partitions.TransactionNumber(m.Number), Commit: m.Commit,
 			CoordinatorTerm: id.Term(m.CoordinatorEpoch),
@@ -246,7 +247,7 @@ func (x *transactionWorkload) finish() bool {
 	if !x.started {
 		return true
 	}
-	w.trace.event("run", "transact", "until no transaction is open")
+	w.trace.Event("run", "transact", "until no transaction is open")
 	x.draining = true
 	defer func() { x.stopped = true }()
 	return x.await("not-live", x.unfinishedProducer) && x.await("copy-missing", x.uncopied) &&

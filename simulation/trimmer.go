@@ -7,6 +7,7 @@ import (
 
 	"troupe/gateway/protocol"
 	"troupe/partitions/id"
+	"troupe/simulation/internal/engine"
 	"troupe/simulation/oracle"
 )
 
@@ -43,7 +44,7 @@ func (t *Trimmer) turn() {
 	topics := t.client.topics()
 	topic := topics[t.random.IntN(len(topics))]
 	p := t.reader.position(topic, t.random.Int32N(topic.Partitions))
-	if !topic.Deleted && w.plan.turn(t.client.name) {
+	if !topic.Deleted && w.plan.Turn(t.client.name) {
 		t.reader.list(p, func(end id.Offset) { t.trim(topic, p.number, t.upTo(end)) })
 	}
 	t.later()
@@ -52,7 +53,7 @@ func (t *Trimmer) turn() {
 // upTo draws the offset before which to delete. Sometimes it deletes everything, so that the
 // producers' state is in no entry any more.
 func (t *Trimmer) upTo(end id.Offset) id.Offset {
-	if chance(t.random, 15) {
+	if engine.Chance(t.random, 15) {
 		return end
 	}
 	return id.Offset(t.random.Int64N(int64(end) + 1))
@@ -71,7 +72,7 @@ func (t *Trimmer) trim(topic *Topic, number int32, before id.Offset) *oracle.Tri
 				err = result.Err
 			} else {
 				trim.Completed, trim.LogStart = w.scheduler.Now(), result.LogStart
-				w.trace.event("trimmer", "deleted", "records of %v before offset %d; the log now starts at offset %d",
+				w.trace.Event("trimmer", "deleted", "records of %v before offset %d; the log now starts at offset %d",
 					trim.Partition, before, result.LogStart)
 				return
 			}

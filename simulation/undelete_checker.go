@@ -49,7 +49,7 @@ func (x *undeleteWorkload) afterStep() {
 		case d != nil:
 		case s.Topics.At(topic) != nil:
 			w.marks.count(MarkUndeleted)
-			w.trace.event("catalog", "undeleted", "%s (%v)", was.Topic.Name, topic)
+			w.trace.Event("catalog", "undeleted", "%s (%v)", was.Topic.Name, topic)
 			x.returned[topic] = w.scheduler.Now()
 			delete(x.hidden, topic)
 		default:
@@ -75,14 +75,14 @@ func (x *undeleteWorkload) deleted(t *catalog.Topic) {
 		h.ends = append(h.ends, x.world.replicas.group(id.Partition{Topic: t.ID, Number: int32(n)}).next)
 	}
 	x.hidden[t.ID] = h
-	x.world.trace.event("catalog", "hidden", "%s (%v)", t.Name, t.ID)
+	x.world.trace.Event("catalog", "hidden", "%s (%v)", t.Name, t.ID)
 }
 
 // purged checks a purge. From then on the other checkers count the topic as deleted.
 func (x *undeleteWorkload) purged(d *catalog.DeletedTopic) {
 	w, h, period := x.world, x.hidden[d.Topic.ID], x.world.options.KeepDeleted
 	kept := w.scheduler.Now() - h.since
-	w.trace.event("catalog", "purged", "%s (%v)", d.Topic.Name, d.Topic.ID)
+	w.trace.Event("catalog", "purged", "%s (%v)", d.Topic.Name, d.Topic.ID)
 	switch {
 	case kept >= period || int64(w.latestClock()-d.At) >= period.Milliseconds():
 		w.marks.count(MarkPurgedExpired)

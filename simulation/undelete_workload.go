@@ -11,20 +11,21 @@ import (
 	"troupe/partitions"
 	"troupe/partitions/catalog"
 	"troupe/partitions/id"
+	"troupe/simulation/internal/engine"
 	"troupe/simulation/oracle"
 )
 
 var undeleteEntry = &Workload{
 	name: "undelete", subject: "undeletion of topics", oneIn: 4, stream: "undeletion",
 	enable: func(w *World, _ Config) {
-		w.options.KeepDeleted = time.Duration(between(w.streams.Named("undeletion options"), 3, 25)) * time.Second
+		w.options.KeepDeleted = time.Duration(engine.Between(w.streams.Named("undeletion options"), 3, 25)) * time.Second
 	},
 	attach: func(w *World, h *hooks) {
 		if w.options.KeepDeleted == 0 {
 			return
 		}
 		x := &undeleteWorkload{
-			world: w, random: w.streams.Named("undeleter"), scope: &Life{}, catalog: catalog.NewStateMachine().State(),
+			world: w, random: w.streams.Named("undeleter"), scope: &engine.Life{}, catalog: catalog.NewStateMachine().State(),
 			hidden: map[id.TopicID]*hiddenTopic{}, returned: map[id.TopicID]time.Duration{},
 			undeleteRequested: map[id.TopicID]bool{}, purgeRequested: map[id.TopicID]bool{},
 		}
@@ -40,7 +41,7 @@ var undeleteEntry = &Workload{
 type undeleteWorkload struct {
 	world   *World
 	random  *rand.Rand
-	scope   *Life // never ends
+	scope   *engine.Life // never ends
 	renamer *renameWorkload
 
 	catalog                           *catalog.State               // the newest that a broker has had
@@ -56,7 +57,7 @@ func (x *undeleteWorkload) administer() {
 	if !w.load && w.scheduler.Now() > w.healed+settleTimeout && len(x.hidden) == 0 {
 		return
 	}
-	w.scheduler.At(x.scope, time.Duration(between(x.random, 20, 800))*time.Millisecond, x.administer)
+	w.scheduler.At(x.scope, time.Duration(engine.Between(x.random, 20, 800))*time.Millisecond, x.administer)
 	b := w.cluster.brokers[x.random.IntN(len(w.cluster.brokers))]
 	if !b.Up() || x.catalog.Level < catalog.Undo {
 		return
@@ -69,7 +70,7 @@ func (x *undeleteWorkload) administer() {
 	for _, topic := range slices.Sorted(maps.Keys(x.hidden)) {
 		x.tend(b, topic)
 	}
-	if w.load && !x.excused() && chance(x.random, 60) && w.plan.turn("undeleter") {
+	if w.load && !x.excused() && engine.Chance(x.random, 60) && w.plan.Turn("undeleter") {
 		x.deleteByMistake(b)
 	}
 }
@@ -81,7 +82,7 @@ func (x *undeleteWorkload) deleteByMistake(b *Broker) {
 		return
 	}
 	t := all[x.random.IntN(len(all))]
-	w.trace.event("catalog", "mistake", "deleting %s (%v)", t.Name, t.ID)
+	w.trace.Event("catalog", "mistake", "deleting %s (%v)", t.Name, t.ID)
 	b.node.Router().DeleteTopic(t.ID, func(error) {})
 }
 
@@ -106,10 +107,10 @@ func (x *undeleteWorkload) tend(b *Broker, topic id.TopicID) {
 	switch t := x.catalog.StoredTopic(topic); {
 	case isContested(string(t.Name)):
 		x.renamer.bringBack(t)
-	case !w.deleted[p] && chance(x.random, 40):
+	case !w.deleted[p] && engine.Chance(x.random, 40):
 		x.undeleteRequested[topic] = true
 		router.UndeleteTopic(catalog.UndeleteTopic{Topic: topic}, func(*catalog.Topic, error) {})
-	case w.deleted[p] && chance(x.random, 3):
+	case w.deleted[p] && engine.Chance(x.random, 3):
 		x.purgeRequested[topic] = true
 		router.PurgeDeleted(x.catalog.Deleted.At(topic).Purge(), func(error) {})
 	}

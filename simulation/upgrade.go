@@ -7,6 +7,7 @@ import (
 
 	"troupe/partitions/catalog"
 	"troupe/partitions/id"
+	"troupe/simulation/internal/engine"
 )
 
 // In some runs, some brokers run an earlier release when the cluster is created, and reject what
@@ -16,10 +17,10 @@ import (
 
 // drawEarlier draws the brokers that start with an earlier release.
 func drawEarlier(r *rand.Rand, nodes int) []int {
-	if nodes == 1 || !chance(r, 40) { // a broker without peers never checks their versions
+	if nodes == 1 || !engine.Chance(r, 40) { // a broker without peers never checks their versions
 		return nil
 	}
-	earlier := r.Perm(nodes)[:between(r, 1, nodes)]
+	earlier := r.Perm(nodes)[:engine.Between(r, 1, nodes)]
 	slices.Sort(earlier)
 	return earlier
 }
@@ -27,10 +28,10 @@ func drawEarlier(r *rand.Rand, nodes int) []int {
 // drawRelease draws the feature level of a release: mostly the last, from which most clusters are
 // upgraded, and often the first, from which an upgrade passes every level.
 func drawRelease(r *rand.Rand) id.Level {
-	if chance(r, 65) {
+	if engine.Chance(r, 65) {
 		return catalog.Renames
 	}
-	if chance(r, 40) {
+	if engine.Chance(r, 40) {
 		return catalog.FirstLevel
 	}
 	return []id.Level{catalog.Access, catalog.Queues, catalog.Tiering, catalog.Demotions}[r.IntN(4)]
@@ -60,15 +61,15 @@ func (b *Broker) gossipLevel() id.Level {
 // first stopped gracefully.
 func (c *Cluster) upgrade(planned bool) {
 	for _, b := range c.present() {
-		able := b.instance.over || b.Up() && !b.instance.paused
+		able := b.instance.Over() || b.Up() && !b.instance.Paused()
 		if b.maxLevel == catalog.NewestLevel || b.upgrades || !able {
 			continue
 		}
-		if planned && !c.world.plan.strike(FaultUpgrade, b.name) {
+		if planned && !c.world.plan.Strike(FaultUpgrade, b.name) {
 			return
 		}
 		b.upgrades = true
-		if !b.instance.over {
+		if !b.instance.Over() {
 			b.stop()
 		}
 		return

@@ -27,7 +27,7 @@ func (c *Cluster) wipeBefore(b *Broker, deadline time.Duration) {
 		})
 		return
 	}
-	if !w.plan.strike(FaultWipedDisk, b.name) {
+	if !w.plan.Strike(FaultWipedDisk, b.name) {
 		return
 	}
 	if len(lost) == 0 {
@@ -45,7 +45,7 @@ func (c *Cluster) replace(b *Broker, lost map[id.Partition]id.Replica) {
 	for p, r := range lost { // any order: the replicas are independent
 		w.damageMap.markDamaged(p, r)
 	}
-	w.trace.event(b.name, "wiped", "%d replicas lost", len(lost))
+	w.trace.Event(b.name, "wiped", "%d replicas lost", len(lost))
 	c.renew(b, "after losing its disk")
 }
 

@@ -3,16 +3,18 @@ package simulation
 import (
 	"math/rand/v2"
 	"time"
+
+	"troupe/simulation/internal/engine"
 )
 
 // Wire is a connection between a client and a broker. Payloads arrive in order, each after a random
 // delay. When the wire is cut, payloads in flight are lost and both ends are notified.
 type Wire struct {
-	scheduler *Scheduler
+	scheduler *engine.Scheduler
 	random    *rand.Rand
-	instance  *Life
-	client    *Life
-	host      *Life // the broker's instance; payloads wait while it is paused
+	instance  *engine.Life
+	client    *engine.Life
+	host      *engine.Life // the broker's instance; payloads wait while it is paused
 	up, down  lane
 	// hungUp notifies the client that the wire was cut, and torn notifies the broker.
 	hungUp, torn func()
@@ -35,7 +37,7 @@ func (w *Wire) Send(payload []byte) { w.put(&w.up, payload) }
 func (w *Wire) Answer(payload []byte) { w.put(&w.down, payload) }
 
 func (w *Wire) put(l *lane, payload []byte) {
-	if w.instance.over {
+	if w.instance.Over() {
 		return
 	}
 	l.queue = append(l.queue, payload)
@@ -43,8 +45,8 @@ func (w *Wire) put(l *lane, payload []byte) {
 }
 
 func (w *Wire) arrive(l *lane) {
-	if l == &w.up && w.host.paused {
-		w.host.hold(w.instance, func() { w.arrive(l) })
+	if l == &w.up && w.host.Paused() {
+		w.host.Hold(w.instance, func() { w.arrive(l) })
 		return
 	}
 	head := l.queue[0]
@@ -56,13 +58,13 @@ func (w *Wire) delay() time.Duration { return time.Duration(w.random.Int64N(int6
 
 // Cut closes the wire. The broker is notified immediately and the client a little later, each once.
 func (w *Wire) Cut() {
-	if w.instance.over {
+	if w.instance.Over() {
 		return
 	}
-	w.instance.over = true
+	w.instance.End()
 	w.up.queue, w.down.queue = nil, nil
-	if w.host.paused {
-		w.host.hold(w.host, w.torn)
+	if w.host.Paused() {
+		w.host.Hold(w.host, w.torn)
 	} else {
 		w.torn()
 	}

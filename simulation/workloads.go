@@ -7,6 +7,7 @@ import (
 
 	"troupe/partitions"
 	"troupe/partitions/id"
+	"troupe/simulation/internal/engine"
 )
 
 // workloads lists the features that only some seeds use. Each phase of a run visits them in this order,
@@ -91,7 +92,7 @@ func (x *Workload) selected(c Config) bool {
 	if mode := x.mode(c); mode != "" || c.calm {
 		return mode == "always"
 	}
-	return chance(Streams{c.Seed}.Named(x.stream), 100/x.oneIn)
+	return engine.Chance(engine.NewStreams(c.Seed).Named(x.stream), 100/x.oneIn)
 }
 
 // realFiles reports whether the run uses wal instead of its twin.

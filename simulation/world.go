@@ -3,6 +3,7 @@ package simulation
 import (
 	"errors"
 	"fmt"
+	"maps"
 	"math/rand/v2"
 	"slices"
 	"time"
@@ -11,23 +12,25 @@ import (
 	"troupe/gateway/protocol"
 	"troupe/partitions/compaction"
 	"troupe/partitions/id"
+	"troupe/simulation/internal/engine"
+	"troupe/simulation/internal/fault"
 	"troupe/simulation/oracle"
 	"troupe/simulation/timeline"
 )
 
 // World holds the complete state of one run.
 type World struct {
-	streams       Streams
+	streams       engine.Streams
 	realFiles     bool      // otherwise the twin stores the logs
 	root          string    // the directory of the real files; empty for the working directory
 	host          *host     // nil unless the clients run outside the scheduler
 	long          *longRun  // nil in a short run
 	rollback      *rollback // nil until a rollback or a disaster begins
 	options       Options
-	trace         *Trace
+	trace         *engine.Trace
 	names         *names
-	scheduler     *Scheduler
-	plan          *Plan
+	scheduler     *engine.Scheduler
+	plan          *fault.Plan
 	marks         Marks
 	leases        recentLeases
 	cluster       *Cluster
@@ -161,12 +164,12 @@ type Options struct {
 // drawNodes draws the number of brokers.
 func drawNodes(r *rand.Rand) int {
 	switch {
-	case chance(r, 35):
+	case engine.Chance(r, 35):
 		return 1
-	case chance(r, 60):
+	case engine.Chance(r, 60):
 		return 3
 	}
-	return between(r, 4, 5)
+	return engine.Between(r, 4, 5)
 }
 
 // drawLate draws the number of brokers that join later. At least three are there from the start.
@@ -179,48 +182,48 @@ func drawLate(r *rand.Rand, nodes int) int {
 
 func drawOptions(r *rand.Rand) Options {
 	o := Options{
-		Topics: between(r, 1, 2), Partitions: between(r, 1, 3), Producers: between(r, 2, 5), Consumers: between(r, 1, 3),
-		Pace: time.Duration(between(r, 10, 60)) * time.Millisecond, Patience: time.Duration(between(r, 100, 1500)) * time.Millisecond,
-		ValueBits: between(r, 3, 11), SegmentBytes: 1 << between(r, 11, 18), Checkpoint: 1 << between(r, 12, 18), Tail: 1 << between(r, 10, 18),
-		SlowDisk:   time.Duration(between(r, 5, 400)) * time.Millisecond,
-		CrashEvery: time.Duration(between(r, 1500, 6000)) * time.Millisecond,
-		CutEvery:   time.Duration(between(r, 500, 4000)) * time.Millisecond,
-		DiskCrash:  r.IntN(60), DiskError: r.IntN(40), RoughBirth: chance(r, 30),
+		Topics: engine.Between(r, 1, 2), Partitions: engine.Between(r, 1, 3), Producers: engine.Between(r, 2, 5), Consumers: engine.Between(r, 1, 3),
+		Pace: time.Duration(engine.Between(r, 10, 60)) * time.Millisecond, Patience: time.Duration(engine.Between(r, 100, 1500)) * time.Millisecond,
+		ValueBits: engine.Between(r, 3, 11), SegmentBytes: 1 << engine.Between(r, 11, 18), Checkpoint: 1 << engine.Between(r, 12, 18), Tail: 1 << engine.Between(r, 10, 18),
+		SlowDisk:   time.Duration(engine.Between(r, 5, 400)) * time.Millisecond,
+		CrashEvery: time.Duration(engine.Between(r, 1500, 6000)) * time.Millisecond,
+		CutEvery:   time.Duration(engine.Between(r, 500, 4000)) * time.Millisecond,
+		DiskCrash:  r.IntN(60), DiskError: r.IntN(40), RoughBirth: engine.Chance(r, 30),
 	}
-	if chance(r, 80) {
-		o.TrimEvery = time.Duration(between(r, 100, 1200)) * time.Millisecond
+	if engine.Chance(r, 80) {
+		o.TrimEvery = time.Duration(engine.Between(r, 100, 1200)) * time.Millisecond
 	}
-	if chance(r, 50) {
-		o.FullEvery = time.Duration(between(r, 3000, 10_000)) * time.Millisecond
+	if engine.Chance(r, 50) {
+		o.FullEvery = time.Duration(engine.Between(r, 3000, 10_000)) * time.Millisecond
 	}
-	o.PauseEvery = time.Duration(between(r, 4000, 20_000)) * time.Millisecond
-	o.ClockEvery = time.Duration(between(r, 2000, 20_000)) * time.Millisecond
-	o.PanicEvery = time.Duration(between(r, 5000, 30_000)) * time.Millisecond
-	o.RestartEvery = time.Duration(between(r, 10_000, 60_000)) * time.Millisecond
-	o.WipeEvery = time.Duration(between(r, 4000, 20_000)) * time.Millisecond
-	o.ReplaceAfter = time.Duration(between(r, 4000, 40_000)) * time.Millisecond
-	o.GossipEvery = time.Duration(between(r, 1000, 8000)) * time.Millisecond
-	o.RestAfter = time.Duration(between(r, 50, 3000)) * time.Millisecond
-	if chance(r, 30) {
-		o.ScrubBytes = 1 << between(r, 12, 18)
+	o.PauseEvery = time.Duration(engine.Between(r, 4000, 20_000)) * time.Millisecond
+	o.ClockEvery = time.Duration(engine.Between(r, 2000, 20_000)) * time.Millisecond
+	o.PanicEvery = time.Duration(engine.Between(r, 5000, 30_000)) * time.Millisecond
+	o.RestartEvery = time.Duration(engine.Between(r, 10_000, 60_000)) * time.Millisecond
+	o.WipeEvery = time.Duration(engine.Between(r, 4000, 20_000)) * time.Millisecond
+	o.ReplaceAfter = time.Duration(engine.Between(r, 4000, 40_000)) * time.Millisecond
+	o.GossipEvery = time.Duration(engine.Between(r, 1000, 8000)) * time.Millisecond
+	o.RestAfter = time.Duration(engine.Between(r, 50, 3000)) * time.Millisecond
+	if engine.Chance(r, 30) {
+		o.ScrubBytes = 1 << engine.Between(r, 12, 18)
 	}
-	o.CatchUpBytes = 1 << between(r, 13, 20) % (1 << 19) // sometimes 0, which is automatic
-	o.ChangeEvery = time.Duration(between(r, 1000, 10_000)) * time.Millisecond
+	o.CatchUpBytes = 1 << engine.Between(r, 13, 20) % (1 << 19) // sometimes 0, which is automatic
+	o.ChangeEvery = time.Duration(engine.Between(r, 1000, 10_000)) * time.Millisecond
 	return o
 }
 
 // drawAwake draws the limit on a broker's logs with open files. In half of the runs it is low, and
 // otherwise there is none.
 func drawAwake(r *rand.Rand) int {
-	if chance(r, 50) {
+	if engine.Chance(r, 50) {
 		return 0
 	}
-	return between(r, 1, 4)
+	return engine.Between(r, 1, 4)
 }
 
 func (w *World) newClient(name string) *Client {
 	w.clients++
-	return &Client{world: w, name: name, instance: &Life{}, random: w.streams.Named(name + "'s brokers")}
+	return &Client{world: w, name: name, instance: &engine.Life{}, random: w.streams.Named(name + "'s brokers")}
 }
 
 func (w *World) newValue() oracle.Value {
@@ -238,7 +241,7 @@ func (w *World) newTopic(name string, topic id.TopicID, partitions int32, replic
 	}
 	*list = append(*list, t)
 	w.names.topics[topic] = name
-	w.trace.event("catalog", "topic", "%s has %d partitions and replication factor %d", name, partitions, replicas)
+	w.trace.Event("catalog", "topic", "%s has %d partitions and replication factor %d", name, partitions, replicas)
 	return t
 }
 
@@ -279,17 +282,17 @@ func (w *World) violate(v *oracle.Violation) {
 		return
 	}
 	named := *v
-	named.Evidence = shiftMoments(w.names.rewrite(v.Evidence), w.trace.origin)
+	named.Evidence = shiftMoments(w.names.rewrite(v.Evidence), w.trace.Origin())
 	w.broken = &named
-	w.trace.mixEvent("invariant", "BROKEN")
-	w.trace.record(timeline.Event{Kind: timeline.KindViolation, Source: "check", What: v.Invariant, Detail: named.Evidence})
+	w.trace.MixEvent("invariant", "BROKEN")
+	w.trace.Record(timeline.Event{Kind: timeline.KindViolation, Source: "check", What: v.Invariant, Detail: named.Evidence})
 }
 
 // acknowledged records that a batch was acknowledged to its client.
 func (w *World) acknowledged(s *oracle.Send) {
-	w.trace.mix(uint64(s.Values[0]))
-	w.trace.mixEvent("producer-"+letter(s.Client), "acknowledged")
-	if !w.trace.on() {
+	w.trace.Mix(uint64(s.Values[0]))
+	w.trace.MixEvent("producer-"+engine.Letter(s.Client), "acknowledged")
+	if !w.trace.On() {
 		return
 	}
 	e := timeline.Event{
@@ -310,8 +313,8 @@ func (w *World) polled(p *oracle.Poll) {
 	if p.Completed-p.Invoked > 50*time.Millisecond {
 		w.marks.count(MarkParked)
 	}
-	w.trace.mixEvent("consumer-"+letter(p.Client), "read")
-	if !w.trace.on() {
+	w.trace.MixEvent("consumer-"+engine.Letter(p.Client), "read")
+	if !w.trace.On() {
 		return
 	}
 	name, group := w.readerName(p.Client)
@@ -354,3 +357,13 @@ func datedAhead(err error) bool {
 	var rejection *protocol.Error
 	return errors.As(err, &rejection) && rejection.Details.LatestTime != 0
 }
+
+// panicOnError stops the simulation on an error that is not part of the test, such as an I/O error
+// of the host.
+func panicOnError(err error) {
+	if err != nil {
+		panic(err)
+	}
+}
+
+func sortedKeys[V any](m map[string]V) []string { return slices.Sorted(maps.Keys(m)) }

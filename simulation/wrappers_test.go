@@ -14,6 +14,7 @@ import (
 	"troupe/partitions"
 	"troupe/partitions/tier"
 	"troupe/simulation/internal/appcheck"
+	"troupe/simulation/internal/disk"
 	"troupe/wal"
 )
 
@@ -26,7 +27,7 @@ func TestWrappersKeepOptionalInterfaces(t *testing.T) {
 		inner, wrapper any
 		hides          []string
 	}{
-		{inner: &wal.Log{}, wrapper: &realLog{}},
+		{inner: &wal.Log{}, wrapper: &disk.RealLog{}},
 		{inner: &wal.Log{}, wrapper: committingLog{}},
 		{inner: &Twin{}, wrapper: &recordedLog{}},
 		{inner: new(wal.Log).Compacted(), wrapper: recordedStore{}},

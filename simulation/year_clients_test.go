@@ -11,6 +11,8 @@ import (
 	"troupe/partitions/catalog"
 	"troupe/partitions/id"
 	"troupe/partitions/schemas"
+	"troupe/simulation/internal/engine"
+	"troupe/simulation/internal/schemacheck"
 )
 
 const (
@@ -153,7 +155,7 @@ func (c *calendar) createTopic(name string, settings map[string]string) {
 // write sends the first and only batch of a producer. It sets the day's key and deletes an older
 // one.
 func (c *calendar) write(topic, transactionalID string, producer id.Producer, epoch int16) id.Offset {
-	builder, now := batch.NewBuilder(batch.None), c.world.scheduler.rightNow()
+	builder, now := batch.NewBuilder(batch.None), c.world.scheduler.Time()
 	builder.Append(now, []byte(ofDay(c.today)), make([]byte, 200), nil)
 	builder.Append(now, []byte(ofDay(c.today-briefDays)), nil, nil)
 	build := builder.Build
@@ -229,7 +231,7 @@ func (c *calendar) work(queue string, topics ...string) {
 	var acks []protocol.Ack
 	for _, d := range c.call(req).(*protocol.AcquireResponse).Deliveries {
 		for _, a := range d.Acquired {
-			if c.acquired++; chance(c.random, 80) {
+			if c.acquired++; engine.Chance(c.random, 80) {
 				acks = append(acks, protocol.Ack{
 					Topic: d.Topic, QueueID: d.QueueID, Lock: d.Lock, Offset: a.Offset, Count: a.Count,
 					Type: protocol.AckAccept,
@@ -244,7 +246,7 @@ func (c *calendar) work(queue string, topics ...string) {
 
 func (c *calendar) register(subject string) {
 	s := schemas.Schema{Type: "AVRO", Text: "schema of " + subject}
-	s.Hash = hashSchema(&s)
+	s.Hash = schemacheck.Hash(&s)
 	s.GUID = schemas.GUID(s.Hash[:])
 	view := c.askRegistry(&schemas.GetSubject{Subject: subject})
 	c.askRegistry(&schemas.Register{Subject: subject, Revision: view.Revision, Schema: s}, schemas.ErrStale)

@@ -1,6 +1,7 @@
 package simulation
 
 import (
+	"maps"
 	"time"
 
 	"troupe/partitions/catalog"
@@ -22,8 +23,7 @@ var dailyFaults = []struct {
 	{"panic", func(c *calendar, _ *Broker) bool { c.steady.panicSoon(); return true }},
 	{"full disk", func(_ *calendar, b *Broker) bool { b.fill(); return true }},
 	{"network partition", func(c *calendar, _ *Broker) bool {
-		n := c.world.cluster.network
-		n.cut(n.drawShape(c.world.cluster))
+		c.world.cluster.network.Cut(leadersOf(c.world.cluster))
 		return true
 	}},
 	{"store outage", func(c *calendar, _ *Broker) bool {
@@ -64,16 +64,12 @@ func (c *calendar) keepDown(b *Broker) bool {
 func (c *calendar) loseJournal(*Broker) bool {
 	b := c.world.cluster.brokers[(c.steady.number+1)%3]
 	b.losePower("and its journal is damaged")
-	if state, _ := parseJournal(b.volume.Synced); state.ID == 0 {
+	if state, _ := b.drive.Journal(); state.ID == 0 {
 		return false
 	}
 	b.removeJournalFile("journal-0")
-	lost := map[id.Replica]id.Partition{}
-	for name := range b.tracker.top.names["replicas"].names {
-		if p, r, ok := parseReplicaDirectory(name); ok && p != catalog.Partition() {
-			lost[r] = p
-		}
-	}
+	lost := b.drive.Replicas()
+	maps.DeleteFunc(lost, func(_ id.Replica, p id.Partition) bool { return p == catalog.Partition() })
 	c.world.lostJournal(lost)
 	return true
 }

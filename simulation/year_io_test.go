@@ -6,6 +6,7 @@ import (
 	"strings"
 	"testing"
 
+	"troupe/simulation/internal/disk"
 	"troupe/simulation/testenv"
 )
 
@@ -29,9 +30,10 @@ func (c *calendar) ioSoFar() ioCounts {
 	}
 	syncs := c.world.marks[MarkRoll] // tidwall/wal syncs each full segment
 	for _, b := range c.world.cluster.brokers {
-		syncs += b.tracker.syncSteps
+		syncs += b.drive.Syncs()
 	}
-	return ioCounts{readBytes: read - handleBytes.read, writtenBytes: written - handleBytes.written, syncCount: syncs}
+	ownRead, ownWritten := disk.OwnIO()
+	return ioCounts{readBytes: read - ownRead, writtenBytes: written - ownWritten, syncCount: syncs}
 }
 
 // ioHistory has a series for each measure: the I/O of each period, per byte that was then stored.
@@ -101,7 +103,7 @@ func TestGrowingIOIsFound(t *testing.T) {
 	}
 	c := newCalendar(t, 1)
 	c.passDay(false)
-	disk, stored := c.steady.disk.(*RealDisk), c.usage().storedBytes()
+	disk, stored := c.steady.drive.Logs().(*RealDisk), c.usage().storedBytes()
 	for rise, want := range []int{0, 3} {
 		history := ioHistory{}
 		for age := range 4 * len(dailyFaults) {
@@ -112,7 +114,7 @@ func TestGrowingIOIsFound(t *testing.T) {
 					must(t, err)
 				}
 				for range age / len(dailyFaults) {
-					c.steady.tracker.capture() // the simulator's own reads do not count
+					c.steady.drive.Capture() // the simulator's own reads do not count
 				}
 				return stored
 			})

@@ -10,6 +10,7 @@ import (
 	"github.com/asynkron/protoactor-go/actor"
 
 	"troupe/partitions"
+	"troupe/simulation/internal/engine"
 )
 
 // heapWalk measures the memory that one broker instance can reach, by the struct field that refers
@@ -44,7 +45,7 @@ var frozenFields = map[string]bool{
 // memoryOf returns the bytes of a running broker by field.
 func memoryOf(b *Broker) map[string]int {
 	h := heapWalk{bytes: map[string]int{}, seen: map[heapObject]bool{}}
-	h.walk(reflect.ValueOf(b.disk.(*RealDisk).Directory), "roots")
+	h.walk(reflect.ValueOf(b.drive.Logs().(*RealDisk).Directory), "roots")
 	h.walk(reflect.ValueOf(b.node), "roots")
 	registry := b.cluster.system.ProcessRegistry
 	for _, name := range actorsOf(b) {
@@ -71,7 +72,7 @@ func actorsOf(b *Broker) (names []string) {
 // isForeign reports whether a type is the simulator's or shared by all brokers. Mailboxes and the
 // wrappers of logs are not, because they lead back to the broker's memory.
 func isForeign(t reflect.Type) bool {
-	return t == reflect.TypeFor[actor.ActorSystem]() || isSimulators(t) && t != reflect.TypeFor[Mailbox]() && !isLog(t)
+	return t == reflect.TypeFor[actor.ActorSystem]() || isSimulators(t) && t != reflect.TypeFor[engine.Mailbox]() && !isLog(t)
 }
 
 func isSimulators(t reflect.Type) bool { return strings.HasPrefix(t.PkgPath(), "troupe/simulation") }

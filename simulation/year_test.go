@@ -13,6 +13,7 @@ import (
 	"testing"
 
 	"troupe/partitions/catalog"
+	"troupe/simulation/internal/disk"
 	"troupe/simulation/testenv"
 )
 
@@ -107,11 +108,7 @@ func (u usage) String() string {
 
 func (c *calendar) usage() usage {
 	u := usage{{taskCount, "actors"}: len(actorsOf(c.steady))}
-	for _, t := range c.world.scheduler.timers {
-		if t.step.instance == c.steady.instance && !t.canceled {
-			u[gauge{taskCount, "timers"}]++
-		}
-	}
+	u[gauge{taskCount, "timers"}] = c.world.scheduler.Timers(c.steady.instance)
 	for field, n := range memoryOf(c.steady) {
 		u[gauge{memoryBytes, field}] = n
 	}
@@ -144,12 +141,14 @@ var fileLimits = map[string]int{"journal": journalBytes / 2, "index": 5 << 10}
 
 // eachFile visits a broker's files, except for the spare file, whose size is fixed.
 func (c *calendar) eachFile(b *Broker, visit func(path string, size int)) {
-	if b.instance.over { // only the tracker has its files
-		eachMirrored(b.tracker.top, "", visit)
+	if b.instance.Over() { // only the tracker has its files
+		for path, size := range b.drive.Capture() {
+			visit(path, size)
+		}
 		return
 	}
-	must(c.T, fs.WalkDir(os.DirFS(b.tracker.path), ".", func(path string, e fs.DirEntry, err error) error {
-		if err != nil || e.IsDir() || path == spareFile {
+	must(c.T, fs.WalkDir(os.DirFS(b.drive.Path()), ".", func(path string, e fs.DirEntry, err error) error {
+		if err != nil || e.IsDir() || path == "spare" {
 			return err
 		}
 		info, err := e.Info()
@@ -160,20 +159,11 @@ func (c *calendar) eachFile(b *Broker, visit func(path string, size int)) {
 	}))
 }
 
-func eachMirrored(p *inode, path string, visit func(path string, size int)) {
-	if p.file != nil {
-		visit(path, len(p.file.data))
-	}
-	for name, inside := range p.names {
-		eachMirrored(inside, filepath.Join(path, name), visit)
-	}
-}
-
 // kindOf returns a file's path without numbers, and with the topic in place of a replica's
 // directory.
 func (c *calendar) kindOf(path string) string {
 	directory, name := filepath.Split(path)
-	if p, _, ok := parseReplicaDirectory(filepath.Base(directory)); ok {
+	if p, _, ok := disk.ParseReplicaDirectory(filepath.Base(directory)); ok {
 		directory = "deleted topic/"
 		if t := c.catalog().Topics.At(p.Topic); t != nil {
 			directory = strings.TrimRight(string(t.Name), "-0123456789") + "/"

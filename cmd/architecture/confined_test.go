@@ -22,7 +22,7 @@ var confined = []struct {
 }{
 	{"unsafe or linkname", usesUnsafe, []string{
 		"cmd/troupe-sim/internal/gotest/edits.go", "gateway/protocol/reader.go", "simulation/internal/overlay/fatal.go",
-		"simulation/internal/overlay/network.go", "simulation/internal/overlay/seed.go", "simulation/tracker_handle.go",
+		"simulation/internal/overlay/network.go", "simulation/internal/overlay/seed.go", "simulation/internal/disk/tracker_handle.go",
 		"wal/index_cache.go", "wal/internal/journal/writer.go", "wal/internal/fsys/tail.go",
 	}, true},
 	{"ProtoMethods", mentions("ProtoMethods"), []string{

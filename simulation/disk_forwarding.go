@@ -1,0 +1,110 @@
+package simulation
+
+import (
+	"errors"
+	"time"
+
+	"troupe/actors"
+	"troupe/partitions"
+	"troupe/partitions/id"
+	"troupe/wal"
+)
+
+// Abandon sets a replica's log aside if the disk has real files, and otherwise deletes it.
+func (d *logRecorder) Abandon(p id.Partition, r id.Replica, now id.Timestamp) (string, error) {
+	if disk, ok := d.Logs.(*RealDisk); ok {
+		return disk.Abandon(p, r, now)
+	}
+	return "", d.Remove(p, r)
+}
+
+// HasAbandoned reports whether a log may have been set aside. Only then are the next two methods called.
+func (d *logRecorder) HasAbandoned() bool {
+	disk, ok := d.Logs.(*RealDisk)
+	return ok && disk.HasAbandoned()
+}
+
+// Abandoned lists the logs that were set aside.
+func (d *logRecorder) Abandoned() ([]partitions.AbandonedLog, error) {
+	return d.Logs.(*RealDisk).Abandoned()
+}
+
+// DeleteAbandoned deletes one of them.
+func (d *logRecorder) DeleteAbandoned(l partitions.AbandonedLog) error {
+	return d.Logs.(*RealDisk).DeleteAbandoned(l)
+}
+
+// Salvage opens a log for reading. Only wal can read what is left of a damaged one.
+func (d *logRecorder) Salvage(p id.Partition, r id.Replica) (partitions.Log, []partitions.Hole, error) {
+	if disk, ok := d.Logs.(*RealDisk); ok {
+		return disk.Salvage(p, r)
+	}
+	log, err := d.Open(p, r)
+	if err == nil && log.Recovered().Damage != nil {
+		return nil, nil, errors.Join(partitions.ErrDamaged, log.Close())
+	}
+	return log, nil, err
+}
+
+// The recorder hides the optional interfaces of the disk below it, so it forwards them.
+var (
+	_ actors.JournalDisk = (*logRecorder)(nil)
+	_ actors.LeveledDisk = (*logRecorder)(nil)
+)
+
+// CompactRegister compacts the register if the disk has real files.
+func (d *logRecorder) CompactRegister(below id.Replica) error {
+	if disk, ok := d.Logs.(*RealDisk); ok {
+		return disk.CompactRegister(below)
+	}
+	return nil
+}
+
+// LoadScrubProgress lets the scrub resume on real files. With the twin, each start begins a new pass.
+func (d *logRecorder) LoadScrubProgress() partitions.ScrubProgress {
+	if disk, ok := d.Logs.(*RealDisk); ok {
+		return disk.LoadScrubProgress()
+	}
+	return partitions.ScrubProgress{}
+}
+
+// SaveScrubProgress stores what LoadScrubProgress returns.
+func (d *logRecorder) SaveScrubProgress(p partitions.ScrubProgress) error {
+	if disk, ok := d.Logs.(*RealDisk); ok {
+		return disk.SaveScrubProgress(p)
+	}
+	return nil
+}
+
+// Congested reports whether the scrub must slow down.
+func (d *logRecorder) Congested() bool {
+	disk, ok := d.Logs.(*RealDisk)
+	return ok && disk.Congested()
+}
+
+// SetFeatureLevel implements actors.LeveledDisk.
+func (d *logRecorder) SetFeatureLevel(level id.Level) {
+	disk, ok := d.Logs.(*RealDisk)
+	if !ok {
+		return
+	}
+	if w := d.broker.world; w.load && d.level != 0 && d.level < wal.JournalLevel && level >= wal.JournalLevel {
+		w.marks.count(MarkJournalUpgraded)
+	}
+	d.level = max(d.level, level)
+	disk.SetFeatureLevel(level)
+}
+
+// UseJournal implements actors.JournalDisk.
+func (d *logRecorder) UseJournal(run func(job func()), report func(error)) {
+	if disk, ok := d.Logs.(*RealDisk); ok {
+		disk.UseJournal(run, report)
+	}
+}
+
+// TickJournal implements actors.JournalDisk.
+func (d *logRecorder) TickJournal(now time.Duration) {
+	if disk, ok := d.Logs.(*RealDisk); ok {
+		disk.TickJournal(now)
+	}
+}

@@ -1,0 +1,2 @@
+// Package spelling suggests the intended word in error messages about unknown names.
+package spelling
