@@ -1,7 +1,6 @@
 package surface
 
 import (
-	"go/types"
 	"os/exec"
 	"regexp"
 	"slices"
@@ -28,7 +27,7 @@ func TestAPISurface(t *testing.T) {
 		return slices.Contains(strings.Split(path, "/"), "internal")
 	})
 	all := load(t, paths)
-	n := &names{reached: map[*types.TypeName]bool{}}
+	n := newNames(all)
 	for _, p := range all {
 		for _, name := range p.Scope().Names() {
 			n.object(p.Scope().Lookup(name))

@@ -30,7 +30,8 @@ func TestNamesSurface(t *testing.T) {
 	// The order matters: an import alone loads only the parts of a package that the importer
 	// mentions.
 	all := load(t, slices.Concat(handedOut, clientPackages))
-	n := &names{reached: map[*types.TypeName]bool{}, packages: all}
+	n := newNames(all)
+	n.packages = all
 	for _, p := range all[len(handedOut):] {
 		for _, name := range p.Scope().Names() {
 			n.object(p.Scope().Lookup(name))
@@ -71,6 +72,31 @@ type names struct {
 	packages []*types.Package
 	// moved is a type that is being listed under its former name, from.
 	moved, from *types.TypeName
+	// public has the alias under which each type of an internal package is listed.
+	public map[*types.TypeName]*types.TypeName
+}
+
+func newNames(all []*types.Package) *names {
+	n := &names{reached: map[*types.TypeName]bool{}, public: map[*types.TypeName]*types.TypeName{}}
+	for _, p := range all {
+		for _, name := range p.Scope().Names() {
+			alias, ok := p.Scope().Lookup(name).(*types.TypeName)
+			if !ok || !alias.Exported() || !alias.IsAlias() {
+				continue
+			}
+			if t, ok := types.Unalias(alias.Type()).(*types.Named); ok && internal(t.Obj().Pkg()) && n.public[t.Obj()] == nil {
+				n.public[t.Obj()] = alias
+			}
+		}
+	}
+	return n
+}
+
+// internal reports whether p is an internal package of this module. It omits quota, whose aliased type
+// was released under its internal name.
+func internal(p *types.Package) bool {
+	return p != nil && strings.HasPrefix(p.Path(), module) && strings.Contains(p.Path(), "/internal/") &&
+		p.Name() != "quota"
 }
 
 func (n *names) add(o types.Object, name, format string, arguments ...any) {
@@ -99,6 +125,10 @@ func (n *names) reach(o *types.TypeName) {
 		return
 	}
 	n.reached[o] = true
+	if t, ok := types.Unalias(o.Type()).(*types.Named); ok && n.public[t.Obj()] == o {
+		n.members(o)
+		return
+	}
 	if o.IsAlias() {
 		n.add(o, o.Name(), "type = %s", n.text(types.Unalias(o.Type())))
 		// A type that has moved and left an alias is still listed in full under its former name.
@@ -159,11 +189,17 @@ func (n *names) values(o *types.TypeName) {
 func (n *names) text(t types.Type) string {
 	switch t := t.(type) {
 	case *types.Alias:
+		if internal(t.Obj().Pkg()) {
+			return n.text(t.Rhs())
+		}
 		n.reach(t.Obj())
 		return types.TypeString(t, local)
 	case *types.Named:
 		if o := t.Obj(); !o.Exported() && o.Pkg() != nil && strings.HasPrefix(o.Pkg().Path(), module) {
 			return "(hidden)" // so that it can be renamed
+		}
+		if alias := n.public[t.Obj()]; alias != nil {
+			return n.text(alias.Type())
 		}
 		if t.Obj() == n.moved {
 			return local(n.from.Pkg()) + "." + n.from.Name()
