@@ -44,7 +44,7 @@ check-code:
 # or use a journal run. Of the two commands, selected tests cover most of a broker, the commands with goroutines, and the
 # simulator's worker processes.
 CONCURRENT := actors/remote membership cmd/internal/task $(addprefix cmd/troupe/,backup bench/... broker certificates console health local terminal)
-RACE_FILES  = $$(grep -lE 'go func|\.Go\(|"sync|NewPool|RealClock|\.Commit\(' actors/*_test.go wal/*_test.go)
+RACE_FILES  = $$(grep -lE 'go func|\.Go\(|"sync|NewPool|RealClock|\.Commit\(' $(addsuffix /*_test.go,actors wal actors/internal/* wal/internal/*))
 RACE_TESTS := KillsUnderLoad Crashes NodeOperations Monitoring SecretRotates CertificatesAreReplacedUnderLoad \
   BackupAndRestoreWithUsers ServeDrains SpansReachTheCollector InstallCluster ProduceConsume ProduceInterrupted \
   GroupLife Transactions QueueCommands QueueWorkSignals
@@ -66,7 +66,8 @@ race-gateway: race-build
 
 race-others: race-build
 	$(GO_RACE) $(CONCURRENT:%=./%)
-	$(GO_RACE) -run "^($$(sed -nE 's/^func (Test[A-Za-z0-9_]+)\(t .*/\1/p' $(RACE_FILES) | paste -sd '|' -))$$" ./actors ./wal
+	$(GO_RACE) -run "^($$(sed -nE 's/^func (Test[A-Za-z0-9_]+)\(t .*/\1/p' $(RACE_FILES) | paste -sd '|' -))$$" \
+	  ./actors ./wal ./actors/internal/... ./wal/internal/...
 	$(GO_RACE) -run '^Test($(subst $(SPACE),|,$(strip $(RACE_TESTS))))$$' ./cmd/troupe
 	$(GO_RACE) -run 'TestJobs|TestWorker' ./cmd/troupe-sim
 
