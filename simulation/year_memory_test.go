@@ -37,7 +37,7 @@ var frozenFields = map[string]bool{
 	// the catalog when a coordinator resigned
 	"actors.coordination.known": true, "groups.Coordinator.topics": true, "transactions.Coordinator.catalog": true,
 	// the catalog when the broker last fetched it from a peer, or last served a catch-up
-	"actors.catalogFollower.machine": true, "actors.moveThrottle.state": true,
+	"actors.catalogFollower.machine": true, "catchup.moveThrottle.state": true,
 	// the checkpoints with which a log was opened
 	"wal.Log.recovered": true,
 }

@@ -112,7 +112,10 @@ func (c *calendar) usage() usage {
 	for field, n := range memoryOf(c.steady) {
 		u[gauge{memoryBytes, field}] = n
 	}
-	for _, part := range []string{"wal.Log", "wal.journal", "actors.catalogActor", "raft.raft", "groups.StateMachine"} {
+	for _, part := range []string{
+		"wal.Log", "journal.Journal", "actors.catalogActor", "actors.controller", "bucket.Controller", "catchup.Flow",
+		"raft.raft", "groups.StateMachine",
+	} {
 		if u[gauge{memoryBytes, part}] == 0 {
 			c.Fatalf("the measurement of memory does not reach %s", part)
 		}
