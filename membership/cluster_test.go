@@ -57,6 +57,9 @@ func TestLostNewsIsToldAgain(t *testing.T) {
 	}
 	reached := func(v *View) bool { m, _ := v.Member(2); return m.Peer == "127.0.0.1:4" }
 	a.await("b's address", reached)
+	// Serf does not synchronize calls of SetTags. Taking memberlist's lock orders this call after
+	// that of spread, which held the lock while it announced the address.
+	b.serf.Memberlist().LocalNode()
 	if err := b.serf.SetTags(before); err != nil {
 		t.Fatal(err)
 	}
