@@ -55,7 +55,8 @@ type Verdict struct {
 //
 // A bad frame at or below the durable index, or a log that ends below it, is damage. The damage is
 // a hole if all missing entries are known to be committed, have a known term, and are followed by
-// valid frames up to the durable index. Otherwise it is amnesia.
+// valid frames up to the durable index and to the last segment. Otherwise it is amnesia: a segment
+// is fsynced before the next one is created, even if no slot records that yet.
 //
 // One case is undecidable: damage to the last group commit reads as a torn write if neither its
 // slot write nor a later frame reached the disk.
@@ -105,6 +106,10 @@ func (w *Surveyor) Decide(known Known) (v Verdict, accepted []Run) {
 	if v.Last < v.Durable {
 		v.damage(partitions.DamageAmnesia, w.Firsts[v.Segment],
 			fmt.Sprintf("the log ends at entry %d, although it was fsynced up to entry %d", v.Last, v.Durable))
+	}
+	if last := w.Firsts[len(w.Firsts)-1]; v.Damage != nil && v.Last+1 < last {
+		v.damage(partitions.DamageAmnesia, w.Firsts[v.Segment],
+			fmt.Sprintf("the log is damaged and ends at entry %d, although a segment starts at entry %d", v.Last, last))
 	}
 	return v, accepted
 }
