@@ -3,6 +3,7 @@ package journal
 import (
 	"cmp"
 	"fmt"
+	"runtime"
 	"sync"
 	"sync/atomic"
 	"time"
@@ -229,6 +230,7 @@ func (j *Journal) Submit(c Commit, r *format.JournalRecord, length int, appendBy
 // while the previous one was written.
 func (j *Journal) writeGroups() {
 	for {
+		j.gather()
 		g, durable := j.writeGroup()
 		if g == nil {
 			return
@@ -242,6 +244,18 @@ func (j *Journal) writeGroups() {
 		}
 		clear(g.commits)
 		g.bytes, g.commits = g.bytes[:0], g.commits[:0]
+	}
+}
+
+// gather lets the goroutines that are ready to run add their commits to the waiting group. Go would
+// otherwise run the writer first, and spend a write and an fsync on the one commit that woke it. With
+// an idle CPU it returns at once.
+func (j *Journal) gather() {
+	j.mu.Lock()
+	waits := len(j.waiting.commits) > 0
+	j.mu.Unlock()
+	if waits {
+		runtime.Gosched()
 	}
 }
 
