@@ -235,7 +235,8 @@
 // A replica's directory is complete and durable before it gets its final name. It has that name
 // before the replica is registered, and the replica is registered before its id is used. A
 // registered id without a directory therefore means amnesia, unless it is registered as removed.
-// The records of removed ids are eventually replaced by one number (register.go).
+// The records of removed ids are eventually replaced by one number (register.go). A directory
+// that was never registered is deleted only on request, and only if it is unused (unregistered.go).
 //
 // Records are appended to the register one at a time, each durable before the next, so a bad record
 // that is followed by others is damage. A batch of many records is instead written to a new file,
