@@ -3,6 +3,7 @@ package partitions
 import (
 	pb "go.etcd.io/raft/v3/raftpb"
 
+	"troupe/partitions/batch"
 	"troupe/partitions/id"
 )
 
@@ -40,8 +41,7 @@ func (s *termSkip) before(m Message, leader id.Replica) *pb.Message {
 // announceTermSkip proposes the batch of Options.AfterTermSkip, if terms were skipped since the last
 // record. The replica must be a ready leader.
 func (r *Replica) announceTermSkip(now Moment) error {
-	last, _ := r.logCheck.termAt(r.applied.history.Since)
-	if last == 0 || r.term < last+skippedTerms/2 || r.leading.next > r.applied.next {
+	if r.term < skippedTerms/2 || r.leading.appended || r.term < r.lastRecordTerm()+skippedTerms/2 {
 		return nil
 	}
 	p := Produce{Batch: r.options.AfterTermSkip(), Acks: AcksNone, ExpectEnd: NoExpectation}
@@ -53,4 +53,21 @@ func (r *Replica) announceTermSkip(now Moment) error {
 		return err
 	}
 	return r.propose(p, h, now)
+}
+
+// lastRecordTerm returns the term of the last applied batch, or 0 if that cannot be read. Later entries,
+// such as a change of the configuration, may be from after a skip that nothing has announced yet.
+func (r *Replica) lastRecordTerm() id.Term {
+	if r.applied.next <= r.applied.logStart {
+		return 0
+	}
+	batches, err := r.log.disk.ReadBatches(r.applied.next-1, r.applied.next, 1)
+	if err != nil || len(batches) == 0 {
+		return 0
+	}
+	h, err := batch.ParseHeader(batches[0])
+	if err != nil {
+		return 0
+	}
+	return id.Term(h.Term)
 }

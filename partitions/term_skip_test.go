@@ -22,8 +22,8 @@ func TestReadmittedReplicasSkipForgottenTerms(t *testing.T) {
 	}
 }
 
-func TestTermSkipIsAnnouncedOnceBeforeOtherBatches(t *testing.T) {
-	g := newRolledBack(t, false)
+// skipTerms elects a leader among readmitted replicas, which announce a skip with one record.
+func (g *rolledBack) skipTerms(t *testing.T) {
 	b := batch.NewBuilder(batch.None)
 	b.Append(g.now, nil, []byte("skipped"), nil)
 	announcement, err := b.Build(batch.NoProducer, batch.NoEpoch, batch.NoSequence)
@@ -34,11 +34,31 @@ func TestTermSkipIsAnnouncedOnceBeforeOtherBatches(t *testing.T) {
 	g.restart(1, 2, 3)
 	g.lead()
 	g.readmitted = false
+}
+
+func TestTermSkipIsAnnouncedOnceBeforeOtherBatches(t *testing.T) {
+	g := newRolledBack(t, false)
+	g.skipTerms(t)
 	for range 2 { // neither of these leaders was readmitted
 		g.restart(1, 2, 3)
 		g.write(2)
 	}
 	if end := g.members[g.lead()].replica.Status().HighWatermark; end != 7 || g.acknowledged[2] != "" {
+		t.Errorf("the log ends at offset %d and clients wrote %v, want only offset 2 added", end, g.acknowledged)
+	}
+}
+
+func TestTermSkipIsAnnouncedAfterAChangeOfConfiguration(t *testing.T) {
+	g := newRolledBack(t, false)
+	g.skipTerms(t)
+	leader := g.lead()
+	g.assign(2, leader, leader%3+1)
+	g.tick(30)
+	if peers := g.members[g.lead()].replica.Status().Peers; len(peers) != 1 {
+		t.Fatalf("the leader has the peers %v, want one", peers)
+	}
+	g.write(1)
+	if end := g.members[g.lead()].replica.Status().HighWatermark; end != 4 || g.acknowledged[2] != "" {
 		t.Errorf("the log ends at offset %d and clients wrote %v, want only offset 2 added", end, g.acknowledged)
 	}
 }
