@@ -25,6 +25,7 @@ type leading struct {
 	producers map[id.Producer]*inFlight
 	spare     []*inFlight // for reuse, at most maxSpareInFlight; nothing else refers to them
 	streams   streamTable
+	appended  bool // a batch was proposed in this term
 
 	lastQueued id.Index // of the newest EntryQueue that was proposed
 	lastExpiry id.Index // of the newest EntryExpiry that was proposed
@@ -225,7 +226,7 @@ func (r *Replica) append(p Produce, h batch.Header, begin *Begin, now Moment) (e
 	if err != nil {
 		return r.dropped(err)
 	}
-	h.BaseOffset = r.leading.next
+	h.BaseOffset, r.leading.appended = r.leading.next, true
 	q := proposal{index: r.nextIndex(), base: h.BaseOffset, next: h.NextOffset(), time: now.Time,
 		bytes: len(p.Batch), producer: h.Producer}
 	q.begins = begin != nil

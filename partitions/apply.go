@@ -255,6 +255,9 @@ func (r *Replica) SaveCheckpoint() {
 	r.considerCheckpoint()
 }
 
+// ReplayBytes returns the size of the payloads that were applied since the last checkpoint.
+func (r *Replica) ReplayBytes() int { return r.checkpoint.bytes }
+
 // CheckpointSaved reports that the checkpoint at index is durable.
 func (r *Replica) CheckpointSaved(index id.Index) {
 	if index != r.checkpoint.pending {

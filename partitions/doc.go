@@ -56,6 +56,9 @@
 //
 // A follower may serve fetches while it holds a lease from its leader (follower_reads.go).
 //
+// An idle partition sleeps (sleep.go), and a crash of the leader's process starts an election at once
+// (crash_election.go). No safety property depends on either.
+//
 // Queues keep their delivery state in the log, as entries without offsets. Package queues has their
 // rules.
 //

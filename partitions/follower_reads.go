@@ -111,16 +111,29 @@ func (f *followerReads) sending(m *pb.Message) {
 	case pb.MsgHeartbeat:
 		f.holders.offer(m, f.applied.index)
 	case pb.MsgHeartbeatResp:
-		if enabled := f.options.FollowerReads; enabled != nil && f.stateMachine == nil && enabled() {
-			f.lease.request(m, f.serves(f.lease.now))
+		if f.wanted() {
+			f.lease.request(m, f.current())
 		}
 	}
 }
 
+// wanted reports whether the replica asks for a lease while it follows.
+func (f *followerReads) wanted() bool {
+	return f.options.FollowerReads != nil && f.stateMachine == nil && f.options.FollowerReads()
+}
+
+// current reports whether the follower asks for consumers: see flagCurrent.
+func (f *followerReads) current() bool { return f.serves(f.lease.now + ReadLease/2) }
+
 // tick forgets silent followers, and ends the waits at a follower that no longer serves.
 func (f *followerReads) tick(now time.Duration) {
-	f.lease.tick(now, f.applied.next)
 	f.holders = slices.DeleteFunc(f.holders, func(h leaseHolder) bool { return f.peers.ticks-h.tick > ElectionTicks })
+	f.advance(now)
+}
+
+// advance is the follower's part of tick.
+func (f *followerReads) advance(now time.Duration) {
+	f.lease.tick(now, f.applied.next)
 	if f.lease.held && !f.serves(now) {
 		f.endLease()
 	}

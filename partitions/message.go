@@ -23,6 +23,7 @@ type Message struct {
 	point       logPoint  // see logCheck
 	ahead       id.Offset // see aheadFor
 	start       id.Offset // see startFor
+	sleep       sleepMark
 	class       appendClass
 }
 
@@ -117,6 +118,9 @@ func (m Message) String() string {
 	}
 	if m.raft.GetReject() {
 		s += ", rejected"
+	}
+	if m.sleep.round != 0 {
+		s += fmt.Sprintf(", sleep round %d", m.sleep.round)
 	}
 	return s
 }

@@ -32,6 +32,8 @@ const messageVersion = 1
 //	+-------------------------------------------------------------------------------------+
 //	| with flag 16: the leader's log start i64 (trim_early.go)                            |
 //	+-------------------------------------------------------------------------------------+
+//	| with flag 32: the sender's incarnation u64, round u64, index u64 (sleep.go)         |
+//	+-------------------------------------------------------------------------------------+
 //
 // Flag 1: rejected. The entries follow index without gaps. Form 0 is proposed data (see raft_storage.go) or empty, and
 // form 1 a change of the configuration. Only a snapshot has a checkpoint. Heartbeats and
@@ -43,13 +45,15 @@ const (
 	pointSize    = 8 + 8 + 8
 	aheadSize    = 8
 	startSize    = 8
+	sleepSize    = 8 + 8 + 8
 
 	flagRejected = 1
 	flagHint     = 2  // feature level 20
 	flagPoint    = 4  // feature level 20
 	flagAhead    = 8  // feature level 27
 	flagStart    = 16 // feature level 27
-	knownFlags   = flagRejected | flagHint | flagPoint | flagAhead | flagStart
+	flagSleep    = 32 // feature level 28
+	knownFlags   = flagRejected | flagHint | flagPoint | flagAhead | flagStart | flagSleep
 
 	formNormal        = 0
 	formConfiguration = 1
@@ -72,6 +76,9 @@ func (m Message) Size() int {
 	}
 	if m.start != 0 {
 		n += startSize
+	}
+	if m.sleep.round != 0 {
+		n += sleepSize
 	}
 	return n
 }
@@ -101,6 +108,9 @@ func (m Message) AppendWith(dst []byte, appendData func(dst, data []byte) []byte
 	if m.start != 0 {
 		flags |= flagStart
 	}
+	if m.sleep.round != 0 {
+		flags |= flagSleep
+	}
 	dst = append(dst, messageVersion, byte(m.Kind()), flags)
 	for _, v := range [...]uint64{
 		uint64(m.From), uint64(m.To), r.GetTerm(), r.GetLogTerm(), r.GetIndex(), r.GetCommit(), r.GetRejectHint(),
@@ -129,6 +139,9 @@ func (m Message) AppendWith(dst []byte, appendData func(dst, data []byte) []byte
 	}
 	if flags&flagStart != 0 {
 		dst = le.AppendUint64(dst, uint64(m.start))
+	}
+	if s := m.sleep; flags&flagSleep != 0 {
+		dst = le.AppendUint64(le.AppendUint64(le.AppendUint64(dst, s.incarnation), s.round), uint64(s.index))
 	}
 	return dst
 }
@@ -169,6 +182,11 @@ func ParseMessage(b []byte) (Message, error) {
 	if flags&flagStart != 0 {
 		m.start = id.Offset(d.u64())
 		d.short = d.short || m.start <= 0 || kind != KindAppend
+	}
+	if flags&flagSleep != 0 {
+		m.sleep = sleepMark{d.u64(), d.u64(), id.Index(d.u64())}
+		d.short = d.short || m.sleep.incarnation == 0 || m.sleep.round == 0 ||
+			kind != KindHeartbeat && kind != KindHeartbeatReply
 	}
 	switch {
 	case d.short || len(d.rest) > 0 || kind == 0 || kind >= kindAfterLast || flags&^knownFlags != 0:

@@ -42,7 +42,9 @@ func sampleMessages() []Message {
 	probe.point = logPoint{7, 5, 9}
 	ahead := all[KindPreVoteReply-1]
 	ahead.ahead = 15
-	return append(all, hinted, probe, ahead)
+	agreement := all[KindHeartbeatReply-1]
+	agreement.sleep = sleepMark{1, 2, 3}
+	return append(all, hinted, probe, ahead, agreement)
 }
 
 func TestMessagesTravelWhole(t *testing.T) {
@@ -131,6 +133,22 @@ func TestLogStartBytes(t *testing.T) {
 	b[1] = byte(KindHeartbeat)
 	if _, err := ParseMessage(b); !errors.Is(err, ErrMalformed) {
 		t.Errorf("a log start in a heartbeat: %v", err)
+	}
+}
+
+func TestSleepMarkBytes(t *testing.T) {
+	const want = "010420" + "0100000000000000" + "0200000000000000" + "0600000000000000" + "0500000000000000" +
+		"0700000000000000" + "0600000000000000" + "0400000000000000" + "00000000" + "00000000" + "00000000" +
+		"0d00000000000000" + "0e00000000000000" + "0f00000000000000"
+	m := sampleMessages()[KindHeartbeatReply-1]
+	m.sleep = sleepMark{incarnation: 13, round: 14, index: 15}
+	b := m.AppendTo(nil)
+	if got := hex.EncodeToString(b); got != want || len(b) != m.Size() {
+		t.Errorf("size %d\ngot  %s\nwant %s", m.Size(), got, want)
+	}
+	b[1] = byte(KindAppendReply)
+	if _, err := ParseMessage(b); !errors.Is(err, ErrMalformed) {
+		t.Errorf("a sleep mark in an append reply: %v", err)
 	}
 }
 

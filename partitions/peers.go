@@ -89,6 +89,7 @@ func (r *Replica) Step(from id.Node, m Message) {
 	if k := m.Kind(); (k == KindAppend || k == KindHeartbeat || k == KindSnapshot) && m.Term() >= r.term {
 		r.peers.silentTicks = 0
 	}
+	r.sleep.receiving(from, m)
 	if r.holdsForPoint(from, m) {
 		return
 	}
@@ -107,7 +108,7 @@ func (r *Replica) Step(from id.Node, m Message) {
 			return
 		}
 	}
-	if !r.restored.admits(m) || !r.choice.admits(m) || r.endsBefore(m.ahead) {
+	if !r.restored.admits(m) || !r.crash.admits(m) || !r.choice.admits(m) || r.endsBefore(m.ahead) {
 		return
 	}
 	if r.followHint(m); r.failure != nil {
@@ -123,6 +124,7 @@ func (r *Replica) Step(from id.Node, m Message) {
 		panic(&InvariantError{"Raft must accept messages from peers", err, m.Kind()})
 	}
 	r.peers.probing = false
+	r.crash.campaignIfDue()
 }
 
 // provesContact reports whether m counts for peers.lastSeen. For a leader, or a candidate that has
@@ -199,6 +201,10 @@ func (r *Replica) send(m *pb.Message) {
 	if m.GetTo() == raft.None { // the response to commitWithoutLeader's heartbeat
 		return
 	}
+	if r.sleep.withholds(m) {
+		return
+	}
+	r.crash.sending(m)
 	if m.GetType() == pb.MsgApp && r.onlyAdvancesCommit(m) || r.choice.withholds(m) || r.merge(m) || r.dropsForPoint(m) {
 		return
 	}
@@ -220,7 +226,7 @@ func (r *Replica) send(m *pb.Message) {
 		panic(&InvariantError{"Raft must send only message types that peers support", m.GetType(), nil})
 	}
 	out.hint, out.point = r.hintFor(out), r.logCheck.pointFor(m)
-	out.ahead, out.start = r.aheadFor(m), r.startFor(out)
+	out.ahead, out.start, out.sleep = r.aheadFor(m), r.startFor(out), r.sleep.mark(m)
 	r.outbox.Messages = append(r.outbox.Messages, out)
 }
 

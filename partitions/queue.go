@@ -3,6 +3,7 @@ package partitions
 import (
 	"errors"
 	"fmt"
+	"slices"
 	"time"
 
 	"troupe/partitions/batch"
@@ -68,6 +69,7 @@ type queueHost interface {
 	entryTime(now Moment) id.Timestamp
 	Believe(now Moment) Moment
 	doubtsTime(now Moment) bool
+	clockStatus() ClockStatus
 	proposeQueueEntry(at id.Timestamp, payload []byte) error
 	keptBatches(f Fetch, until id.Offset) (batches [][]byte, ok bool)
 }
@@ -104,6 +106,16 @@ func (s *queueServer) ensureLeader(now Moment) (*queues.Leader, queues.View) {
 	view := queues.View{Bounds: s.bounds(), Time: s.host.entryTime(now), Now: now.Elapsed}
 	view.Gaps, view.Redated = &s.applied.gaps, s.applied.redating.Time
 	view.Ahead, view.Doubted = view.Time-s.host.Believe(now).Time, s.host.doubtsTime(now)
+	clock := s.host.clockStatus()
+	view.Unconfirmed = !clock.Agreed && clock.Confirmed == Moment{}
+	view.Jumped, view.Tiered = view.Time-view.Ahead < now.Time, s.applied.tier.End
+	view.Mirror, view.Rewritten = s.options.Settings.Writers == MirrorOnly, s.compactor.manifest.Through
+	if s.options.ScheduleCacheBytes != nil {
+		view.CacheBytes = max(s.options.ScheduleCacheBytes(), 1)
+	}
+	if slices.ContainsFunc(s.applied.queues.States, func(q *queues.State) bool { return len(q.Zones) > 0 }) {
+		view.LogBytes = s.options.Log.Size().Bytes + s.applied.tier.Bytes
+	}
 	if s.leader == nil {
 		s.leader = queues.NewLeader(s, s.lookup, s.term, s.applied.queues, view)
 	}
@@ -223,6 +235,13 @@ func (s *queueServer) wakeAt() time.Duration {
 		return queues.Never
 	}
 	return s.leader.WakeAt()
+}
+
+func (s *queueServer) schedule() (releaseAt time.Duration, cached bool) {
+	if s.leader != nil {
+		return s.leader.Schedule()
+	}
+	return queues.Never, false
 }
 
 func (s *queueServer) cachedBytes() int {

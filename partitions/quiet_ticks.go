@@ -15,22 +15,27 @@ func (r *Replica) QuietTicks(now time.Duration) int {
 	if r.failure != nil || r.stateMachine != nil || !r.reconfiguration.isSealed() || !r.reconfiguration.settled() || r.checkpoint.turn.waiting {
 		return 0
 	}
-	if r.role == RoleFollower && r.leader != 0 && len(r.parked) == 0 {
+	if r.role == RoleFollower && r.leader != 0 && len(r.parked) == 0 && !r.crash.running() && !r.sleep.promise.open {
 		return max(0, overdueTicks-r.peers.silentTicks)
 	}
 	if !r.ready || len(r.parked) > maxQuietParked || r.transactions.waiting() || len(r.peers.snapshots) > 0 {
 		return 0
 	}
-	want := r.reconfiguration.want.Replicas
-	if len(want) > 0 && want[0].Replica != r.options.Replica && r.choice.accepts(want[0].Replica) ||
-		r.choice.outranked() || r.log.baseMissing {
-		return 0 // it may transfer its leadership
+	if r.mayTransfer() {
+		return 0
 	}
 	ticks := HeartbeatTicks - (r.peers.ticks - r.peers.lastHeartbeat)
 	for i := range r.parked {
 		ticks = min(ticks, int((r.parked[i].Until-now)/(TickMillis*time.Millisecond)))
 	}
 	return max(0, int(min(time.Duration(ticks), (r.queues.wakeAt()-max(now, 0))/(TickMillis*time.Millisecond))))
+}
+
+// mayTransfer reports whether a leader has a reason to transfer its leadership.
+func (r *Replica) mayTransfer() bool {
+	want := r.reconfiguration.want.Replicas
+	return len(want) > 0 && want[0].Replica != r.options.Replica && r.choice.accepts(want[0].Replica) ||
+		r.choice.outranked() || r.log.baseMissing
 }
 
 // Deferrable reports whether m is the response to a periodic heartbeat. A leader that has applied its

@@ -1,6 +1,7 @@
 package partitions
 
 import (
+	"slices"
 	"time"
 
 	pb "go.etcd.io/raft/v3/raftpb"
@@ -23,6 +24,7 @@ import (
 // The leader sends a heartbeat after the time that it echoes. So once the follower has applied that
 // index, it has everything that the leader had acknowledged by then, and the lease runs from there.
 // Only the follower's own monotonic clock is compared, which keeps running while it is paused.
+// The beats between brokers echo a clock in the same way, and renew the lease of a sleeping follower.
 
 // ReadLease bounds how far a follower that serves fetches may trail its leader.
 const ReadLease = 2 * time.Second
@@ -81,6 +83,9 @@ func (l *readLease) applied(index id.Index) {
 	l.next = renewal{}
 }
 
+// extend renews a lease that is held, from a time at which the follower lacked nothing.
+func (l *readLease) extend(since time.Duration) { l.since = max(l.since, since) }
+
 func (l *readLease) revoke() { l.held, l.next = false, renewal{} }
 
 // lasts reports whether the lease is valid at a time.
@@ -97,10 +102,10 @@ func (l *readLease) tick(now time.Duration, end id.Offset) {
 
 func (l *readLease) noteReader(end id.Offset) { l.hasReaders, l.readEnd, l.readAt = true, end, l.now }
 
-// request fills in a heartbeat reply. serves reports whether the replica serves fetches now.
-func (l *readLease) request(m *pb.Message, serves bool) {
+// request fills in a heartbeat reply. current is the value of flagCurrent.
+func (l *readLease) request(m *pb.Message, current bool) {
 	fields := &[2]uint64{uint64(l.now), 0}
-	if serves && l.lasts(l.now+ReadLease/2) {
+	if current {
 		fields[1] |= flagCurrent
 	}
 	if l.hasReaders {
@@ -126,6 +131,10 @@ func (all leaseHolders) find(r id.Replica) *leaseHolder {
 		}
 	}
 	return nil
+}
+
+func (all *leaseHolders) remove(r id.Replica) {
+	*all = slices.DeleteFunc(*all, func(h leaseHolder) bool { return h.replica == r })
 }
 
 // requested records a heartbeat reply.

@@ -56,6 +56,8 @@ type Options struct {
 	// Clock returns how the broker's clock compares with the others. nil: it is as the last call of Retain
 	// or TickCompaction said, and is not confirmed.
 	Clock func() ClockStatus
+	// ScheduleCacheBytes returns queues.View.CacheBytes. nil: the queues use their own limit.
+	ScheduleCacheBytes func() int
 	// RoundTrip returns the recent round-trip time to another broker, or 0 if it is unknown or the link is
 	// down. nil: it is unknown.
 	RoundTrip func(id.Node) time.Duration
@@ -78,6 +80,11 @@ type Options struct {
 	// BackgroundReads says that the owner reads applied entries for other replicas, so that no call waits for
 	// that: see Backlog and Outbox.PointReads. CatchUp then limits only ReserveCatchUp.
 	BackgroundReads bool
+	// Contact returns what is known of a broker from its link, or the incarnation of this one. nil: nothing is.
+	Contact func(id.Node) Contact
+	// MaySleep reports whether an idle partition may sleep: see sleep.go. That needs feature level 28, and
+	// Contact. nil: it may not.
+	MaySleep func() bool
 }
 
 // Limits bound what a replica holds in memory.
@@ -163,6 +170,8 @@ type Replica struct {
 	logCheck      logCheck
 	restored      restoredElection
 	termSkip      termSkip
+	sleep         sleeper
+	crash         crashElection
 }
 
 // replicaState is the part of a Replica that its features share. A feature adds to the outbox and
@@ -330,20 +339,19 @@ func (r *Replica) passiveRole() Role {
 	return RoleLearner
 }
 
-// Tick advances the replica's timers. Call it every TickMillis unless the replica is Idle. Request
-// deadlines are compared with the monotonic time now; elections, heartbeats and snapshot timeouts
-// count ticks.
+// Tick advances the replica's timers. Call it every TickMillis, unless the replica is Idle or WakeAt
+// names a later time. Request deadlines are compared with the monotonic time now; elections, heartbeats
+// and snapshot timeouts count ticks.
 func (r *Replica) Tick(now time.Duration) {
 	if r.failure != nil {
 		return
 	}
-	// Restarting a campaign before its votes are durable would queue another write on a busy disk,
-	// and could repeat forever.
-	awaitsVotes := r.writes.awaitsVotes(r.role, r.leader)
-	if !awaitsVotes && !r.skipsTick() && !r.restored.holdsSoleVoter() {
-		r.step(func() error { r.node.Tick(); return nil })
+	if r.sleep.tick(now); r.sleep.holdsClock() {
+		r.peers.tick()
+	} else {
+		r.tickRaft()
 	}
-	r.peers.tick()
+	r.crash.tick()
 	if r.ready {
 		r.leading.commits.tick(r.applied.index)
 		r.retainer.restoreLostStart()
@@ -352,13 +360,6 @@ func (r *Replica) Tick(now time.Duration) {
 	}
 	r.restored.tick(r.leader)
 	r.catchUp.tick(r.applied.index, r.log.last)
-	r.peers.silentTicks++
-	if r.role == RoleLeader {
-		r.peers.silentTicks = 0
-	}
-	if r.choice.campaignDue() || !awaitsVotes && r.choice.campaignsEarly() {
-		r.step(r.node.Campaign)
-	}
 	r.followerReads.tick(now)
 	r.endWaits(now)
 	r.transactions.tick(now)
@@ -370,6 +371,24 @@ func (r *Replica) Tick(now time.Duration) {
 	r.trimmer.tickTrim()
 	r.reconfiguration.stepReconfiguration()
 	r.flushCommit()
+}
+
+// tickRaft advances the clock of elections and heartbeats.
+func (r *Replica) tickRaft() {
+	// Restarting a campaign before its votes are durable would queue another write on a busy disk,
+	// and could repeat forever.
+	awaitsVotes := r.writes.awaitsVotes(r.role, r.leader)
+	if !awaitsVotes && !r.skipsTick() && !r.restored.holdsSoleVoter() {
+		r.step(func() error { r.node.Tick(); return nil })
+	}
+	r.peers.tick()
+	r.peers.silentTicks++
+	if r.role == RoleLeader {
+		r.peers.silentTicks = 0
+	}
+	if r.choice.campaignDue() || !awaitsVotes && r.choice.campaignsEarly() {
+		r.step(r.node.Campaign)
+	}
 }
 
 // Idle reports whether ticks would change nothing: the replica is its partition's only member and
@@ -433,6 +452,7 @@ func (r *Replica) Outbox() Outbox {
 	if !r.holdsProposals() {
 		r.drainPending()
 	}
+	r.sleep.settle()
 	r.queues.collect()
 	r.leaseOutbox()
 	o := r.outbox

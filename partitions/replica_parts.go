@@ -18,6 +18,11 @@ func (r *Replica) connect(now Moment) {
 		replicaState: &r.replicaState, host: r, node: &r.node, peers: &r.peers, want: &r.reconfiguration.want,
 	}
 	r.logCheck = logCheck{logPoints: logPoints{&r.replicaState, &r.trimmer.trimming}, host: r, node: &r.node, writes: &r.writes}
+	r.sleep = sleeper{
+		replicaState: &r.replicaState, host: r, node: &r.node, peers: &r.peers, reads: &r.followerReads,
+		checks: &r.logCheck.progress, now: now.Elapsed, lastTick: now.Elapsed,
+	}
+	r.crash = crashElection{replicaState: &r.replicaState, host: r, node: &r.node, choice: &r.choice}
 	r.restored = restoredElection{replicaState: &r.replicaState, want: &r.reconfiguration.want, pending: r.options.Restored != nil}
 	r.trimmer = trimmer{
 		replicaState: &r.replicaState, host: r, checkpoint: &r.checkpoint, compactor: &r.compactor, peers: &r.peers,

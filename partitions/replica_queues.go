@@ -1,6 +1,8 @@
 package partitions
 
 import (
+	"time"
+
 	"troupe/partitions/id"
 	"troupe/partitions/queues"
 )
@@ -28,6 +30,11 @@ func (r *Replica) ServeQueues(now Moment) { r.queues.serve(now) }
 // TendQueues applies changes of the catalog to the queues, and frees unused memory. Call it about once
 // a second while HasQueues, even if the replica is Idle.
 func (r *Replica) TendQueues(now Moment) { r.queues.tend(now) }
+
+// QueueSchedule returns the monotonic time at which a scheduled record falls due for a waiting request, or
+// NoDeadline. TendQueues at that time delivers it sooner than the next tick would. cached reports whether
+// the queues use memory of Options.ScheduleCacheBytes.
+func (r *Replica) QueueSchedule() (releaseAt time.Duration, cached bool) { return r.queues.schedule() }
 
 // QueueReadDone takes the outcome of a QueueRead. An error is passed on to the waiting requests.
 func (r *Replica) QueueReadDone(q *QueueRead, err error) { r.queues.readDone(q, err) }

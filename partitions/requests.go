@@ -245,6 +245,9 @@ type Outbox struct {
 	// Messages are for the replica's peers. Send them at once, in order and at most once. If one
 	// definitely could not be sent, call Unreachable.
 	Messages []Message
+	// Notices are for other brokers. Queue them before any response of this Outbox is sent, and deliver
+	// them after its Messages.
+	Notices  []SleepNotice
 	Produced []ProduceAnswer
 	Fetched  []FetchAnswer
 	Offsets  []OffsetAnswer

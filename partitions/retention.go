@@ -153,6 +153,27 @@ func (k *retainer) retain(now Moment, agreed bool) {
 	}
 }
 
+// RetentionPause returns how long Retain has nothing to do while the replica does not change. Call it right
+// after Retain. It reports false if that is unknown.
+func (r *Replica) RetentionPause(now Moment) (_ time.Duration, known bool) {
+	k, settings := &r.retainer, &r.options.Settings
+	if r.serving() != nil || k.surveying || len(k.starts) > 0 || r.clock.disputed || r.leading.redater.waiting {
+		return 0, false
+	}
+	pause := NoDeadline
+	if !settings.Retention.ByAge || r.applied.logStart == r.applied.stable() {
+		return pause, true
+	}
+	if len(k.appended.marks) > 0 {
+		pause = k.appended.marks[0].at + settings.Retention.Grace() - now.Elapsed
+	}
+	if k.appended.old > r.applied.logStart {
+		const longest = id.Timestamp(NoDeadline / time.Millisecond)
+		pause = min(pause, time.Duration(min(max(k.due-r.Believe(now).Time, 0), longest))*time.Millisecond)
+	}
+	return pause, true
+}
+
 // Run searches the log. Errors are the log's, and nothing is deleted after one.
 func (s *Survey) Run(log Log) error {
 	for {

@@ -77,6 +77,8 @@ type Status struct {
 
 	Compaction CompactionStatus
 	Tier       TierStatus
+	// Asleep is set if the replica leads, and sends no heartbeats. It is not sent to other brokers.
+	Asleep bool
 }
 
 // PeerStatus is how a leader sees another member.
@@ -141,7 +143,7 @@ func (r *Replica) Status() Status {
 		Ready: r.ready, LogStart: r.applied.logStart, HighWatermark: r.applied.next, Applied: r.applied.index,
 		First: r.log.first, Last: r.log.last, Parked: len(r.parked), Uncommitted: r.leading.bytes, Producers: r.applied.producers.order.Len(),
 		Log: r.options.Log.Size(), Counts: r.counts,
-		Compaction: r.compactor.status(), Tier: r.tiering.Status(),
+		Compaction: r.compactor.status(), Tier: r.tiering.Status(), Asleep: r.sleep.offer.asleep,
 	}
 	for _, p := range r.applied.nodes {
 		if r.applied.configuration.votes(p.Replica) {

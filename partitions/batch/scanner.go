@@ -28,11 +28,16 @@ const maxScannedBytes = 1 << 30
 // record is valid until visit returns. It returns ErrMalformed, ErrChecksum, ErrTooLarge or ErrCodec,
 // wrapped.
 func (s *Scanner) Scan(b []byte, visit func(RawRecord) bool) error {
+	return s.decompressor.Scan(b, visit)
+}
+
+// Scan is Scanner.Scan, for a caller that has a Decompressor.
+func (d *Decompressor) Scan(b []byte, visit func(RawRecord) bool) error {
 	h, err := Verify(b)
 	if err != nil {
 		return err
 	}
-	body, d := b[HeaderSize:h.Size()], &s.decompressor
+	body := b[HeaderSize:h.Size()]
 	if h.Codec() != None {
 		body, err = d.decompress(d.scratch[:0], h.Codec(), body, maxScannedBytes)
 		if cap(body) <= keptScratch {

@@ -35,11 +35,12 @@ func (c AlterTopic) Check(s *State) error {
 
 // result returns the topic after the command.
 func (c AlterTopic) result(s *State) (*Topic, error) {
-	altered, err := s.Topics.At(c.Topic).altered(c.Set, c.Unset, s.Level)
+	t := s.Topics.At(c.Topic)
+	altered, err := t.altered(c.Set, c.Unset, s.Level)
 	if err != nil {
 		return nil, err
 	}
-	return altered, cmp.Or(s.Topics.At(c.Topic).CheckProtection(altered), s.admitTiered(altered))
+	return altered, cmp.Or(t.CheckProtection(altered), s.admitTiered(altered), s.checkScheduledReaders(t, altered))
 }
 
 // Altered returns a copy of the topic with changed settings. It returns ErrInvalidSetting like

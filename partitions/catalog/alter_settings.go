@@ -122,7 +122,7 @@ func (c AlterSettings) result(s *State) (map[string]string, error) {
 	case c.Scope == ScopeCluster:
 		err = cmp.Or(checkClusterSettings(settings), checkSessionBounds(settings), checkOIDCSettings(settings),
 			s.checkTieredTopics(settings), s.checkGroupDefaults(settings),
-			s.checkProtectedTopics(settings, (*Topic).CheckProtection))
+			s.checkProtectedTopics(settings, (*Topic).CheckProtection), s.checkScheduledDefaults(settings))
 	case stored == nil && settings != nil && s.configured(c.Scope).Len() >= MaxConfigured:
 		err = fmt.Errorf("at most %d brokers or groups can have individual settings; remove the settings "+
 			"of another broker or group first: %w",
@@ -132,6 +132,9 @@ func (c AlterSettings) result(s *State) (map[string]string, error) {
 		err = cmp.Or(c.checkSessionTimeouts(s, settings), checkGroupSettings(effective))
 		if err == nil && s.Level >= Queues {
 			err = c.checkQueueSettings(s, effective)
+		}
+		if err == nil && s.Level >= StreamsGroups {
+			err = c.checkStreamsSettings(effective)
 		}
 	}
 	return settings, err

@@ -6,6 +6,7 @@ import (
 	"math"
 	"slices"
 	"strconv"
+	"strings"
 )
 
 // The names of cluster settings for the coordinators of groups and transactions.
@@ -24,9 +25,15 @@ var deliverySettings = []string{QueueDeliveryLimit, QueueLockDuration, QueueMaxL
 var inheritedByGroups = slices.Concat(deliverySettings, []string{
 	GroupSessionTimeout, GroupHeartbeatInterval, GroupAssignmentInterval,
 	QueueSessionTimeout, QueueHeartbeatInterval, "share.assignment.interval.ms",
-})
+}, streamsDefaults)
 
-// CoordinatorTable returns the cluster settings that came with feature level CoordinatorSettings.
+// streamsDefaults have had a cluster-wide default since feature level StreamsGroups.
+var streamsDefaults = []string{
+	StreamsSessionTimeout, StreamsHeartbeatInterval, StreamsAssignmentInterval, StreamsInitialDelay, StreamsStandbyReplicas,
+}
+
+// CoordinatorTable returns the cluster settings that came with feature level CoordinatorSettings, and the
+// defaults of streams groups.
 func CoordinatorTable() []Setting {
 	rows := []Setting{
 		integer(InitialRebalanceDelay, "ms", 50, 0, math.MaxInt32,
@@ -43,6 +50,9 @@ func CoordinatorTable() []Setting {
 	}
 	for i := range rows {
 		rows[i].since = CoordinatorSettings
+		if slices.Contains(streamsDefaults, strings.TrimPrefix(rows[i].Name, GroupDefaultPrefix)) {
+			rows[i].since = StreamsGroups
+		}
 	}
 	return rows
 }

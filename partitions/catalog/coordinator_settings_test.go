@@ -2,15 +2,26 @@ package catalog
 
 import (
 	"fmt"
+	"strings"
 	"testing"
+
+	"troupe/partitions/id"
 )
+
+// levelOfDefault returns the level of a cluster setting, given that of its counterpart for consumers.
+func levelOfDefault(name string, forConsumers id.Level) id.Level {
+	if strings.HasPrefix(name, "group.streams.") {
+		return StreamsGroups
+	}
+	return forConsumers
+}
 
 func TestCoordinatorSettingsNeedTheirLevel(t *testing.T) {
 	for _, setting := range CoordinatorTable() {
 		s, change := booted(t), AlterSettings{Scope: ScopeCluster, Set: settings{setting.Name: setting.Default}}
-		s.want(Raise{Level: CoordinatorSettings - 1}, nil)
+		s.want(Raise{Level: levelOfDefault(setting.Name, CoordinatorSettings) - 1}, nil)
 		s.want(change, ErrInvalidSetting)
-		s.want(Raise{Level: CoordinatorSettings}, nil)
+		s.want(Raise{Level: levelOfDefault(setting.Name, CoordinatorSettings)}, nil)
 		s.want(change, nil)
 	}
 }
@@ -22,7 +33,7 @@ func TestGroupDefaultsKeepHeartbeatsBelowTimeouts(t *testing.T) {
 	for _, b := range sessionBounds[1:] {
 		s, timeout, heartbeat := booted(t), GroupDefaultPrefix+b.timeout, GroupDefaultPrefix+b.heartbeat
 		slow := AlterSettings{Scope: ScopeGroup, Name: "g", Set: settings{b.heartbeat: "50s"}}
-		s.want(Raise{Level: CoordinatorSettings}, nil)
+		s.want(Raise{Level: levelOfDefault(timeout, CoordinatorSettings)}, nil)
 		s.want(slow, ErrInvalidSetting)
 		s.want(cluster(heartbeat, "45s"), ErrInvalidSetting)
 		s.want(cluster(timeout, "31m"), ErrInvalidSetting)

@@ -4,6 +4,8 @@ import (
 	"fmt"
 	"math"
 	"time"
+
+	"troupe/partitions/id"
 )
 
 // The names of the cluster settings that say how long unused state is kept.
@@ -21,6 +23,8 @@ const (
 	ConsumerMaxSessionTimeout = "group.consumer.max.session.timeout.ms"
 	ShareMinSessionTimeout    = "group.share.min.session.timeout.ms"
 	ShareMaxSessionTimeout    = "group.share.max.session.timeout.ms"
+	StreamsMinSessionTimeout  = "group.streams.min.session.timeout.ms"
+	StreamsMaxSessionTimeout  = "group.streams.max.session.timeout.ms"
 )
 
 // The default bounds of all session timeouts. Kafka's bounds for consumer and share groups are 45 s
@@ -45,6 +49,10 @@ var expirySettings = []Setting{
 	expirySetting(ConsumerMaxSessionTimeout, "ms", defaultMaxSessionMillis, "max "+GroupSessionTimeout+" of a group"),
 	expirySetting(ShareMinSessionTimeout, "ms", defaultMinSessionMillis, "min "+QueueSessionTimeout+" of a queue"),
 	expirySetting(ShareMaxSessionTimeout, "ms", defaultMaxSessionMillis, "max "+QueueSessionTimeout+" of a queue"),
+	expirySetting(StreamsMinSessionTimeout, "ms", defaultMinSessionMillis,
+		"min "+StreamsSessionTimeout+" of a group").addedAt(StreamsGroups),
+	expirySetting(StreamsMaxSessionTimeout, "ms", defaultMaxSessionMillis,
+		"max "+StreamsSessionTimeout+" of a group").addedAt(StreamsGroups),
 }
 
 func expirySetting(name, unit string, defaultValue int64, description string) Setting {
@@ -87,6 +95,7 @@ var sessionBounds = [...]sessionBound{
 	{min: GroupMinSessionTimeout, max: GroupMaxSessionTimeout},
 	{ConsumerMinSessionTimeout, ConsumerMaxSessionTimeout, GroupSessionTimeout, GroupHeartbeatInterval},
 	{ShareMinSessionTimeout, ShareMaxSessionTimeout, QueueSessionTimeout, QueueHeartbeatInterval},
+	{StreamsMinSessionTimeout, StreamsMaxSessionTimeout, StreamsSessionTimeout, StreamsHeartbeatInterval},
 }
 
 // in returns the bounds in milliseconds under the given cluster settings.
@@ -94,13 +103,14 @@ func (b sessionBound) in(cluster map[string]string) (low, high int64) {
 	return clusterNumber(cluster, b.min), clusterNumber(cluster, b.max)
 }
 
-// boundedSessionTimeout describes a session timeout whose range is set by cluster settings.
-func boundedSessionTimeout(protocol, description string) Setting {
+// boundedSessionTimeout describes a session timeout whose range is set by cluster settings, from
+// the given feature level on.
+func boundedSessionTimeout(protocol string, since id.Level, description string) Setting {
 	fixed := sessionTimeout(protocol, description)
 	s := fixed
 	s.min, s.max = 1, math.MaxInt32
 	s.Range = fmt.Sprintf("%s, unless group.%s.{min,max}.session.timeout.ms are changed", fixed.Range, protocol)
-	return s.revisedAt(Expiry, func(old *Setting) { *old = fixed })
+	return s.revisedAt(since, func(old *Setting) { *old = fixed })
 }
 
 // checkSessionBounds rejects cluster settings that allow no session timeout.
@@ -140,7 +150,8 @@ func (s *State) ClampSessionTimeouts(settings map[string]string) {
 		if b.timeout == "" || !hasTimeout && !hasHeartbeat {
 			continue
 		}
-		dependsOnCluster := !hasTimeout || !hasHeartbeat
+		// Below level StreamsGroups, the two settings of a streams group were not compared.
+		dependsOnCluster := !hasTimeout || !hasHeartbeat || b.timeout == StreamsSessionTimeout
 		n, valid := parseCount(value, "ms")
 		low, high := b.in(s.ClusterSettings)
 		if clamped := min(max(n, low), high); valid && clamped != n {

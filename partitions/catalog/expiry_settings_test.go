@@ -52,7 +52,7 @@ func TestSessionTimeoutBounds(t *testing.T) {
 		s.want(Raise{Level: Queues}, nil)
 		short := AlterSettings{Scope: ScopeGroup, Name: "g", Set: settings{b.timeout: "3000", b.heartbeat: "500"}}
 		s.want(short, ErrInvalidSetting)
-		s.want(Raise{Level: Expiry}, nil)
+		s.want(Raise{Level: levelOfDefault(b.min, Expiry)}, nil)
 		s.want(short, ErrInvalidSetting)
 		s.want(AlterSettings{Scope: ScopeCluster, Set: settings{b.max: "4s"}}, ErrInvalidSetting)
 		s.want(AlterSettings{Scope: ScopeCluster, Set: settings{b.min: "1s"}}, nil)

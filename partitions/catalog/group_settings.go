@@ -14,30 +14,40 @@ const (
 	GroupAssignmentInterval = "consumer.assignment.interval.ms"
 )
 
-// noStreamsGroups is why the settings of streams groups are stored without an effect.
-const noStreamsGroups = "no effect: with Troupe, Kafka Streams uses the classic group protocol"
+// The names of the settings of streams groups.
+const (
+	StreamsSessionTimeout     = "streams.session.timeout.ms"
+	StreamsHeartbeatInterval  = "streams.heartbeat.interval.ms"
+	StreamsAssignmentInterval = "streams.assignment.interval.ms"
+	StreamsInitialDelay       = "streams.initial.rebalance.delay.ms"
+	StreamsStandbyReplicas    = "streams.num.standby.replicas"
+)
 
 // groupTable holds Kafka's group settings. Kafka's operators can widen the ranges of intervals with
 // static settings; here the wide ranges always apply.
-var groupTable = newTable(queueSettings, []Setting{
-	boundedSessionTimeout("consumer",
+var groupTable = newTable(queueSettings, scheduleSettings, []Setting{
+	boundedSessionTimeout("consumer", Expiry,
 		"a member with group.protocol=consumer is removed after this time without a heartbeat").common(),
 	heartbeatInterval("consumer", "heartbeat interval of members with group.protocol=consumer").common(),
 	assignmentInterval("consumer", "min time between two computations of the group's partition assignment; "+
 		"applies only if it is set explicitly"),
 
-	sessionTimeout("streams", noStreamsGroups),
-	heartbeatInterval("streams", noStreamsGroups),
-	assignmentInterval("streams", noStreamsGroups),
+	boundedSessionTimeout("streams", StreamsGroups,
+		"a member with group.protocol=streams is removed after this time without a heartbeat"),
+	heartbeatInterval("streams", "heartbeat interval of members with group.protocol=streams"),
+	assignmentInterval("streams", "min time between two computations of the group's task assignment; "+
+		"applies only if it is set explicitly"),
 	{
 		Name: "streams.assignor.name", Type: TypeString, Unit: "name", Range: "sticky", Default: "sticky",
-		Description: noStreamsGroups, words: []string{"sticky"}, since: KafkaParity,
+		Description: "how the tasks of a streams group are assigned", words: []string{"sticky"}, since: KafkaParity,
 	},
-	integer("streams.initial.rebalance.delay.ms", "ms", 3000, 0, math.MaxInt32, noStreamsGroups),
-	integer("streams.num.standby.replicas", "count", 0, 0, math.MaxInt32, noStreamsGroups),
+	integer(StreamsInitialDelay, "ms", 3000, 0, math.MaxInt32,
+		"how long an empty streams group waits for more members before it assigns tasks"),
+	integer(StreamsStandbyReplicas, "count", 0, 0, math.MaxInt32,
+		"how many other instances of a Kafka Streams application keep a copy of each task's state"),
 	{
 		Name: "streams.rack.aware.assignment.tags", Type: TypeList, Unit: "list", Range: "a list of tags",
-		Description: noStreamsGroups, since: KafkaParity,
+		Description: "no effect: standby tasks are placed without regard to client tags", since: KafkaParity,
 	},
 })
 
@@ -74,6 +84,19 @@ func checkGroupSettings(settings map[string]string) error {
 	}
 	if interval, timeout := number(GroupHeartbeatInterval), number(GroupSessionTimeout); interval >= timeout {
 		return fmt.Errorf("%s=%d must be below %s=%d: %w", GroupHeartbeatInterval, interval, GroupSessionTimeout, timeout, ErrInvalidSetting)
+	}
+	return nil
+}
+
+// checkStreamsSettings is checkGroupSettings for streams groups. Earlier levels stored any pair of values,
+// so it applies only to a command that sets one of them.
+func (c AlterSettings) checkStreamsSettings(effective groupValues) error {
+	_, setsInterval := c.Set[StreamsHeartbeatInterval]
+	_, setsTimeout := c.Set[StreamsSessionTimeout]
+	interval, timeout := effective.number(StreamsHeartbeatInterval), effective.number(StreamsSessionTimeout)
+	if (setsInterval || setsTimeout) && interval >= timeout {
+		return fmt.Errorf("%s=%d must be below %s=%d: %w", StreamsHeartbeatInterval, interval, StreamsSessionTimeout,
+			timeout, ErrInvalidSetting)
 	}
 	return nil
 }

@@ -100,6 +100,12 @@ const (
 	SafeDeletion id.Level = 26
 	// Maintenance lets brokers exchange their readiness and their leader delays.
 	Maintenance id.Level = 27
+	// Sleep lets idle partitions sleep, and has brokers report only what has changed.
+	Sleep id.Level = 28
+	// Scheduling adds queues that deliver a record at a chosen time.
+	Scheduling id.Level = 29
+	// StreamsGroups adds the group protocol of Kafka Streams, and cluster-wide defaults for its settings.
+	StreamsGroups id.Level = 30
 )
 
 // levels summarizes the features of each level.
@@ -134,6 +140,9 @@ var levels = [...]string{
 	Renames:             "undeleting topics under another name",
 	SafeDeletion:        "undeleting a topic whose name is in use, and keeping more deleted topics",
 	Maintenance:         "sharing readiness and leader delays between brokers",
+	Sleep:               "sleeping of idle partitions, and shorter reports between brokers",
+	Scheduling:          "scheduled queues",
+	StreamsGroups:       "streams groups",
 }
 
 // NewestLevel is the highest feature level that this release supports.

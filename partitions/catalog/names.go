@@ -26,6 +26,9 @@ func Reserved(name id.Topic) bool {
 	return strings.HasPrefix(string(name), reservedPrefix)
 }
 
+// CheckName returns ErrInvalidName if no user's topic can have a name.
+func CheckName(name id.Topic) error { return validName(name, NewestLevel) }
+
 // validName checks the name of a user's topic. The rules are Kafka's, so that topics can move
 // between the two.
 func validName(name id.Topic, level id.Level) error {

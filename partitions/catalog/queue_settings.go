@@ -1,6 +1,7 @@
 package catalog
 
 import (
+	"cmp"
 	"errors"
 	"fmt"
 	"maps"
@@ -40,14 +41,14 @@ const maxDelayMillis = int64(queues.MaxDelay / time.Millisecond)
 // queueSettings are the group settings of queues. Kafka's were stored from KafkaParity on, without an
 // effect and with other ranges.
 var queueSettings = []Setting{
-	boundedSessionTimeout("share", "a Kafka share consumer is removed after this time without a heartbeat, "+
+	boundedSessionTimeout("share", Expiry, "a Kafka share consumer is removed after this time without a heartbeat, "+
 		"and the records that it holds are released"),
 	heartbeatInterval("share", "heartbeat interval of Kafka share consumers"),
 	assignmentInterval("share", "not needed: a share consumer gets its partitions with its first heartbeat"),
 	Setting{
 		Name: QueueOffsetReset, Type: TypeString, Unit: "name", Range: offsetResets, Default: "latest",
 		Description: "where a queue starts in a partition that it has not read yet; if this setting is unset, " +
-			"workers that use Troupe's own protocol start at the earliest record",
+			"scheduled queues and workers that use Troupe's own protocol start at the earliest record",
 		check: checkStartPolicy, since: KafkaParity,
 	}.revisedAt(Queues, func(old *Setting) { old.check = checkOffsetReset }),
 	choice(QueueIsolationLevel, "with `read_committed`, a queue skips aborted records and waits for open transactions",
@@ -88,7 +89,11 @@ func atLeast(minimum int64) func(*Setting) {
 
 // KafkaHas reports whether Kafka has a group setting with the given name.
 func KafkaHas(groupSetting string) bool {
-	return groupSetting != QueueBackoff && groupSetting != QueueMaxBackoff && groupSetting != QueueOrder
+	switch groupSetting {
+	case QueueBackoff, QueueMaxBackoff, QueueOrder, QueueSchedule, QueueDelay, QueueScheduleProtection:
+		return false
+	}
+	return true
 }
 
 // AcceptsDeadLetters reports whether queues may write dead letters to the topic.
@@ -117,6 +122,8 @@ func (s *State) QueueSettings(name string) queues.Config {
 		MaxBackoff:      max(stored.duration(QueueBackoff), stored.duration(QueueMaxBackoff)),
 		DeadLetterTopic: id.Topic(stored[QueueDeadLetterTopic]),
 		CopyRecords:     stored[QueueCopyRecords] == "true",
+		Scheduled:       Scheduled(stored),
+		Delay:           stored.duration(QueueDelay),
 	}
 	if value, ok := stored[QueueOffsetReset]; ok {
 		c.Start, c.StartAge, _ = parseStartPolicy(value)
@@ -164,7 +171,7 @@ func (c AlterSettings) checkQueueSettings(s *State, settings groupValues) error 
 		return fmt.Errorf("queue %q reads topic %q, so it cannot use that topic for dead letters: %w",
 			c.Name, t.Name, ErrInvalidSetting)
 	}
-	return c.checkChosenBy(s, settings)
+	return cmp.Or(s.checkSchedule(c.Name, settings), c.checkChosenBy(s, settings))
 }
 
 // UpgradeGroupSettings returns a copy of the settings of a group in a backup, with the values that

@@ -73,9 +73,10 @@ func (s *State) QueueOpened(name string, topic id.TopicID) (at id.Timestamp, par
 }
 
 // QueueDefaultStart returns the start policy of a queue in a topic if share.auto.offset.reset is not
-// set. The client that added the topic has decided it for all partitions.
+// set. The client that added the topic has decided it for all partitions, unless the queue is scheduled:
+// it would then skip the records that were scheduled before its first worker came.
 func (s *State) QueueDefaultStart(name string, topic id.TopicID) queues.StartPolicy {
-	if s.queueIndex.opened.At(s.QueueID(name, topic)).earliest {
+	if s.queueIndex.opened.At(s.QueueID(name, topic)).earliest || Scheduled(s.GroupSettings.At(name)) {
 		return queues.StartEarliest
 	}
 	return queues.StartLatest
@@ -96,7 +97,7 @@ type QueueCommand interface {
 	Command
 	fmt.Stringer
 	// Check returns the error with which a state would reject the command, or nil. It is ErrLevel,
-	// partitions.ErrUnknownTopic, or ErrInvalid, ErrLimit or ErrUnknown of package queues.
+	// partitions.ErrUnknownTopic, ErrInvalidSetting, or ErrInvalid, ErrLimit or ErrUnknown of package queues.
 	Check(s *State) error
 }
 
@@ -185,6 +186,9 @@ func (c OpenQueue) Check(s *State) error {
 		case len(s.QueuesOf(topic)) >= queues.MaxPerTopic:
 			return fmt.Errorf("topic %q has reached its limit of %d queues; delete some queues: %w",
 				t.Name, queues.MaxPerTopic, queues.ErrLimit)
+		}
+		if err := checkScheduledTopic(s.GroupSettings.At(c.Name), s.Topics.At(topic)); err != nil {
+			return err
 		}
 	}
 	if p := s.DeadLetterUsers.At(c.Name); p != nil {

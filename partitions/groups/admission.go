@@ -46,6 +46,11 @@ func (c *Coordinator) admitBeat(g *activeGroup, r *revision, q *report) error {
 	if err := c.limits.checkBeat(&q.Beat, q.incremental); err != nil {
 		return err
 	}
+	if q.thread != nil {
+		if err := r.admitTopology(q.thread.request.Topology); err != nil {
+			return err
+		}
+	}
 	return c.checkConsumerLimits(r, m, q)
 }
 
@@ -109,9 +114,10 @@ func (c *Coordinator) checkConsumerLimits(r *revision, m *Member, q *report) err
 			return err
 		}
 	} else {
-		before := *m
-		before.Owned, before.Target = nil, nil
-		grown -= before.size()
+		grown -= m.size() - m.assignedSize()
+	}
+	if q.thread != nil && len(r.current.Members)+r.joined == 0 {
+		grown += q.thread.request.Topology.Size()
 	}
 	if grown <= 0 {
 		return nil
@@ -119,7 +125,7 @@ func (c *Coordinator) checkConsumerLimits(r *revision, m *Member, q *report) err
 	if r.bytes == 0 {
 		r.bytes = r.current.size()
 		for i := range r.current.Members {
-			r.bytes -= partitionBytes * (len(r.current.Members[i].Owned) + len(r.current.Members[i].Target))
+			r.bytes -= r.current.Members[i].assignedSize()
 		}
 	}
 	if err := c.reserveBytes(q.Group, r.bytes, grown); err != nil {

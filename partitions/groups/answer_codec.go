@@ -87,6 +87,9 @@ func (a *Described) code(c *codec.Coder) {
 	if racks {
 		codeConsumerRacks(c, a.Group.Kind, a.Group.Members)
 	}
+	if a.Group.Kind == Streams {
+		a.Application.code(c)
+	}
 }
 
 func (a *Listed) kind() kind { return kindListed }

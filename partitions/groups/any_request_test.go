@@ -82,7 +82,7 @@ func (r *anything) draw() Request {
 			member, instance = m.ID, m.Instance
 		}
 	}
-	switch r.random.IntN(21) {
+	switch r.random.IntN(26) {
 	case 0, 1, 2:
 		q := joinRequest(member, pick(r, "range:1", "range:2", "sticky"), pick(r, "roundrobin", "", "range", "other"))
 		q.Group, q.Instance, q.Named, q.Type = group, instance, r.random.IntN(2) == 0, pick(r, "consumer", "consumer", "other")
@@ -120,6 +120,17 @@ func (r *anything) draw() Request {
 			Group: pick(r, group, "j"), Member: member, Epoch: pick(r, epoch, 0, 0, EpochLeaves), Rack: pick(r, "", "r"),
 			Topics: []id.Topic{"topic-t16", "topic-t17"}[:r.random.IntN(3)], SameTopics: r.random.IntN(4) == 0,
 		}
+	case 20, 21, 22, 23, 24:
+		q := &StreamsBeat{
+			Group: pick(r, group, "i"), Member: member, Instance: instance, Process: pick(r, "", "p", "q"),
+			Epoch: pick(r, epoch, epoch, 0, 0, EpochLeaves, EpochAway), Shutdown: r.random.IntN(20) == 0,
+			Tasks: pick(r, nil, &NamedAssignment{}, &NamedAssignment{Active: []NamedTasks{{"0", []int32{1, 0}}}}),
+		}
+		if q.Epoch == 0 {
+			source := pick[id.Topic](r, "topic-t16", "topic-t16", "topic-t17")
+			q.Topology = &Topology{Subtopologies: []Subtopology{{ID: "0", Sources: []id.Topic{source}}}}
+		}
+		return q
 	default:
 		known := topics(18, pick(r, [][]id.TopicID{{16}, {16, 17}, {17}}...)...)
 		known.Level = catalog.NewestLevel

@@ -23,6 +23,7 @@ type activeGroup struct {
 	classic   classic
 	heartbeat heartbeat
 	share     sharing
+	streams   *streaming // nil unless it is a streams group, or its first member is joining
 }
 
 // memberSession is the coordinator's in-memory state of a member.
@@ -40,6 +41,7 @@ type memberSession struct {
 	// assigned has all partitions that a share group's member has had in this term, in order. It may
 	// hold locks in them.
 	assigned []id.Partition
+	offsets  MemberOffsets // of a streams group's member
 }
 
 // activeGroup returns a group's in-memory state, and creates it if necessary.
@@ -91,6 +93,7 @@ func (c *Coordinator) dropSession(g *activeGroup, a *memberSession) {
 	c.timers.stop(&a.expiry)
 	c.fence(a, ErrFencedMember)
 	g.offer(a, nil)
+	c.forgetOffsets(g, a)
 	delete(g.members, a.id)
 	c.numSessions--
 	if g.instances[a.instance] == a {

@@ -39,6 +39,8 @@ const (
 	kindDiscard       commandKind = 13
 	kindCopyCommits   commandKind = 14
 	kindChangeRacks   commandKind = 15
+	kindChangeStreams commandKind = 16
+	kindShutDown      commandKind = 17
 )
 
 func encodeCommand(k command) []byte {
@@ -57,7 +59,7 @@ func decodeCommand(b []byte) (command, error) {
 		for _, k := range []command{
 			new(change), new(assign), new(commit), new(remove), new(removeOffsets), new(expire), new(removeTopics), new(convert), new(commitAny),
 			new(pend), new(end), &change{Kind: Share}, new(discard), new(copyCommits),
-			&change{Put: []Member{{Rack: expectRack}}},
+			&change{Put: []Member{{Rack: expectRack}}}, &change{Kind: Streams}, new(shutDown),
 		} {
 			if byte(k.kind()) != b[1] {
 				continue
@@ -77,6 +79,9 @@ func decodeCommand(b []byte) (command, error) {
 func (k *change) kind() commandKind {
 	if k.Kind == Share {
 		return kindChangeShare
+	}
+	if k.Kind == Streams {
+		return kindChangeStreams
 	}
 	if hasRacks(k.Kind, k.Put) {
 		return kindChangeRacks
@@ -111,6 +116,10 @@ func (k *change) code(c *codec.Coder) {
 	codeRacks(c, k.Kind, k.Put)
 	if racks {
 		codeConsumerRacks(c, k.Kind, k.Put)
+	}
+	if k.Kind == Streams {
+		codeThreads(c, k.Put)
+		k.Application.code(c)
 	}
 }
 

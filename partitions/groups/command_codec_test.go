@@ -27,8 +27,12 @@ func commands() []command {
 	}
 	share := *all[0].(*change)
 	share.Kind, share.Put = Share, []Member{{ID: "a", Rack: "r", Topics: []id.Topic{"t"}, Target: []id.Partition{first}}}
+	streams := &change{Group: "g", Kind: Streams, Put: []Member{{ID: "a", Rack: "r", Thread: new(Thread)}}}
+	fill(reflect.ValueOf(&streams.Application).Elem())
+	fill(reflect.ValueOf(streams.Put[0].Thread).Elem())
 	return append(all, &share, &discard{Group: "g"},
-		&copyCommits{"g", 3, true, []copiedCommit{{Commit{Partition: first, Offset: 7, Metadata: "m"}, true}}})
+		&copyCommits{"g", 3, true, []copiedCommit{{Commit{Partition: first, Offset: 7, Metadata: "m"}, true}}},
+		streams, &shutDown{"g", "a"})
 }
 
 // pinned compares text with a file in testdata.
@@ -62,7 +66,7 @@ func TestCommandsKeepTheirBytes(t *testing.T) {
 		}
 	}
 	pinned(t, "commands.txt", text.String())
-	for _, newer := range []string{"\x02\x01", "\x01\x10"} {
+	for _, newer := range []string{"\x02\x01", "\x01\x12"} {
 		if _, err := decodeCommand([]byte(newer)); !errors.Is(err, partitions.ErrNewer) {
 			t.Errorf("%q: %v", newer, err)
 		}
@@ -138,6 +142,7 @@ func FuzzCommands(f *testing.F) {
 func FuzzSnapshot(f *testing.F) {
 	f.Add(everything().Snapshot())
 	f.Add(withRack(f).machine.Snapshot())
+	f.Add(withStreamsGroup(f).machine.Snapshot())
 	f.Add(everythingPending().Snapshot())
 	f.Add(withShareGroup(everythingPending()).Snapshot())
 	f.Fuzz(func(t *testing.T, b []byte) {

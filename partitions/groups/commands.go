@@ -24,7 +24,7 @@ type (
 	// change changes a group's members, or their partitions. A member in Put replaces the one with the same id.
 	//
 	// In a classic group a higher epoch removes all assignments: see assign. The change of a share
-	// group is stored as its own kind of command, which older brokers recognize as newer.
+	// or streams group is stored as its own kind of command, which older brokers recognize as newer.
 	change struct {
 		Group string
 		From  int32 // the group's current epoch; 0 for a new group
@@ -35,6 +35,8 @@ type (
 		Type, Protocol, Leader string
 		Put                    []Member
 		Gone                   []string // ids of members that leave; unknown ones are ignored
+
+		Application applicationChange // of a streams group
 	}
 	// assign stores the assignment of a classic group's leader, in an epoch that has none yet.
 	// Members that it omits get nothing.
@@ -92,14 +94,18 @@ func (c *change) apply(f *StateMachine, at id.Timestamp) error {
 	case g.Epoch != c.From:
 		return fmt.Errorf("group %q is at epoch %d, but the update expects epoch %d: %w",
 			c.Group, g.Epoch, c.From, ErrStaleEpoch)
-	case c.Epoch < c.From || c.Kind < Classic || c.Kind > Share:
+	case c.Epoch < c.From || c.Kind < Classic || c.Kind > Streams:
 		return fmt.Errorf("group %q: invalid change from epoch %d to %d (kind %d): %w",
 			c.Group, c.From, c.Epoch, c.Kind, ErrInvalidRequest)
 	case len(g.Members) > 0 && g.Kind != c.Kind:
 		return fmt.Errorf("group %q has %d members that use the %v protocol: %w",
 			c.Group, len(g.Members), g.Kind, ErrOtherProtocol)
 	}
-	f.groups[c.Group] = g
+	application, err := c.nextApplication(g)
+	if err != nil {
+		return err
+	}
+	f.groups[c.Group], g.Application = g, application
 	g.Kind, g.Left, g.Type, g.Protocol, g.Leader = c.Kind, c.Left, c.Type, c.Protocol, c.Leader
 	if c.Epoch > c.From {
 		g.Epoch, g.Assigned = c.Epoch, false
@@ -127,7 +133,7 @@ func (c *change) apply(f *StateMachine, at id.Timestamp) error {
 func (c *convert) apply(f *StateMachine, _ id.Timestamp) error {
 	g := f.groups[c.Group]
 	switch {
-	case g == nil || len(g.Members) == 0 || g.Epoch != c.Epoch || g.Kind == c.Kind || g.Kind == Share:
+	case g == nil || len(g.Members) == 0 || g.Epoch != c.Epoch || g.Kind == c.Kind || g.Kind >= Share:
 		return fmt.Errorf("cannot switch the protocol of group %q, because the group has changed since epoch %d: %w",
 			c.Group, c.Epoch, ErrRebalancing)
 	case c.Kind != Classic && c.Kind != Heartbeat:

@@ -161,7 +161,7 @@ func (c *Coordinator) validOffsets(offsets []Commit) (valid []Commit, errs []err
 // reports a commit of its predecessor as that of an unknown member, which is not fatal.
 func (c *Coordinator) heldByConsumer(g *Group, instance string) bool {
 	holder := g.instance(instance)
-	if holder == nil || g.Kind != Heartbeat || c.groups[g.Name] == nil {
+	if holder == nil || !g.coordinatorAssigns() || c.groups[g.Name] == nil {
 		return false
 	}
 	a := c.groups[g.Name].members[holder.ID]
@@ -177,10 +177,12 @@ func (c *Coordinator) commitCommand(k *commit) command {
 }
 
 // commitsAnyPartition reports whether a member is a Kafka consumer. Kafka lets a consumer at its
-// newest epoch commit for any partition.
+// newest epoch commit for any partition. Kafka Streams commits only for its own tasks, so it needs no
+// such exception.
 func (c *Coordinator) commitsAnyPartition(group, member string) bool {
 	g := c.groups[group]
-	return g != nil && c.atLevel(catalog.KafkaParity) && g.members[member] != nil && g.members[member].reader.incremental
+	return g != nil && g.streams == nil && c.atLevel(catalog.KafkaParity) && g.members[member] != nil &&
+		g.members[member].reader.incremental
 }
 
 // atLevel reports whether the cluster is known to be at a feature level.

@@ -49,6 +49,8 @@ type Coordinator struct {
 	numSessions int // of all groups
 	bytes       int // of all groups: see measure
 	measured    measurement
+	// numTaskOffsets counts the offsets that the members of streams groups have reported.
+	numTaskOffsets int
 	// removing has the groups whose expire or discard command is in flight, each with the joins that
 	// wait for it. None of them is in groups.
 	removing  map[string][]*pendingRequest
@@ -128,7 +130,7 @@ func NewCoordinator(f *StateMachine, l Limits) *Coordinator {
 }
 
 func (c *Coordinator) clear() {
-	c.term, c.idsIssued = 0, 0
+	c.term, c.idsIssued, c.numTaskOffsets = 0, 0, 0
 	c.groups, c.numSessions, c.timers, c.sweep = map[string]*activeGroup{}, 0, timers{}, sweep{}
 	c.open, c.gathered = map[partitions.Request]*pendingRequest{}, nil
 	c.proposed.Clear()
@@ -157,6 +159,8 @@ func (c *Coordinator) Lead(term id.Term, now partitions.Moment) {
 			c.resumeClassic(g, stored)
 		case Share:
 			c.resumeShare(g, stored)
+		case Streams:
+			c.resumeHeartbeat(c.activeStreamsGroup(name), stored)
 		default:
 			c.resumeHeartbeat(g, stored)
 		}
@@ -214,7 +218,7 @@ func (c *Coordinator) handle(req *pendingRequest) {
 	if c.awaitRemoval(req) {
 		return
 	}
-	if err := c.checkNotQueue(req.request); err != nil {
+	if err := cmp.Or(c.checkNotQueue(req.request), c.checkNotStreams(req.request)); err != nil {
 		c.reject(req, err)
 		return
 	}
@@ -229,6 +233,8 @@ func (c *Coordinator) handle(req *pendingRequest) {
 		c.beat(req, q)
 	case *ShareBeat:
 		c.shareBeat(req, q)
+	case *StreamsBeat:
+		c.streamsBeat(req, q)
 	case *Leave:
 		c.leave(req, q)
 	case *CommitOffsets:

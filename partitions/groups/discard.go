@@ -89,6 +89,8 @@ func (c *Coordinator) awaitRemoval(req *pendingRequest) bool {
 		group = q.Group
 	case *ShareBeat:
 		group = q.Group
+	case *StreamsBeat:
+		group = q.Group
 	default:
 		return false
 	}

@@ -20,6 +20,9 @@
 // A share group is a third kind. It holds the Kafka members of a queue, and has no offsets: see
 // share.go.
 //
+// A streams group is a fourth kind. It works like a heartbeat group, but assigns the tasks of a Kafka
+// Streams application: see streams_group.go, streams_beat.go and streams_assign.go.
+//
 // Offsets can be committed in a transaction. They are pending until the transaction's marker
 // arrives, and keep their group from being deleted. pending.go has their state, enlist.go the
 // leader's part, and fetch_offsets.go their effect on readers.

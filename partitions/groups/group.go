@@ -31,11 +31,14 @@ const (
 	// Share: the members are workers of a queue, and share partitions. Such a group has no offsets, and
 	// never changes its kind. It needs feature level catalog.Queues.
 	Share Kind = 3
+	// Streams: the members are threads of a Kafka Streams application, and the coordinator assigns
+	// tasks. It needs feature level catalog.StreamsGroups.
+	Streams Kind = 4
 )
 
 // String returns the kind's display name.
 func (k Kind) String() string {
-	return [...]string{"offsets only", "classic", "heartbeat", "share"}[min(k, Share)]
+	return [...]string{"offsets only", "classic", "heartbeat", "share", "streams"}[min(k, Streams)]
 }
 
 // Group is the replicated state of a group.
@@ -64,6 +67,8 @@ type Group struct {
 	Protocol string
 	Leader   string
 	Assigned bool
+
+	Application *Application // nil unless it is a streams group
 }
 
 // Member is one member of a group.
@@ -96,8 +101,10 @@ type Member struct {
 	Since []int32
 
 	// Rack is not stored for the classic protocol. Of the fields above, the members of a share group
-	// use Topics, Epoch and Target.
+	// use Topics, Epoch and Target, and those of a streams group only Epoch.
 	Rack string
+
+	Thread *Thread // nil unless it is in a streams group; replaced, never modified
 }
 
 // Protocol is an assignment strategy that a member of a classic group supports, with its metadata

@@ -20,11 +20,18 @@ func (g *Group) code(c *codec.Coder) {
 	codec.Text(c, &g.Leader)
 	c.Bool(&g.Assigned)
 	codeRacks(c, g.Kind, g.Members)
+	if g.Kind == Streams {
+		if c.Reading() {
+			g.Application = new(Application)
+		}
+		codeThreads(c, g.Members)
+		g.Application.code(c)
+	}
 }
 
-// codeRacks codes the rack of each member of a share group. For other kinds there are no bytes.
+// codeRacks codes the rack of each member of a share or streams group. For other kinds there are no bytes.
 func codeRacks(c *codec.Coder, k Kind, members []Member) {
-	for i := 0; k == Share && i < len(members); i++ {
+	for i := 0; k >= Share && i < len(members); i++ {
 		codec.Text(c, &members[i].Rack)
 	}
 }

@@ -53,11 +53,21 @@ const retryAfter = time.Second
 // beat handles the heartbeat of a member, or of a client that is joining.
 func (c *Coordinator) beat(req *pendingRequest, request *Beat) {
 	m, g := c.machine.Group(request.Group).Member(request.Member), c.activeGroup(request.Group)
-	q := c.newReport(req, request, m)
+	c.receive(g, m, c.newReport(g, req, request, nil, m))
+}
+
+// receive responds to a report that changes nothing, and queues any other for the next revision. m is
+// its member, or nil.
+func (c *Coordinator) receive(g *activeGroup, m *Member, q *report) {
+	req := q.req
 	if m != nil && !m.UsesClassic() && g.members[m.ID] != nil {
 		a := g.members[m.ID]
 		a.reader.away, a.reader.inherited, a.reader.incremental = q.Epoch == EpochAway, false, q.incremental
 		c.renewSession(a)
+		if a.reader.away && q.thread != nil {
+			c.respond(req, &StreamsBeaten{Epoch: q.Epoch})
+			return
+		}
 		if a.reader.away {
 			c.respond(req, &Beaten{Member: m.ID, Epoch: q.Epoch})
 			return
@@ -66,8 +76,9 @@ func (c *Coordinator) beat(req *pendingRequest, request *Beat) {
 		if !q.stale && q.Epoch <= m.Epoch {
 			a.reader.highestEpoch = q.Epoch
 		}
-		// The change in flight may free partitions because the member has not learned of them.
-		waits := q.incremental && g.changing && q.Epoch != m.Epoch
+		// The change in flight may free partitions because the member has not learned of them. In a
+		// streams group, the statuses already assume that change.
+		waits := q.incremental && g.changing && (q.Epoch != m.Epoch || q.thread != nil)
 		if !waits && m.Instance == q.Instance && q.Epoch <= m.Epoch && !m.isChangedBy(q) {
 			c.await(g, a, req, &q.Beat)
 			return
@@ -88,7 +99,10 @@ func (c *Coordinator) revise(g *activeGroup) {
 	if c.upgrade(g) {
 		return
 	}
-	h, r := &g.heartbeat, &revision{current: c.machine.Group(g.name), put: map[string]*Member{}}
+	h, r := &g.heartbeat, &revision{current: c.machine.Group(g.name), put: map[string]*Member{}, kind: Heartbeat}
+	if g.streams != nil {
+		r.kind = Streams
+	}
 	if r.current == nil {
 		r.current = &Group{Name: g.name}
 	}
@@ -106,13 +120,19 @@ func (c *Coordinator) revise(g *activeGroup) {
 		accepted = append(accepted, q)
 	}
 	h.beats = nil
-	if len(accepted) == 0 && (r.current.Kind != Heartbeat || len(r.current.Members) == 0) {
+	if len(accepted) == 0 && !r.current.coordinatorAssigns() {
 		return
 	}
-	if c.topics != nil && h.pause.heapPos == 0 && (h.needsAssignment || r.current.Left) && !catalogIsStale(r.current.Members, c.topics) {
-		r.assign(c.topics)
+	if r.kind == Streams && len(r.current.Members) == 0 {
+		c.delayFirstAssignment(g)
+	}
+	if c.topics != nil && h.pause.heapPos == 0 && (h.needsAssignment || r.current.Left) && !r.isAheadOf(c.topics) {
+		if h.needsAssignment = false; r.kind == Streams {
+			h.needsAssignment = !c.assignTasks(g, r, accepted)
+		} else {
+			r.assign(c.topics)
+		}
 		r.releaseUnseen(accepted)
-		h.needsAssignment = false
 	}
 	k := r.change()
 	if k == nil {
@@ -165,7 +185,7 @@ func (c *Coordinator) afterRevision(g *activeGroup, k *change) {
 			a.session = session
 			c.renewSession(a)
 		}
-		if req := a.reader.waiting; req != nil && req.request.(*Beat).Epoch != m.Epoch {
+		if req := a.reader.waiting; req != nil && (m.Thread != nil || req.request.(*Beat).Epoch != m.Epoch) {
 			c.sendAssignment(g, a, m)
 		}
 		c.enforceRevocation(g, a, m)
@@ -223,13 +243,17 @@ func (c *Coordinator) sendAssignment(g *activeGroup, a *memberSession, m *Member
 	if req := a.reader.waiting; req != nil && !a.reader.beingRemoved && c.term != 0 {
 		a.reader.waiting = nil
 		c.timers.stop(&a.reader.pollTimeout)
-		c.respond(req, c.beaten(g, a, m))
+		if q, streams := req.request.(*StreamsBeat); streams {
+			c.respond(req, c.streamsBeaten(g, a, m, q))
+		} else {
+			c.respond(req, c.beaten(g, a, m))
+		}
 	}
 }
 
 func (c *Coordinator) beaten(g *activeGroup, a *memberSession, m *Member) *Beaten {
 	every := c.every(g, a)
-	if len(without(m.Target, m.Owned)) > 0 {
+	if len(m.partitions().awaited()) > 0 {
 		every = min(every, fastHeartbeat) // for a client that does not long-poll
 	}
 	return &Beaten{Member: m.ID, Epoch: m.Epoch, Every: int32(every.Milliseconds()), Partitions: m.reads()}
@@ -244,7 +268,7 @@ func (c *Coordinator) markRemoving(g *activeGroup, members []string, leave bool)
 			continue
 		}
 		a.reader.beingRemoved = leave
-		if !leave && stored.Kind == Heartbeat {
+		if !leave && stored.coordinatorAssigns() {
 			c.sendAssignment(g, a, m)
 		}
 	}
@@ -263,7 +287,7 @@ func (c *Coordinator) fence(a *memberSession, err error) {
 // enforceRevocation removes a member that does not release revoked partitions in time. The deadline
 // restarts whenever it releases some.
 func (c *Coordinator) enforceRevocation(g *activeGroup, a *memberSession, m *Member) {
-	revoking := len(m.revoking())
+	revoking := m.numRevoking()
 	if revoking == 0 {
 		c.timers.stop(&a.reader.revokeDeadline)
 	}
@@ -302,7 +326,9 @@ func (c *Coordinator) reassignAll() {
 	c.counted = counted
 	for _, name := range sorted(c.groups) {
 		g := c.groups[name]
-		g.heartbeat.needsAssignment = true
+		if g.heartbeat.needsAssignment = true; g.streams != nil {
+			g.streams.layout, g.streams.standbys = nil, c.numStandbys(name)
+		}
 		c.proceed(g)
 	}
 }

@@ -64,7 +64,7 @@ func (f *StateMachine) checkPending(topics map[id.TopicID]int) {
 
 // validate returns an error if the group is inconsistent.
 func (g *Group) validate() error {
-	if g.Name == "" || g.Epoch < 0 || g.Kind > Share || len(g.Members) > 0 && (g.Kind == Offsets || g.Epoch == 0 || g.Emptied != 0) {
+	if g.Name == "" || g.Epoch < 0 || g.Kind > Streams || len(g.Members) > 0 && (g.Kind == Offsets || g.Epoch == 0 || g.Emptied != 0) {
 		return fmt.Errorf("invalid group state: kind %v, epoch %d, %d members, empty since timestamp %d", g.Kind,
 			g.Epoch, len(g.Members), g.Emptied)
 	}
@@ -95,6 +95,9 @@ func (g *Group) validate() error {
 			return fmt.Errorf("committed offsets are not sorted: %v is listed after %v", g.Commits[i].Partition,
 				g.Commits[i-1].Partition)
 		}
+	}
+	if g.Kind == Streams {
+		return g.validateTasks()
 	}
 	if g.Kind == Classic && len(g.Members) > 0 && g.Member(g.Leader) == nil {
 		return fmt.Errorf("the leader %q is not a member", g.Leader)
@@ -131,6 +134,8 @@ func (c *Coordinator) Check() {
 		}
 		holds(stored == nil || len(stored.Members) == 0 || g.share.active == (stored.Kind == Share), "the coordinator and "+
 			"the stored group must agree on whether it is a share group", name, g.share.active)
+		holds(stored == nil || len(stored.Members) == 0 || (g.streams != nil) == (stored.Kind == Streams), "the "+
+			"coordinator and the stored group must agree on whether it is a streams group", name, g.streams)
 		members, missing, offers, bytes := 0, 0, 0, 0
 		for id, a := range g.members { // any order: only sums
 			holds(a.id == id && a.expiry.heapPos > 0, "every member must have a session timer", id, a.expiry)

@@ -38,6 +38,8 @@ const (
 	kindCopyOffsets kind = 17
 	// This needs feature level catalog.MemberRacks.
 	kindBeatWithRack kind = 18
+	// This needs feature level catalog.StreamsGroups.
+	kindStreamsBeat kind = 19
 
 	kindDone            kind = 32
 	kindClassicJoined   kind = 33
@@ -51,6 +53,7 @@ const (
 	kindFetchedUnstable kind = 41 // only for kindFetchReportPending
 	kindOffsetsCopied   kind = 42
 	kindDescribedRacks  kind = 43 // only after a kindBeatWithRack
+	kindStreamsBeaten   kind = 44
 )
 
 // EncodeRequest returns the bytes of a request.
@@ -68,6 +71,7 @@ func DecodeRequest(b []byte) (Request, error) {
 		new(FetchOffsets), new(Describe), new(List), new(Delete), new(DeleteOffsets),
 		new(CommitInTransaction), new(EndTransaction), new(ShareBeat), new(CopyOffsets),
 		&FetchOffsets{Pending: ReportPending}, &FetchOffsets{Pending: IgnorePending}, &Beat{Rack: expectRack},
+		new(StreamsBeat),
 	} {
 		if len(b) > 0 && kind(b[0]) == q.kind() {
 			return q, decodeFields(q, b)

@@ -15,6 +15,7 @@ import (
 var requests = []Request{
 	new(ClassicJoin), new(ClassicSync), new(ClassicBeat), new(Beat), new(Leave), new(CommitOffsets), new(FetchOffsets), new(Describe), new(List),
 	new(Delete), new(DeleteOffsets), new(CommitInTransaction), new(EndTransaction), new(ShareBeat), new(CopyOffsets),
+	new(StreamsBeat),
 }
 
 // fill sets every field that is not an error, so that a codec that omits one is caught.
@@ -22,7 +23,8 @@ func fill(v reflect.Value) {
 	switch v.Kind() {
 	case reflect.Struct:
 		for i := range v.NumField() {
-			if v.Type() != reflect.TypeFor[Member]() || v.Type().Field(i).Name != "Rack" { // see TestRackBytes
+			name := v.Type().Field(i).Name // these depend on the kind: see TestRackBytes and TestStreamsBytes
+			if name != "Application" && name != "Thread" && (v.Type() != reflect.TypeFor[Member]() || name != "Rack") {
 				fill(v.Field(i))
 			}
 		}
@@ -30,6 +32,15 @@ func fill(v reflect.Value) {
 		v.Set(reflect.MakeSlice(v.Type(), 2, 2))
 		fill(v.Index(0))
 		fill(v.Index(1))
+	case reflect.Pointer:
+		v.Set(reflect.New(v.Type().Elem()))
+		fill(v.Elem())
+	case reflect.Map:
+		key, value := reflect.New(v.Type().Key()).Elem(), reflect.New(v.Type().Elem()).Elem()
+		fill(key)
+		fill(value)
+		v.Set(reflect.MakeMap(v.Type()))
+		v.SetMapIndex(key, value)
 	case reflect.String:
 		v.SetString("ü")
 	case reflect.Bool:
@@ -73,6 +84,7 @@ func TestMessagesSurviveTheirCodec(t *testing.T) {
 func FuzzMessages(f *testing.F) {
 	f.Add(EncodeRequest(&Beat{Rack: "r"}))
 	f.Add(EncodeAnswer(&Described{Group: Group{Members: rackChange.Put}}))
+	f.Add(EncodeAnswer(ask[*Described](withStreamsGroup(f), &Describe{Group: "g"})))
 	for _, q := range requests {
 		f.Add(EncodeRequest(q))
 		f.Add(EncodeAnswer(q.Refuse(nil)))

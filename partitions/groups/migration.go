@@ -28,9 +28,9 @@ import (
 // UsesClassic reports whether a member uses the classic protocol, in a group of either kind.
 func (m *Member) UsesClassic() bool { return m != nil && len(m.Protocols) > 0 }
 
-// coordinatorAssigns reports whether g is a heartbeat group with members.
+// coordinatorAssigns reports whether g is a heartbeat or streams group with members.
 func (g *Group) coordinatorAssigns() bool {
-	return g != nil && g.Kind == Heartbeat && len(g.Members) > 0
+	return g != nil && (g.Kind == Heartbeat || g.Kind == Streams) && len(g.Members) > 0
 }
 
 // classicActive reports whether a group has classic members and a leader, or is about to.

@@ -21,12 +21,12 @@ const expectRack = "?"
 
 // hasRacks reports whether members have racks that codeRacks leaves out.
 func hasRacks(k Kind, members []Member) bool {
-	return k != Share && slices.ContainsFunc(members, func(m Member) bool { return m.Rack != "" })
+	return k < Share && slices.ContainsFunc(members, func(m Member) bool { return m.Rack != "" })
 }
 
 // codeConsumerRacks codes the racks that codeRacks leaves out.
 func codeConsumerRacks(c *codec.Coder, k Kind, members []Member) {
-	for i := 0; k != Share && i < len(members); i++ {
+	for i := 0; k < Share && i < len(members); i++ {
 		codec.Text(c, &members[i].Rack)
 	}
 }

@@ -23,13 +23,16 @@ import (
 //
 // Member.Epoch increases exactly when the member's partitions change. So a delayed or duplicated
 // Beat carries an older epoch, and releases nothing. Kafka's consumers do not repeat what they
-// read, and need other rules: see givesUp.
+// read, and need other rules: see Holding.givenUp.
 
 // revision builds the next state of a heartbeat group, without changing the group itself.
 type revision struct {
 	current *Group             // empty for a new group
+	kind    Kind               // Heartbeat or Streams
 	put     map[string]*Member // new and changed members
 	gone    []string
+
+	application applicationChange
 	// released lists the incremental members that release partitions. Their epoch increases, which
 	// fences their earlier commits for those partitions: see commitAny.
 	released []string
@@ -67,6 +70,9 @@ func (r *revision) instance(name string) *Member {
 func (r *revision) edit(m *Member) *Member {
 	if r.put[m.ID] == nil {
 		changed := *m
+		if m.Thread != nil {
+			changed.Thread = new(*m.Thread)
+		}
 		r.put[m.ID] = &changed
 	}
 	return r.put[m.ID]
@@ -103,6 +109,13 @@ func (r *revision) applyBeat(q *report) (reassign bool) {
 			r.gone = append(r.gone, old.ID)
 			delete(r.put, old.ID)
 		}
+		if m.Thread != nil && old != nil {
+			m.Thread.inherit(old.Thread, r.current.Epoch+1)
+			r.dropDuplicates(m)
+		}
+		if m.Thread != nil && len(r.current.Members)+r.joined == 0 {
+			r.application.Topology = q.thread.request.Topology
+		}
 		r.put[m.ID] = m
 		r.joined++
 	case !m.isChangedBy(q):
@@ -112,7 +125,12 @@ func (r *revision) applyBeat(q *report) (reassign bool) {
 		r.release(m, q)
 		updated.Epoch, updated.Owned, updated.Since, updated.Target = m.Epoch, m.Owned, m.Since, m.Target
 		reassign = !updated.wantsSame(m)
-		*m = *updated
+		if m.Thread != nil {
+			updated.Thread.Active, updated.Thread.Standby = m.Thread.Active, m.Thread.Standby
+		}
+		if *m = *updated; m.Thread != nil && reassign {
+			r.dropDuplicates(m)
+		}
 	}
 	return reassign
 }
@@ -129,50 +147,95 @@ func (r *revision) releaseUnseen(accepted []*report) {
 	}
 }
 
-// release frees the partitions that a member gives up by a report.
+// release frees the partitions or tasks that a member gives up by a report.
 func (r *revision) release(m *Member, q *report) {
-	if partitions := m.givesUp(q); len(partitions) > 0 {
-		r.edit(m).disown(partitions)
-		if q.incremental {
-			r.released = append(r.released, m.ID)
-		}
+	if !m.releases(q) {
+		return
+	}
+	if m = r.edit(m); m.Thread != nil {
+		m.Thread.disown(m.tasksGivenUp(q))
+	} else {
+		m.disown(m.givesUp(q))
+	}
+	if q.incremental {
+		r.released = append(r.released, m.ID)
 	}
 }
 
 // member returns the member that a report describes.
 func (q *report) member() *Member {
-	return &Member{
+	m := &Member{
 		ID: q.Member, Instance: q.Instance, Client: q.Client, Host: q.Host, Session: q.Session, Rebalance: q.Rebalance,
 		Topics: q.Topics, Pattern: q.Pattern, Assignor: q.Assignor, Protocols: q.protocols(), Rack: q.Rack,
 	}
+	if q.thread != nil {
+		m.Thread = &Thread{Profile: q.thread.profile}
+	}
+	return m
 }
 
-// wantsSame reports whether two members have the same subscription and assignor.
+// wantsSame reports whether two members have the same subscription and assignor, or the same process.
 func (m *Member) wantsSame(as *Member) bool {
+	if m.Thread != nil {
+		return m.Thread.Process == as.Thread.Process
+	}
 	return m.Assignor == as.Assignor && m.readsSame(as.Topics, as.Pattern)
 }
 
 // isChangedBy reports whether a Beat differs from the member's stored state.
 func (m *Member) isChangedBy(q *report) bool {
 	return m.Client != q.Client || m.Host != q.Host || m.Session != q.Session || m.Rebalance != q.Rebalance ||
-		!m.readsSame(q.Topics, q.Pattern) || m.Assignor != q.Assignor || m.Rack != q.Rack || len(m.givesUp(q)) > 0 ||
+		!m.readsSame(q.Topics, q.Pattern) || m.Assignor != q.Assignor || m.Rack != q.Rack || m.releases(q) ||
+		m.Thread != nil && m.Thread.Profile != q.thread.profile ||
 		!slices.EqualFunc(m.Protocols, q.protocols(), func(a, b Protocol) bool { return a.Name == b.Name })
 }
 
-// reads returns the partitions that the member may read.
-func (m *Member) reads() []id.Partition {
+// partitions returns the partitions of a member, which may be nil.
+func (m *Member) partitions() Holding[id.Partition] {
 	if m == nil {
-		return nil
+		return Holding[id.Partition]{}
 	}
-	return without(m.Owned, m.revoking())
+	return Holding[id.Partition]{Owned: m.Owned, Target: m.Target, Since: m.Since}
 }
 
-// revoking returns the partitions that the member has yet to release.
-func (m *Member) revoking() []id.Partition { return without(m.Owned, m.Target) }
+// reads returns the partitions that the member may read.
+func (m *Member) reads() []id.Partition { return m.partitions().kept() }
 
-// moving reports whether partitions have yet to be moved or reassigned.
+// revoking returns the partitions that the member has yet to release.
+func (m *Member) revoking() []id.Partition { return m.partitions().revoking() }
+
+// numRevoking returns how many partitions or tasks the member has yet to release.
+func (m *Member) numRevoking() int {
+	if t := m.Thread; t != nil {
+		return len(t.Active.revoking()) + len(t.standbys().revoking())
+	}
+	return len(m.revoking())
+}
+
+// usesSame reports whether the member may use the same partitions or tasks as old, which may be nil.
+func (m *Member) usesSame(old *Member) bool {
+	if m.Thread != nil {
+		return old != nil && m.Thread.runsSame(old.Thread)
+	}
+	return slices.Equal(old.reads(), m.reads())
+}
+
+// moving reports whether partitions or tasks have yet to be moved or reassigned.
 func (g *Group) moving() bool {
-	return g.Left || slices.ContainsFunc(g.Members, func(m Member) bool { return !slices.Equal(m.Owned, m.Target) })
+	return g.Left || slices.ContainsFunc(g.Members, func(m Member) bool {
+		if t := m.Thread; t != nil {
+			return !t.Active.settled() || !t.Standby.settled()
+		}
+		return !m.partitions().settled()
+	})
+}
+
+// isAheadOf reports whether the group was last assigned from a newer catalog than s.
+func (r *revision) isAheadOf(s *catalog.State) bool {
+	if r.kind == Streams && r.current.Application != nil {
+		return r.current.Application.isNewerThan(s)
+	}
+	return catalogIsStale(r.current.Members, s)
 }
 
 // assign gives all members new targets.
@@ -186,37 +249,45 @@ func (r *revision) assign(s *catalog.State) {
 	r.assigned = true
 }
 
-// change gives each member the partitions of its target that no other member owns, unless it has
-// some to release. It returns the command for the log, or nil if nothing changes.
-func (r *revision) change() *change {
-	members := r.members()
+// grantPartitions gives each member the partitions of its target that no other member owns, unless it
+// has some to release.
+func (r *revision) grantPartitions(members []*Member) {
 	var held []id.Partition // that members have yet to release
 	for _, m := range members {
 		held = append(held, m.revoking()...)
 	}
 	slices.SortFunc(held, id.Partition.Compare)
-	k := r.current.next()
-	k.Kind, k.Type, k.Protocol, k.Leader, k.Gone = Heartbeat, "", "", "", r.gone
+	for _, m := range members {
+		if free := without(m.partitions().awaited(), held); len(free) > 0 && len(m.revoking()) == 0 {
+			r.edit(m).Owned = merged(m.Owned, free)
+		}
+	}
+}
+
+// change grants what is free, and returns the command for the log, or nil if nothing changes.
+func (r *revision) change() *change {
+	members, k := r.members(), r.current.next()
+	k.Kind, k.Type, k.Protocol, k.Leader, k.Gone, k.Application = r.kind, "", "", "", r.gone, r.application
 	k.Epoch++
 	if r.assigned {
 		k.Left = false
 	}
+	if r.kind == Streams {
+		r.grantTasks(members, k.Epoch)
+	} else {
+		r.grantPartitions(members)
+	}
 	for _, m := range members {
-		if free := without(without(m.Target, m.Owned), held); len(free) > 0 && len(m.revoking()) == 0 {
-			m = r.edit(m)
-			m.Owned = slices.Concat(m.Owned, free)
-			slices.SortFunc(m.Owned, id.Partition.Compare)
-		}
-		if r.put[m.ID] == nil {
+		if m = r.put[m.ID]; m == nil {
 			continue
 		}
-		if old := r.current.Member(m.ID); m.Epoch == 0 || !slices.Equal(old.reads(), m.reads()) || slices.Contains(r.released, m.ID) {
+		if m.Epoch == 0 || !m.usesSame(r.current.Member(m.ID)) || slices.Contains(r.released, m.ID) {
 			m.Epoch = k.Epoch
 		}
 		m.Since = since(r.current.Member(m.ID), m.Owned, k.Epoch)
 		k.Put = append(k.Put, *m)
 	}
-	if len(k.Put) == 0 && len(k.Gone) == 0 && k.Left == r.current.Left {
+	if len(k.Put) == 0 && len(k.Gone) == 0 && k.Left == r.current.Left && k.Application.Topics == nil {
 		return nil
 	}
 	return k
@@ -224,20 +295,20 @@ func (r *revision) change() *change {
 
 // since returns for each owned partition the epoch in which the member got it.
 func since(before *Member, owned []id.Partition, now int32) []int32 {
-	all := slices.Repeat([]int32{now}, len(owned))
-	for i, p := range owned {
-		if n, had := before.owns(p); had {
-			all[i] = before.Since[n]
-		}
-	}
-	return all
+	return before.partitions().owning(owned, now).Since
 }
 
-func (m *Member) owns(p id.Partition) (int, bool) {
-	if m == nil {
+// ownsSince returns the epoch in which a member got a partition, and reports whether it owns it. In a
+// streams group, it owns the partitions of its active tasks.
+func (g *Group) ownsSince(m *Member, p id.Partition) (int32, bool) {
+	if m.Thread == nil {
+		return m.partitions().since(p)
+	}
+	task, read := g.Application.reader(p)
+	if !read {
 		return 0, false
 	}
-	return slices.BinarySearchFunc(m.Owned, p, id.Partition.Compare)
+	return m.Thread.Active.since(task)
 }
 
 // mayCommitTo returns an error if a member of a heartbeat group may not commit these offsets.
@@ -246,19 +317,32 @@ func (m *Member) owns(p id.Partition) (int, bool) {
 // other member can have read the partition since. So a change that the member has not learned of
 // does not fail its commits for partitions that it keeps. For an unowned partition it must send its
 // newest epoch.
+//
+// A streams group's member may commit only for its tasks. It names topics, so after an input was
+// replaced it would otherwise commit its old positions in the new topic.
 func (g *Group) mayCommitTo(m *Member, epoch int32, offsets []Commit) error {
 	for _, o := range offsets {
-		n, own := m.owns(o.Partition)
-		if own && m.Since[n] <= epoch && epoch <= m.Epoch {
+		granted, own := g.ownsSince(m, o.Partition)
+		if own && granted <= epoch && epoch <= m.Epoch {
 			continue
 		}
-		if own || epoch != m.Epoch || slices.ContainsFunc(g.Members, func(other Member) bool { _, owns := other.owns(o.Partition); return owns }) {
+		if own || m.Thread != nil || epoch != m.Epoch || g.isOwned(o.Partition) {
 			return fmt.Errorf("group %q: member %q committed an offset for %v with epoch %d, but the member is at "+
 				"epoch %d: %w",
 				g.Name, m.ID, o.Partition, epoch, m.Epoch, m.staleCommit(epoch))
 		}
 	}
 	return nil
+}
+
+// isOwned reports whether any member owns a partition.
+func (g *Group) isOwned(p id.Partition) bool {
+	for i := range g.Members {
+		if _, owns := g.ownsSince(&g.Members[i], p); owns {
+			return true
+		}
+	}
+	return false
 }
 
 // staleCommit returns the error that makes a member learn its newest epoch.
@@ -270,24 +354,4 @@ func (m *Member) staleCommit(epoch int32) error {
 		return ErrStaleEpoch
 	}
 	return ErrRebalancing
-}
-
-// without returns the partitions of a that are not in b. Both, and the result, are ordered.
-func without(a, b []id.Partition) []id.Partition {
-	if len(b) == 0 {
-		return a
-	}
-	if slices.Equal(a, b) {
-		return nil
-	}
-	var left []id.Partition
-	for _, p := range a {
-		for len(b) > 0 && b[0].Less(p) {
-			b = b[1:]
-		}
-		if len(b) == 0 || b[0] != p {
-			left = append(left, p)
-		}
-	}
-	return left
 }

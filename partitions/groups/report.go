@@ -21,13 +21,15 @@ type report struct {
 	join *ClassicJoin
 	// stale is set if the member has since named a higher epoch, so the request was delayed.
 	stale bool
+	// thread is set for a member of a streams group. Such a report is incremental.
+	thread *threadReport
 }
 
 // newReport returns the report of a heartbeat. m is the member, or nil if it is not in the group.
-func (c *Coordinator) newReport(req *pendingRequest, q *Beat, m *Member) *report {
-	r := &report{Beat: *q, req: req, incremental: q.Session == 0}
+func (c *Coordinator) newReport(g *activeGroup, req *pendingRequest, q *Beat, thread *threadReport, m *Member) *report {
+	r := &report{Beat: *q, req: req, incremental: q.Session == 0, thread: thread}
 	if r.incremental {
-		r.Session = c.sessionTimeout(q.Group)
+		r.Session = c.sessionTimeout(g)
 	}
 	if !slices.IsSorted(r.Topics) {
 		r.Topics = slices.Sorted(slices.Values(r.Topics))
@@ -62,6 +64,9 @@ func (q *report) fill(m *Member) {
 	if q.Rebalance == 0 {
 		q.Rebalance = q.Session
 	}
+	if q.thread != nil {
+		q.thread.fill(m)
+	}
 }
 
 // protocols returns the protocols that a classic member offers, or nil.
@@ -73,27 +78,17 @@ func (q *report) protocols() []Protocol {
 }
 
 // givesUp returns the partitions that the member has to give up and, by this report, does not read.
-//
-// A member that lists its partitions in every heartbeat is trusted only at its newest epoch, so
-// delayed and duplicated requests free nothing.
-//
-// An incremental member never repeats its list, and never mentions a partition that was granted and
-// revoked between two of its heartbeats. So its list counts at any epoch. Without a list, it gives
-// up the partitions that were granted after the epoch that it names: it has not learned of them.
 func (m *Member) givesUp(q *report) []id.Partition {
-	switch {
-	case q.stale, !q.incremental && q.Epoch != m.Epoch:
-		return nil
-	case q.Same&SameOwned == 0:
-		return without(m.revoking(), q.Owned)
+	return m.partitions().givenUp(q, q.Owned, m.Epoch)
+}
+
+// releases reports whether the member gives up any partition or task by this report.
+func (m *Member) releases(q *report) bool {
+	if m.Thread == nil {
+		return len(m.givesUp(q)) > 0
 	}
-	var unseen []id.Partition
-	for _, p := range m.revoking() {
-		if i, _ := m.owns(p); m.Since[i] > q.Epoch {
-			unseen = append(unseen, p)
-		}
-	}
-	return unseen
+	active, standby := m.tasksGivenUp(q)
+	return len(active)+len(standby) > 0
 }
 
 // disown removes partitions from Owned and Since. It replaces both slices, which may be shared.

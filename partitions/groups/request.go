@@ -155,7 +155,7 @@ const MaxPendingWait = 2 * time.Second
 // for one session timeout.
 const EpochAway = -2
 
-// EpochLeaves is the epoch of a ShareBeat by which a member leaves.
+// EpochLeaves is the epoch of a ShareBeat or a StreamsBeat by which a member leaves.
 const EpochLeaves = -1
 
 // Same is a set of Beat fields that are unchanged since the previous Beat.
@@ -244,8 +244,9 @@ type (
 	// Described holds the whole group, and its state.
 	Described struct {
 		Outcome
-		Group Group
-		State State
+		Group       Group
+		State       State
+		Application ApplicationStatus // only of a streams group
 	}
 	// Listed holds the groups that a partition coordinates, ordered by name.
 	Listed struct {
@@ -275,16 +276,18 @@ type State uint8
 const (
 	// Empty: it has no members, and may have offsets.
 	Empty State = 0
-	// Joining: the members of a classic group must rejoin.
+	// Joining: the members of a classic group must rejoin, or a streams group delays its assignment.
 	Joining State = 1
 	// Assigning: a classic group is waiting for its leader's assignment, or partitions of a
 	// heartbeat group are moving between members.
 	Assigning State = 2
 	// Stable: every member has its assignment.
 	Stable State = 3
+	// NotReady: topics of a streams group are missing, or have the wrong number of partitions.
+	NotReady State = 4
 )
 
 // String returns the state's display name.
 func (s State) String() string {
-	return [...]string{"empty", "joining", "assigning", "stable"}[min(s, Stable)]
+	return [...]string{"empty", "joining", "assigning", "stable", "not ready"}[min(s, NotReady)]
 }

@@ -7,7 +7,23 @@ import (
 )
 
 // A group's settings are in the catalog. The session timeout and the heartbeat interval apply to
-// consumers with group.protocol=consumer, from their next heartbeat on. Other members choose their own.
+// members with group.protocol=consumer or streams, from their next heartbeat on. Others choose their own.
+
+// timings names the settings of one group protocol.
+type timings struct{ session, minSession, maxSession, heartbeat, assignment string }
+
+func (g *activeGroup) timings() timings {
+	if g.streams != nil {
+		return timings{
+			catalog.StreamsSessionTimeout, catalog.StreamsMinSessionTimeout, catalog.StreamsMaxSessionTimeout,
+			catalog.StreamsHeartbeatInterval, catalog.StreamsAssignmentInterval,
+		}
+	}
+	return timings{
+		catalog.GroupSessionTimeout, catalog.ConsumerMinSessionTimeout, catalog.ConsumerMaxSessionTimeout,
+		catalog.GroupHeartbeatInterval, catalog.GroupAssignmentInterval,
+	}
+}
 
 // setting returns a duration that is set for a group or for all groups, or else fallback.
 func (c *Coordinator) setting(group, name string, fallback time.Duration) time.Duration {
@@ -28,9 +44,9 @@ func (c *Coordinator) initialDelay() (pause, total time.Duration) {
 }
 
 // sessionTimeout returns the session timeout of incremental members, in milliseconds.
-func (c *Coordinator) sessionTimeout(group string) int32 {
-	return int32(c.boundedSession(group, catalog.GroupSessionTimeout,
-		catalog.ConsumerMinSessionTimeout, catalog.ConsumerMaxSessionTimeout).Milliseconds())
+func (c *Coordinator) sessionTimeout(g *activeGroup) int32 {
+	names := g.timings()
+	return int32(c.boundedSession(g.name, names.session, names.minSession, names.maxSession).Milliseconds())
 }
 
 // boundedSession returns a group's session timeout, clamped to two cluster settings. They may have
@@ -63,8 +79,8 @@ func (c *Coordinator) every(g *activeGroup, a *memberSession) time.Duration {
 	interval := min(c.limits.Heartbeat, a.session/3)
 	if a.reader.incremental || a.reader.inherited {
 		// The cluster's bounds may have shortened the session since the interval was set.
-		set := c.setting(g.name, catalog.GroupHeartbeatInterval, interval)
-		if set.Milliseconds() < int64(c.sessionTimeout(g.name)) {
+		set := c.setting(g.name, g.timings().heartbeat, interval)
+		if set.Milliseconds() < int64(c.sessionTimeout(g)) {
 			return set
 		}
 	}
@@ -74,7 +90,11 @@ func (c *Coordinator) every(g *activeGroup, a *memberSession) time.Duration {
 // pauseAssignment starts the group's assignment interval, if it has one. Until that ends, members
 // join and leave but no new targets are computed.
 func (c *Coordinator) pauseAssignment(g *activeGroup) {
-	if interval := c.setting(g.name, catalog.GroupAssignmentInterval, 0); interval > 0 {
+	c.pauseFor(g, c.setting(g.name, g.timings().assignment, 0))
+}
+
+func (c *Coordinator) pauseFor(g *activeGroup, interval time.Duration) {
+	if interval > 0 {
 		g.heartbeat.pause.call = func() { c.proceed(g) }
 		c.timers.start(&g.heartbeat.pause, c.now.Elapsed+interval)
 	}

@@ -11,7 +11,7 @@ import (
 // The size of a group, in bytes, approximates its size in a snapshot. It never underestimates the
 // part that members control.
 
-// partitionBytes is the size of one assigned partition.
+// partitionBytes is the size of one assigned partition or task.
 const partitionBytes = 8
 
 func (g *Group) size() int {
@@ -19,6 +19,9 @@ func (g *Group) size() int {
 		return 0
 	}
 	n := 32 + len(g.Name) + len(g.Type) + len(g.Protocol) + len(g.Leader)
+	if a := g.Application; a != nil {
+		n += a.Topology.Size() + 2*partitionBytes*len(a.Topics) + len(a.Shutdown)
+	}
 	for i := range g.Members {
 		n += g.Members[i].size()
 	}
@@ -36,7 +39,19 @@ func (m *Member) size() int {
 	for _, t := range m.Topics {
 		n += 4 + len(t)
 	}
-	return n + len(m.Rack) + partitionBytes*(len(m.Owned)+len(m.Target))
+	if t := m.Thread; t != nil {
+		n += 16 + len(t.Process) + len(t.Endpoint.Host)
+	}
+	return n + len(m.Rack) + m.assignedSize()
+}
+
+// assignedSize is the part of a member's size that its partitions or tasks take.
+func (m *Member) assignedSize() int {
+	n := len(m.Owned) + len(m.Target)
+	if t := m.Thread; t != nil {
+		n += len(t.Active.Owned) + len(t.Active.Target) + len(t.Standby.Owned) + len(t.Standby.Target)
+	}
+	return partitionBytes * n
 }
 
 func (o *Commit) size() int { return 32 + len(o.Metadata) }

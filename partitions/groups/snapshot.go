@@ -18,21 +18,28 @@ import (
 // transactions follow: see pending_codec.go. With a share group the version is 3, and a byte after the
 // groups is 1 if open transactions follow, and otherwise 0. With copied offsets the version is 4, which
 // is version 3 followed by the bytes of codeCopies. If a consumer has a rack, the version is 5, which is
-// version 4 followed by the racks of each group: see rack_codec.go.
+// version 4 followed by the racks of each group: see rack_codec.go. With a streams group the version is
+// 6, which is laid out as version 5: see streams_codec.go.
 
 const (
 	plainSnapshotVersion   = 1
 	pendingSnapshotVersion = 2
 	shareSnapshotVersion   = 3
 	copiesSnapshotVersion  = 4
-	snapshotVersion        = 5
+	racksSnapshotVersion   = 5
+	snapshotVersion        = 6
 )
 
 // snapshotVersion returns the oldest version that can hold the groups.
 func (f *StateMachine) snapshotVersion() byte {
 	for _, g := range f.groups { // any order: one is enough
-		if hasRacks(g.Kind, g.Members) {
+		if g.Kind == Streams {
 			return snapshotVersion
+		}
+	}
+	for _, g := range f.groups { // any order: one is enough
+		if hasRacks(g.Kind, g.Members) {
+			return racksSnapshotVersion
 		}
 	}
 	if len(f.copies) > 0 {
@@ -68,7 +75,7 @@ func (f *StateMachine) Snapshot() []byte {
 	if version >= copiesSnapshotVersion {
 		f.codeCopies(c, all)
 	}
-	for i := 0; version == snapshotVersion && i < len(all); i++ {
+	for i := 0; version >= racksSnapshotVersion && i < len(all); i++ {
 		codeConsumerRacks(c, all[i].Kind, all[i].Members)
 	}
 	return c.Written()
@@ -109,7 +116,7 @@ func (f *StateMachine) Restore(snapshot []byte) error {
 	if snapshot[0] >= copiesSnapshotVersion {
 		restored.codeCopies(c, all)
 	}
-	for i := 0; snapshot[0] == snapshotVersion && i < len(all); i++ {
+	for i := 0; snapshot[0] >= racksSnapshotVersion && i < len(all); i++ {
 		codeConsumerRacks(c, all[i].Kind, all[i].Members)
 	}
 	if !c.Whole() || restored.snapshotVersion() != snapshot[0] {

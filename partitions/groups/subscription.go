@@ -27,6 +27,9 @@ func (c *Coordinator) subscribed(g *Group, topic id.TopicID) bool {
 }
 
 func (m *Member) subscribes(g *Group, name id.Topic) bool {
+	if g.Kind == Streams {
+		return g.Application.Topology.Reads(name)
+	}
 	if g.Kind == Heartbeat {
 		return slices.Contains(m.Topics, name) || m.Pattern != ""
 	}

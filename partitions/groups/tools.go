@@ -15,7 +15,11 @@ func (c *Coordinator) describe(req *pendingRequest, q *Describe) {
 		c.reject(req, err)
 		return
 	}
-	c.respond(req, &Described{Group: g.copy(), State: c.state(g)})
+	a := &Described{Group: g.copy(), State: c.state(g)}
+	if g.Kind == Streams {
+		a.Application = c.applicationStatus(g)
+	}
+	c.respond(req, a)
 }
 
 func (c *Coordinator) list(req *pendingRequest, _ *List) {
@@ -47,6 +51,8 @@ func (c *Coordinator) state(g *Group) State {
 		return Joining
 	case len(g.Members) == 0:
 		return Empty
+	case g.Kind == Streams:
+		return c.streamsState(g)
 	case g.Kind == Classic && !g.Assigned, g.Kind == Heartbeat && g.moving():
 		return Assigning
 	}

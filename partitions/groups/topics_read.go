@@ -19,6 +19,13 @@ func (g *Group) TopicsRead(s *catalog.State) []id.TopicID {
 	for _, c := range g.Commits {
 		add(c.Partition.Topic)
 	}
+	if g.Kind == Streams && len(g.Members) > 0 {
+		for _, name := range g.Application.Topology.Inputs() {
+			if t := s.Topic(name); t != nil {
+				add(t.ID)
+			}
+		}
+	}
 	for i := range g.Members {
 		m := &g.Members[i]
 		// A subscription by pattern has no names, so assignments count too.
@@ -43,6 +50,9 @@ func (g *Group) TopicsRead(s *catalog.State) []id.TopicID {
 
 // Consumers returns the members that subscribe to a topic name, whether or not a topic has it.
 func (g *Group) Consumers(name id.Topic) []Member {
+	if g.Kind == Streams && g.Application.Topology.Reads(name) {
+		return slices.Clone(g.Members)
+	}
 	if g.Kind != Heartbeat && g.Type != consumerType {
 		return nil
 	}

@@ -20,16 +20,34 @@ func (q *queue) admit(want, readBytes int) error {
 				continue
 			}
 		}
+		s, missing := q.schedule, want-q.deliverable()
+		if s != nil {
+			released, err := s.release(missing)
+			if err != nil || s.blind() {
+				return err
+			}
+			if released {
+				continue
+			}
+		}
 		free := MaxUnfinished - q.unfinished()
 		if q.Next >= q.end() || free <= 0 || q.leader.full() {
+			if s != nil && s.awaitsLoad() {
+				return errReading
+			}
 			return nil
 		}
-		c := q.chunkAt(q.Next)
-		if c == nil {
+		var err error
+		switch c := q.chunkAt(q.Next); {
+		case q.config.Scheduled:
+			err = s.admit(c, int64(missing))
+		case c == nil:
 			q.startRead([]Span{{q.Next, q.end()}}, readBytes)
-			return errReading
+			err = errReading
+		default:
+			err = q.admitChunks(c, min(free, int64(missing)), free)
 		}
-		if err := q.admitChunks(c, min(free, int64(want-q.deliverable())), free); err != nil {
+		if err != nil {
 			return err
 		}
 	}
@@ -96,7 +114,7 @@ type delivery struct {
 	// batch.
 	remaining, extra int
 	bytes            int
-	last             id.Offset // the end of the last batch
+	first, last      id.Offset // the span of the last batch
 	suspect          bool      // the records have failed repeatedly
 	missing          bool      // the next record is not in memory
 
@@ -154,8 +172,11 @@ func (d *delivery) add(r Range) bool {
 			return false
 		}
 		c := d.chunkAt(r.First)
+		if r.First < d.last { // the last batch may have a released record too
+			c = cmp.Or(d.window.find(r.First), c)
+		}
 		d.missing = c == nil
-		if d.missing {
+		if d.missing || c.First < d.last && c.Span != (Span{d.first, d.last}) {
 			return false
 		}
 		for s, present := range c.split(Span{r.First, min(r.Next, c.Next)}) {
@@ -191,7 +212,7 @@ func (d *delivery) addRecords(c *chunk, s Span, count int16) bool {
 		if len(d.batches) > 0 && d.bytes+len(c.batch) > int(d.call.MaxBytes) {
 			return false
 		}
-		d.batches, d.bytes, d.last = append(d.batches, c.batch), d.bytes+len(c.batch), c.Next
+		d.batches, d.bytes, d.first, d.last = append(d.batches, c.batch), d.bytes+len(c.batch), c.First, c.Next
 	}
 	n := min(s.Len(), d.capacity(c))
 	if n == 0 {

@@ -30,6 +30,8 @@ const (
 	MaxDelay = 12 * time.Hour
 	// MaxDeliveries bounds Config.DeliveryLimit.
 	MaxDeliveries = 1000
+	// MaxScheduleDelay bounds Config.Delay.
+	MaxScheduleDelay = 366 * 24 * time.Hour
 )
 
 // Config holds a queue's group settings, with defaults filled in. It is immutable.
@@ -63,6 +65,11 @@ type Config struct {
 
 	// IsolateSuspects allows Answer.Suspect, which needs feature level 26. It is not a setting.
 	IsolateSuspects bool
+
+	// With Scheduled, a record is delivered no earlier than Delay after its timestamp. It needs feature
+	// level 29, and excludes KeyOrder.
+	Scheduled bool
+	Delay     time.Duration
 }
 
 // StartPolicy selects where a queue starts in a partition that it has not read yet.

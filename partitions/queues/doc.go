@@ -2,7 +2,7 @@
 // Kafka calls a share group: many workers take records of one partition and acknowledge each one.
 //
 // A queue's State in a partition is an offset, Next, and the unfinished ranges below it. Every other
-// offset below Next is finished.
+// offset below Next is finished, unless it waits in a Zone of a scheduled queue (schedule.go).
 //
 //	             ┌──────── delayed ◄───────┐ released or expired
 //	             ▼                         │
@@ -25,7 +25,8 @@
 //   - A deleted queue does not restart under a leader with a stale catalog; see Table.Dropped.
 //   - With Config.KeyOrder, a record is locked only if no earlier record with its key is unfinished.
 //   - Markers and aborted records are not counted as waiting or lost, within the bounds of a lookahead.
-//   - Memory depends on the number of unfinished records, not on the backlog.
+//   - With Config.Scheduled, no record is admitted or released before it is due by the leader's confirmed clock.
+//   - Memory depends on the number of unfinished records and zones, not on the backlog.
 //
 // Like package partitions, this package has no clock, I/O or goroutine. Start reading at request.go,
 // then state.go and leader.go.

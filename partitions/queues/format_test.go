@@ -33,6 +33,15 @@ var keyedUpdate = Update{Queue: 3, Next: 300, Lock: 3 << 32, Ranges: []Range{
 	{Span: Span{103, 104}, Phase: Locked, Count: 3, Millis: 1000, Until: 5000, Lock: 3 << 32, Key: nullKey},
 }}
 
+// zonedUpdates have the format of feature level 29.
+var zonedUpdates = []Update{
+	{Queue: 3, Next: 900, Ranges: []Range{{Span: Span{300, 900}}}, Zones: &ZoneUpdate{From: 300, Changes: []ZoneChange{
+		{Zone{Span{300, 500}, 150, Cursor{1_800_000_060_000, 310}, 1_800_000_090_000}, Cursor{1_800_000_060_000, 310}},
+		{Zone{Span{600, 900}, 0, Cursor{-1, 899}, -1}, Cursor{-1, 600}},
+	}}},
+	{Queue: 1, Next: 5, Zones: &ZoneUpdate{Clear: true}},
+}
+
 func sampleTable(t testing.TB) (table Table) {
 	for _, u := range sampleUpdates {
 		if err := table.Apply(u.AppendTo(nil)); err != nil {
@@ -61,6 +70,13 @@ func TestFormats(t *testing.T) {
 	}
 	fmt.Fprintf(&got, "table\n%s", hex.Dump(sampleTable(t).Encode()))
 	dump(keyedUpdate)
+	table := sampleTable(t)
+	for _, u := range zonedUpdates {
+		if dump(u); table.Apply(u.AppendTo(nil)) != nil {
+			t.Errorf("%v was rejected", u)
+		}
+	}
+	fmt.Fprintf(&got, "table\n%s", hex.Dump(table.Encode()))
 
 	const path = "testdata/formats.txt"
 	if *updateGolden {
@@ -75,7 +91,7 @@ func TestFormats(t *testing.T) {
 
 func FuzzQueueUpdate(f *testing.F) {
 	f.Add(keyedUpdate.AppendTo(nil))
-	for _, u := range sampleUpdates {
+	for _, u := range append(zonedUpdates, sampleUpdates...) {
 		f.Add(u.AppendTo(nil))
 	}
 	f.Fuzz(func(t *testing.T, b []byte) {
@@ -93,7 +109,12 @@ func FuzzQueueUpdate(f *testing.F) {
 }
 
 func FuzzQueueTable(f *testing.F) {
-	f.Add(sampleTable(f).Encode())
+	table := sampleTable(f)
+	f.Add(table.Encode())
+	if err := table.Apply(zonedUpdates[0].AppendTo(nil)); err != nil {
+		f.Fatal(err)
+	}
+	f.Add(table.Encode())
 	f.Fuzz(func(t *testing.T, b []byte) {
 		if table, err := ParseTable(b); err == nil && (table.Check() != nil || !bytes.Equal(table.Encode(), b)) {
 			t.Errorf("accepted an invalid table: %v", table.Check())

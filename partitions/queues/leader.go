@@ -42,6 +42,21 @@ type View struct {
 	Ahead   id.Timestamp // how far Time is ahead of the leader's clock
 	Redated id.Timestamp // the time of the partition's last EntryRedate, or 0
 	Doubted bool         // the leader's clock may be wrong
+
+	// The rest concerns scheduled queues.
+
+	// Unconfirmed is set if Time-Ahead is neither agreed nor continued from a time that a majority has shown.
+	Unconfirmed bool
+	// Jumped is set while Time-Ahead lags the wall clock, whose jump ahead is not trusted yet.
+	Jumped bool
+	// Mirror is set while the queues only follow those of another cluster.
+	Mirror bool
+	// Rewritten changes when compaction removes records. The records below Tiered are in the object store.
+	Rewritten, Tiered id.Offset
+	// LogBytes is the size of the records in both tiers. It is set only if a queue has zones.
+	LogBytes int64
+	// CacheBytes is how much memory the queues may use for their next records, or 0 for their own limit.
+	CacheBytes int
 }
 
 // count returns how many offsets from start to below end are outside gaps.
@@ -90,8 +105,12 @@ type Leader struct {
 
 	due    bool          // Serve has something to do
 	wakeAt time.Duration // when Serve has something to do at the latest
-	buffer []byte        // for encoding updates
-	output Output
+	// As of the last Serve, releaseAt is the earliest schedule.releaseAt, and caches counts the queues with
+	// upcoming records.
+	releaseAt time.Duration
+	caches    int
+	buffer    []byte // for encoding updates
+	output    Output
 }
 
 // call is a pending request.
@@ -110,7 +129,7 @@ type call struct {
 // NewLeader returns the leader of a term. The table must reflect all entries of earlier terms.
 func NewLeader(host Host, lookup Lookup, term id.Term, table Table, view View) *Leader {
 	l := &Leader{host: host, lookup: lookup, term: term, view: view, dropped: slices.Clone(table.Dropped), due: true}
-	l.doubted = view.Doubted
+	l.doubted, l.releaseAt = view.Doubted, Never
 	for _, s := range table.States {
 		l.queues = append(l.queues, l.inherit(s))
 	}
@@ -253,6 +272,11 @@ func (l *Leader) Tick(now time.Duration) { l.due = l.due || now >= l.wakeAt }
 // WakeAt returns the time of the earliest timer as of the last Serve, or Never.
 func (l *Leader) WakeAt() time.Duration { return l.wakeAt }
 
+// Schedule returns when a scheduled record falls due for a waiting request, as of the last Serve, or
+// Never. WakeAt covers that, but the host should meet it more precisely than with its ticks. cached
+// reports whether a queue uses memory of View.CacheBytes.
+func (l *Leader) Schedule() (releaseAt time.Duration, cached bool) { return l.releaseAt, l.caches > 0 }
+
 // Due reports whether Serve has something to do in a log with the given bounds.
 func (l *Leader) Due(b Bounds) bool { return l.due || len(l.queues) > 0 && b != l.view.Bounds }
 
@@ -260,7 +284,7 @@ func (l *Leader) Due(b Bounds) bool { return l.due || len(l.queues) > 0 && b != 
 // changed settings, drops deleted queues and frees unused memory, so the host should call it about
 // once a second even if it is not due.
 func (l *Leader) Serve(view View) {
-	l.view, l.due, l.wakeAt = view, false, Never
+	l.view, l.due, l.wakeAt, l.releaseAt = view, false, Never, Never
 	if l.doubted && !view.Doubted {
 		l.doubted = false
 		for _, q := range l.queues {
@@ -273,13 +297,21 @@ func (l *Leader) Serve(view View) {
 		case config != nil:
 			q.configure(config)
 			l.wakeAt = min(l.wakeAt, q.serve())
-		case deleted:
+		case !deleted: // the catalog lags, or the topic is deleted
+			q.schedule = nil
+		default:
 			q.endWaits(ErrUnknown, func(*call) bool { return true })
 			if l.propose(&Update{Queue: q.Queue, Drop: true}) == nil {
 				l.queues = slices.Delete(l.queues, i, i+1)
 				l.dropped = appendDropped(l.dropped, q.Queue)
 				i--
 			}
+		}
+	}
+	l.caches = 0
+	for _, q := range l.queues {
+		if q.schedule != nil && q.schedule.bytes > 0 {
+			l.caches++
 		}
 	}
 }
@@ -312,6 +344,9 @@ func (l *Leader) Statuses() []Status {
 func (l *Leader) CachedBytes() (n int) {
 	for _, q := range l.queues {
 		n += q.window.bytes
+		if s := q.schedule; s != nil {
+			n += s.released.bytes
+		}
 	}
 	return n
 }
@@ -320,14 +355,18 @@ func (l *Leader) CachedBytes() (n int) {
 func (l *Leader) DropCache() {
 	for _, q := range l.queues {
 		q.window = window{}
+		if q.schedule != nil {
+			q.schedule.released = window{}
+		}
 	}
 }
 
 // full reports whether the state of all queues has reached MaxStateBytes.
-func (l *Leader) full() bool {
-	size := 0
+func (l *Leader) full() bool { return l.size() >= MaxStateBytes }
+
+func (l *Leader) size() (bytes int) {
 	for _, q := range l.queues {
-		size += q.size()
+		bytes += q.size()
 	}
-	return size >= MaxStateBytes
+	return bytes
 }

@@ -17,6 +17,11 @@ func (q *queue) end() id.Offset {
 // trim finishes the records that were deleted from the log. Locked ones stay, because their workers
 // have them, and dead ones stay until a dead letter reports them.
 func (q *queue) trim() error {
+	if q.schedule != nil {
+		if err := q.schedule.prepare(); err != nil {
+			return err
+		}
+	}
 	logStart := q.leader.view.LogStart
 	if q.start() >= logStart {
 		return nil
@@ -64,11 +69,15 @@ func (q *queue) reset(c *call) error {
 	for r := range target.cover(Span{0, u.Next}) {
 		u.set(r)
 	}
+	if len(q.Zones)+len(c.Zones) > 0 || q.config.Scheduled {
+		u.Zones = &ZoneUpdate{Clear: true, Changes: additions(ClipZones(c.Zones, Span{v.LogStart, u.Next}))}
+	}
 	q.keys = nil
 	if err := q.commit(&u, c); err != nil {
 		return err
 	}
-	q.window = window{}
+	q.window, q.schedule = window{}, nil
+	q.configure(q.config)
 	c.resp.Status = q.status(c.Detail)
 	return nil
 }
@@ -136,14 +145,17 @@ func (q *queue) status(detail bool) *Status {
 		Waiting: q.records[Available] + backlog, Locked: q.records[Locked], Delayed: q.records[Delayed],
 		Dead: q.records[Dead], Totals: q.Totals, Problem: q.letters.problem,
 	}
+	if q.schedule != nil {
+		q.schedule.describe(s, detail)
+	}
 	switch {
 	case q.config == nil || s.Waiting == 0:
 	case q.freeLocks() <= 0:
 		s.Limit = locksLimit
-	case backlog == 0 || q.deliverable() > 0:
+	case s.Waiting == q.records[Available] || q.deliverable() > 0:
 	case q.unfinished() >= MaxUnfinished:
 		s.Limit = unfinishedLimit
-	case q.leader.full():
+	case backlog > 0 && q.leader.full():
 		s.Limit = stateLimit
 	}
 	if detail {

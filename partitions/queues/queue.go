@@ -3,8 +3,11 @@ package queues
 import (
 	"cmp"
 	"fmt"
+	"math"
 	"slices"
 	"time"
+
+	"troupe/partitions/id"
 )
 
 // queue is a Leader's view of one queue.
@@ -41,19 +44,30 @@ type queue struct {
 	letters deadLetterWriter
 	// generation is DeadLetters.Generation.
 	generation uint64
+
+	schedule     *schedule // nil unless the queue is scheduled or has zones
+	proposedNext id.Offset // Next as of the last update
 }
 
-func newQueue(l *Leader, s State) *queue { return &queue{State: s, leader: l, expiry: Never} }
+func newQueue(l *Leader, s State) *queue {
+	return &queue{State: s, leader: l, expiry: Never, proposedNext: s.Next}
+}
 
 // idleTime is how long a queue without requests keeps its window and key index.
 const idleTime = 10 * time.Second
 
 // configure applies settings, and drops what was derived from other ones.
 func (q *queue) configure(c *Config) {
-	if old := q.config; old != nil && (old.KeyOrder != c.KeyOrder || old.ReadCommitted != c.ReadCommitted) {
-		q.window, q.keys, q.ahead = window{}, nil, lookahead{}
+	old := q.config
+	if old != nil && (old.KeyOrder != c.KeyOrder || old.ReadCommitted != c.ReadCommitted || old.Scheduled != c.Scheduled) {
+		q.window, q.keys, q.ahead, q.schedule = window{}, nil, lookahead{}, nil
 	}
 	q.config, q.delayedUnder = c, cmp.Or(q.delayedUnder, c)
+	if !c.Scheduled && len(q.Zones) == 0 {
+		q.schedule = nil
+	} else if q.schedule == nil {
+		q.schedule = newSchedule(q)
+	}
 }
 
 func (r *Request) validate() error {
@@ -74,7 +88,7 @@ func (r *Request) validate() error {
 		}
 		previous = s
 	}
-	return nil
+	return CheckZones(r.Zones, math.MaxInt64)
 }
 
 // handle responds to a call or makes it wait, unless it returns an error.
@@ -116,9 +130,16 @@ func (u *Update) set(r Range) { u.Ranges = appendRange(u.Ranges, r) }
 
 // commit proposes an update and applies it to the leader's copy. c may be nil.
 func (q *queue) commit(u *Update, c *call) error {
+	if u.Zones == nil && q.config.Scheduled {
+		u.Zones = new(ZoneUpdate)
+	}
+	if u.Zones != nil {
+		u.Zones.From = q.proposedNext
+	}
 	if err := q.leader.propose(u); err != nil {
 		return err
 	}
+	q.proposedNext = u.Next
 	if c != nil {
 		c.after, c.wrote = q.leader.proposed, true
 	}
@@ -164,6 +185,10 @@ func (q *queue) serve() time.Duration {
 		return now
 	}
 	wakeAt := q.serveWaiting()
+	if s := q.schedule; s != nil {
+		wakeAt = min(wakeAt, s.serve())
+		q.leader.releaseAt = min(q.leader.releaseAt, s.releaseAt)
+	}
 	if now-q.used >= idleTime {
 		q.window = (window{})
 		if q.records[Locked] == 0 {

@@ -46,11 +46,19 @@ type Read struct {
 	maxBytes int
 	cached   [][]byte // the batches from the first offset on, if the host has them in memory
 	chunks   []chunk  // the result
+
+	// With timed, the chunks get their timestamps, and the fields of the records up to horizon.
+	timed   bool
+	horizon id.Timestamp
+	load    *zoneLoad // replaces all of the above, if set
 }
 
 // Run does the read. fetch returns batches from an offset on and below Until, as a fetch does. lend
 // calls its argument with a decompressor. Errors are those of fetch, or unwrap to ErrUndecodable.
 func (r *Read) Run(fetch func(from id.Offset, maxBytes int) ([][]byte, error), lend func(func(*batch.Decompressor))) error {
+	if r.load != nil {
+		return r.load.run(fetch, lend)
+	}
 	var from id.Offset
 	bytes, records := 0, 0
 	for _, s := range r.spans {
@@ -70,11 +78,14 @@ func (r *Read) Run(fetch func(from id.Offset, maxBytes int) ([][]byte, error), l
 				c := &r.chunks[n]
 				if c.needsDecoding(r.keys) {
 					lend(func(d *batch.Decompressor) { err = c.decode(d) })
-					if err != nil {
-						return err
-					}
 				}
-				bytes, records = bytes+c.size(), records+len(c.records)
+				if r.timed && c.batch != nil && err == nil {
+					lend(func(d *batch.Decompressor) { err = c.decodeTimes(d, r.horizon) })
+				}
+				if err != nil {
+					return err
+				}
+				bytes, records = bytes+c.size(), records+max(len(c.records), len(c.timed))
 			}
 			r.chunks = r.chunks[:n]
 			if s.Next == r.Until {
@@ -145,6 +156,11 @@ func (c *chunk) decode(d *batch.Decompressor) error {
 // chunkAt returns the chunk with an offset below the queue's end, or nil if that takes a Read. It is
 // valid until the next call.
 func (q *queue) chunkAt(offset id.Offset) *chunk {
+	if q.schedule != nil && !q.config.KeyOrder {
+		if c := q.schedule.released.find(offset); c != nil {
+			return c
+		}
+	}
 	if c := q.window.find(offset); c != nil || q.config.KeyOrder {
 		return c
 	}
@@ -186,6 +202,9 @@ func (q *queue) startRead(spans []Span, maxBytes int) {
 	q.reading = &Read{
 		ReadCommitted: c.ReadCommitted, Until: q.end(), queue: q.Queue, keys: c.KeyOrder, spans: spans, maxBytes: maxBytes,
 	}
+	if c.Scheduled && spans[0].First >= q.Next {
+		q.reading.timed, q.reading.horizon = true, later(q.schedule.cutoff(), cacheHorizon)
+	}
 	if spans[0].Next == q.end() {
 		q.reading.cached, _ = l.host.Cached(spans[0].First, q.end(), maxBytes, c.ReadCommitted)
 	}
@@ -216,11 +235,18 @@ func (l *Leader) ReadDone(r *Read, err error, logStart id.Offset) {
 		l.queues[i].ahead.readDone(err, l.view.Now)
 		l.due = true
 	}
+	if ok && r.load != nil && l.queues[i].schedule != nil {
+		l.queues[i].schedule.loadDone(r.load, err, logStart)
+		l.due = true
+	}
 	if !ok || l.queues[i].reading != r {
 		return
 	}
 	q := l.queues[i]
 	q.reading, l.due = nil, true
+	if q.schedule != nil && err != nil {
+		q.schedule.parkAt = l.view.Now + readRetry
+	}
 	switch {
 	case err != nil && r.From() >= logStart && !r.ahead:
 		q.endWaits(err, func(*call) bool { return true })

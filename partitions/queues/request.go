@@ -28,8 +28,8 @@ const (
 	OpDescribe Op = 5
 	// OpStart is OpReset for a queue that has not started in the partition. Otherwise it does nothing.
 	OpStart Op = 6
-	// OpReset continues the queue at Offset, which is clamped to the log's bounds. Below it, only Spans
-	// and the dead records are unfinished. It fails with ErrInUse while records are locked.
+	// OpReset continues the queue at Offset, which is clamped to the log's bounds. Below it, only Spans,
+	// Zones and the dead records are unfinished. It fails with ErrInUse while records are locked.
 	OpReset Op = 7
 	// OpRedrive makes the finished and dead records among Spans available, with a delivery count of 0.
 	// It ignores offsets below the log start, and fails with ErrLimit above MaxUnfinished.
@@ -66,8 +66,10 @@ type Request struct {
 
 	Offset id.Offset
 	Spans  []Span // ascending and disjoint
-	// Detail makes OpDescribe fill Status.Unfinished.
+	// Detail makes OpDescribe fill Status.Unfinished and ScheduleStatus.Zones.
 	Detail bool
+	// Zones are those that an OpReset restores.
+	Zones []Zone
 }
 
 // Holder identifies a member of a Kafka share group. Kafka's protocol has no lock numbers, so for a
@@ -188,9 +190,11 @@ type Status struct {
 	Problem string
 	// Unfinished lists the unfinished offsets below Next, if Request.Detail is set.
 	Unfinished []Span
+	// Schedule is nil unless the queue is scheduled or has zones. Waiting includes their due records.
+	Schedule *ScheduleStatus
 }
 
-// Lag returns the number of unfinished records.
+// Lag returns the number of unfinished records, without the scheduled ones that are not due.
 func (s *Status) Lag() int64 { return s.Waiting + s.Locked + s.Delayed + s.Dead }
 
 // Totals count records since the queue started in the partition. They are part of the replicated

@@ -29,11 +29,13 @@ type rig struct {
 	cached        bool // all batches are in memory
 	dropProposals bool // proposals are dropped
 	view          View
+	latest        id.Timestamp // the highest time that the clock has shown
 	term          id.Term
 
 	table       Table
 	uncommitted [][]byte
 	entries     int // ever proposed
+	onPropose   func(payload []byte)
 	leader      *Leader
 
 	calls     uint64
@@ -46,6 +48,7 @@ type rig struct {
 func newRig(t testing.TB, change func(*Config)) *rig {
 	r := &rig{t: t, responses: map[uint64]Answer{}, view: View{Time: 1_800_000_000_000, Now: time.Hour}}
 	r.config = &Config{LockDuration: 30 * time.Second, DeliveryLimit: 5, MaxLocks: 2000, Renew: true, MaxBackoff: 15 * time.Minute}
+	r.latest = r.view.Time
 	r.configure(change)
 	r.elect()
 	r.do(Request{Op: OpStart})
@@ -64,7 +67,9 @@ func (r *rig) Propose(payload []byte, _ id.Timestamp) error {
 		return errDropped
 	}
 	r.uncommitted = append(r.uncommitted, append([]byte(nil), payload...))
-	r.entries++
+	if r.entries++; r.onPropose != nil {
+		r.onPropose(r.uncommitted[len(r.uncommitted)-1])
+	}
 	return nil
 }
 
@@ -219,6 +224,7 @@ func (r *rig) settle() {
 func (r *rig) tick(d time.Duration) {
 	r.view.Now += d
 	r.view.Time += id.Timestamp(d.Milliseconds())
+	r.latest = max(r.latest, r.view.Time)
 	r.leader.Tick(r.view.Now)
 	r.turn()
 }

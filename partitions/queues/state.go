@@ -90,6 +90,8 @@ type State struct {
 	// Ranges are ascending, disjoint and below Next. None is empty, Finished, or continued by the next
 	// one, so equal states have equal ranges.
 	Ranges []Range
+	// Zones are ascending, disjoint and below Next. Their waiting records are not in Ranges.
+	Zones []Zone
 
 	records     [Dead + 1]int64 // in Ranges, by phase
 	reasonBytes int             // in Ranges
@@ -99,13 +101,13 @@ type State struct {
 // encoded size of a locked one.
 const rangeBytes = 48
 
-func (s *State) size() int { return len(s.Ranges)*rangeBytes + s.reasonBytes }
+func (s *State) size() int { return len(s.Ranges)*rangeBytes + s.reasonBytes + len(s.Zones)*zoneBytes }
 
 func (s *State) unfinished() int64 {
 	return s.records[Available] + s.records[Locked] + s.records[Delayed] + s.records[Dead]
 }
 
-// start returns the lowest offset that is not finished.
+// start returns the lowest offset that is neither finished nor waiting in a zone.
 func (s *State) start() id.Offset {
 	if len(s.Ranges) > 0 {
 		return s.Ranges[0].First
@@ -150,8 +152,16 @@ func (s *State) cover(span Span) iter.Seq[Range] {
 }
 
 func (s *State) apply(u *Update) {
+	if u.Zones != nil {
+		s.prepareZones(u.Zones, u.Next)
+	}
 	s.moveNext(u.Next)
 	s.overwrite(u.Ranges)
+	if u.Zones != nil {
+		for _, c := range u.Zones.Changes {
+			s.changeZone(c)
+		}
+	}
 	s.LastLock = max(s.LastLock, u.Lock)
 	s.Totals.add(&u.Totals)
 }
@@ -163,6 +173,7 @@ func (s *State) moveNext(next id.Offset) {
 		s.overwrite([]Range{{Span: Span{s.Next, next}, Phase: Available}})
 	case next < s.Next:
 		s.overwrite([]Range{{Span: Span{next, s.Next}}})
+		s.cutZones(next)
 	}
 	s.Next = next
 }

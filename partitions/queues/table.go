@@ -12,8 +12,8 @@ import (
 //
 //	table  count | count × update | count | count × dropped ID
 //
-// Each Update creates the state of one queue: Lock is the last lock, and offsets outside Ranges are
-// finished. An empty table is encoded as nothing.
+// Each Update creates the state of one queue: Lock is the last lock, offsets outside Ranges are
+// finished, and Zones is set only to add some. An empty table is encoded as nothing.
 type Table struct {
 	// States are in ascending order of their IDs.
 	States []*State
@@ -73,6 +73,9 @@ func (t Table) Encode() []byte {
 	codec.List(c, &t.States, func(p **State) {
 		s := *p
 		u := Update{Queue: s.Queue, Next: s.Next, Lock: s.LastLock, Totals: s.Totals, Ranges: s.Ranges}
+		if len(s.Zones) > 0 {
+			u.Zones = &ZoneUpdate{Changes: additions(s.Zones)}
+		}
 		u.code(c)
 	})
 	codec.List(c, &t.Dropped, func(q *ID) { codec.Uint(c, q) })
@@ -93,8 +96,7 @@ func ParseTable(b []byte) (Table, error) {
 		var u Update
 		u.code(c)
 		*s = (&State{Queue: u.Queue, Next: u.Next, LastLock: u.Lock, Totals: u.Totals, Ranges: u.Ranges})
-		if u.Drop ||
-			u.Queue <= last || (*s).checkRanges() != nil {
+		if u.Drop || u.Queue <= last || !(*s).addZones(u.Zones) || (*s).checkRanges() != nil {
 			c.Refuse()
 			return
 		}
@@ -106,6 +108,17 @@ func ParseTable(b []byte) (Table, error) {
 		return Table{}, fmt.Errorf("invalid state of queues (%d bytes): %w", len(b), ErrMalformed)
 	}
 	return t, nil
+}
+
+// addZones takes the zones of a table's update, and reports whether Encode could have written them.
+func (s *State) addZones(u *ZoneUpdate) bool {
+	if u == nil {
+		return true
+	}
+	for _, c := range u.Changes {
+		s.Zones = append(s.Zones, c.Zone)
+	}
+	return u.From == 0 && !u.Clear && len(s.Zones) > 0 && slices.Equal(u.Changes, additions(s.Zones))
 }
 
 // Check returns an error if a state violates its invariants.
@@ -132,5 +145,5 @@ func (s *State) checkRanges() error {
 		}
 		previous = r
 	}
-	return nil
+	return CheckZones(s.Zones, s.Next)
 }

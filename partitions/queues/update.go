@@ -16,7 +16,7 @@ var ErrMalformed = errors.New("queues: malformed state")
 // Update changes the state of one queue. It is the payload of a queue entry. Numbers are varints,
 // signed ones (s) in zigzag form:
 //
-//	update  queue | drop | next | lock | totals | count | count × range
+//	update  queue | kind | next | lock | totals | count | count × range | zones, if kind is 2
 //	totals  delivered s | accepted s | released s | expired s | rejected s | exhausted s |
 //	        dead-lettered s | trimmed s | redriven s
 //	range   distance from the end of the previous range, or from 0 | length | phase | and then for
@@ -26,9 +26,12 @@ var ErrMalformed = errors.New("queues: malformed state")
 //	        delayed    count s | millis s | until s
 //	        dead       count s | cause | length | reason
 //	        keyed      as locked | key
+//	zones   from | clear | count | count × zone
+//	zone    distance and length, as of a range | records s | latest s | cursor | replaced cursor
+//	cursor  timestamp s | offset s
 //
-// If drop is 1, the update ends there. Phase 5, keyed, is a locked range with a Range.Key. It needs
-// feature level 10.
+// If kind is 1, the update drops the queue and ends there. Kind 2 needs feature level 29. Phase 5, keyed,
+// is a locked range with a Range.Key. It needs feature level 10.
 type Update struct {
 	Queue ID
 	// Drop deletes the queue's state, and adds its ID to Table.Dropped.
@@ -43,6 +46,34 @@ type Update struct {
 	Totals Totals
 	// Ranges overwrite the state of their offsets. They are ascending, disjoint and below Next.
 	Ranges []Range
+	// Zones is set in every update of a scheduled queue, and in those that change zones.
+	Zones *ZoneUpdate
+}
+
+// The kinds of an encoded Update.
+const (
+	plainUpdate uint8 = 0
+	dropUpdate  uint8 = 1
+	zonedUpdate uint8 = 2
+)
+
+// codeKind codes whether the update has Drop or Zones.
+func (u *Update) codeKind(c *codec.Coder) {
+	kind := plainUpdate
+	if u.Drop {
+		kind = dropUpdate
+	} else if u.Zones != nil {
+		kind = zonedUpdate
+	}
+	switch codec.Uint(c, &kind); {
+	case !c.Reading(), kind == plainUpdate:
+	case kind == dropUpdate:
+		u.Drop = true
+	case kind == zonedUpdate:
+		u.Zones = new(ZoneUpdate)
+	default:
+		c.Refuse()
+	}
 }
 
 // AppendTo appends the encoded update to dst.
@@ -65,7 +96,7 @@ func ParseUpdate(payload []byte) (Update, error) {
 
 func (u *Update) code(c *codec.Coder) {
 	codec.Uint(c, &u.Queue)
-	c.Bool(&u.Drop)
+	u.codeKind(c)
 	if u.Drop {
 		return
 	}
@@ -81,6 +112,9 @@ func (u *Update) code(c *codec.Coder) {
 	})
 	if c.Reading() && end > u.Next {
 		c.Refuse()
+	}
+	if u.Zones != nil {
+		u.Zones.code(c, u.Next)
 	}
 }
 
@@ -149,6 +183,14 @@ func (u Update) String() string {
 		fmt.Fprintf(&b, "; %d-%d %v", r.First, r.Next-1, r.Phase)
 		if r.Count > 0 {
 			fmt.Fprintf(&b, " (delivery %d)", r.Count)
+		}
+	}
+	if u.Zones != nil {
+		for _, z := range u.Zones.Changes {
+			fmt.Fprintf(&b, "; %d-%d has %d scheduled", z.First, z.Next-1, z.Count)
+			if z.Count > 0 {
+				fmt.Fprintf(&b, " (from timestamp %d)", z.Cursor.Time)
+			}
 		}
 	}
 	return b.String()

@@ -126,5 +126,8 @@ func (q *queue) deliverable() int {
 // ready returns Answer.Ready.
 func (q *queue) ready() int32 {
 	backlog := max(0, min(q.leader.view.count(q.Next, q.end()), MaxUnfinished-q.unfinished()))
+	if q.schedule != nil {
+		backlog += int64(q.schedule.ready())
+	}
 	return int32(max(0, min(int64(q.freeLocks()), int64(q.deliverable())+backlog)))
 }

@@ -14,6 +14,9 @@ type chunk struct {
 	batch []byte // nil if there are no records
 	// records is nil if every offset has a record, unless the keys were read.
 	records []record
+	// timed is set if a scheduled queue has read the batch in order to admit it.
+	timed      []timedRecord
+	timedBytes int
 }
 
 type record struct {
@@ -21,7 +24,7 @@ type record struct {
 	key    uint64 // see hashKey
 }
 
-func (c *chunk) size() int { return len(c.batch) + 16*cap(c.records) + 64 }
+func (c *chunk) size() int { return len(c.batch) + 16*cap(c.records) + c.timedBytes + 64 }
 
 // within returns the decoded records in a span.
 func (c *chunk) within(s Span) []record {
