@@ -3,7 +3,9 @@ package remote
 import (
 	"bytes"
 	"encoding/binary"
+	"slices"
 
+	"github.com/asynkron/protoactor-go/actor"
 	"github.com/asynkron/protoactor-go/remote"
 	"google.golang.org/grpc/encoding"
 	grpcproto "google.golang.org/grpc/encoding/proto"
@@ -23,8 +25,8 @@ import (
 //	         └─ 1 value, the frame
 //
 // protoactor and protobuf would copy a frame twice to encode that, and three times to decode it. So
-// protoactor handles an empty BytesValue in place of each frame, and codec moves the frames: by
-// reference into gRPC's writer, and with one copy out of gRPC's buffers.
+// protoactor handles only empty BytesValues, and codec moves the frames: by reference into gRPC's
+// writer, and with one copy out of gRPC's buffers.
 const (
 	tagBatch    = 1<<3 | byte(protowire.BytesType)
 	tagEnvelope = 3<<3 | byte(protowire.BytesType)
@@ -39,10 +41,46 @@ type outgoingBatch struct {
 }
 
 // incomingMessage is a decoded message. If frames is not empty, it holds the frame of each envelope
-// of the message, and the envelopes are empty.
+// of the message, and the envelopes are empty. A stream reuses it, which invalidates the last message.
 type incomingMessage struct {
 	message *remote.RemoteMessage
 	frames  [][]byte
+	reader  fieldReader
+	parts   batchParts
+}
+
+// batchParts is the memory of a decoded batch. All batches of a stream have the same header, so it is
+// parsed only once.
+type batchParts struct {
+	next, header []byte               // the header that is being read, and the last one
+	parsed       *remote.MessageBatch // header, or nil; it is never changed
+
+	wrapper   remote.RemoteMessage_MessageBatch
+	batch     remote.MessageBatch
+	targets   []*actor.PID
+	envelopes [mergedFrames]remote.MessageEnvelope
+	pointers  [mergedFrames]*remote.MessageEnvelope
+}
+
+// assemble returns a batch with the header in next, and n empty envelopes. It returns nil if the header
+// is invalid or has unknown fields.
+func (p *batchParts) assemble(n int) *remote.RemoteMessage_MessageBatch {
+	if p.parsed == nil || !bytes.Equal(p.next, p.header) {
+		parsed := new(remote.MessageBatch)
+		if proto.Unmarshal(p.next, parsed) != nil || len(parsed.ProtoReflect().GetUnknown()) > 0 {
+			return nil
+		}
+		p.parsed, p.header = parsed, append(p.header[:0], p.next...)
+	}
+	for i := range n {
+		p.envelopes[i], p.pointers[i] = remote.MessageEnvelope{}, &p.envelopes[i]
+	}
+	p.targets = append(p.targets[:0], p.parsed.Targets...) // the guard replaces them
+	p.batch = remote.MessageBatch{
+		TypeNames: p.parsed.TypeNames, Targets: p.targets, Senders: p.parsed.Senders, Envelopes: p.pointers[:n],
+	}
+	p.wrapper.MessageBatch = &p.batch
+	return &p.wrapper
 }
 
 // codec encodes outgoingBatch and decodes incomingMessage. It leaves other types to protobuf.
@@ -115,18 +153,19 @@ func (b *outgoingBatch) encode() mem.BufferSlice {
 // decodeBatch decodes a batch in the form that encode writes, and within the guard's limits. It
 // returns false for any other message, valid or not, and then leaves in.message unchanged.
 func (in *incomingMessage) decodeBatch(data mem.BufferSlice) bool {
-	r := fieldReader{Reader: data.Reader()}
+	r := &in.reader
+	r.Reset(data)
 	defer r.Close()
 	if tag, n := r.field(); tag != tagBatch || n != r.Remaining() {
 		return false
 	}
-	header := make([]byte, 0, 64)
+	header := in.parts.next[:0]
 	tag, n := r.field()
 	for ; tag != tagEnvelope; tag, n = r.field() {
 		if tag == 0 || len(header)+n > headerBytes {
 			return false
 		}
-		header = append(appendFieldHeader(header, tag, n), r.take(n)...)
+		header = r.appendTo(appendFieldHeader(header, tag, n), n)
 	}
 	for {
 		if n > 0 {
@@ -141,22 +180,18 @@ func (in *incomingMessage) decodeBatch(data mem.BufferSlice) bool {
 		}
 		tag, n = r.field()
 	}
-	batch := new(remote.MessageBatch)
-	if proto.Unmarshal(header, batch) != nil {
+	in.parts.next = header
+	batch := in.parts.assemble(len(in.frames))
+	if batch == nil {
 		return false
 	}
-	envelopes := make([]remote.MessageEnvelope, len(in.frames))
-	batch.Envelopes = make([]*remote.MessageEnvelope, len(envelopes))
-	for i := range envelopes {
-		batch.Envelopes[i] = &envelopes[i]
-	}
-	in.message.MessageType = &remote.RemoteMessage_MessageBatch{MessageBatch: batch}
+	in.message.MessageType = batch
 	return true
 }
 
 // fieldReader reads length-delimited protobuf fields with one-byte tags from gRPC's buffers.
 type fieldReader struct {
-	*mem.Reader
+	mem.Reader
 	views [][]byte
 }
 
@@ -166,7 +201,7 @@ func (r *fieldReader) field() (tag byte, n int) {
 	if err != nil || tag >= 0x80 || protowire.Type(tag&7) != protowire.BytesType {
 		return 0, 0
 	}
-	length, err := binary.ReadUvarint(r.Reader)
+	length, err := binary.ReadUvarint(&r.Reader)
 	if err != nil || length > uint64(r.Remaining()) {
 		return 0, 0
 	}
@@ -187,6 +222,14 @@ func (r *fieldReader) onlyField(want byte, size int) int {
 func (r *fieldReader) take(n int) []byte {
 	r.views, _ = r.Peek(n, r.views[:0])
 	b := bytes.Join(r.views, nil) // unlike make, it does not zero the memory first
+	clear(r.views)
 	_, _ = r.Discard(n)
+	return b
+}
+
+// appendTo is like take, but appends the bytes to b.
+func (r *fieldReader) appendTo(b []byte, n int) []byte {
+	b = slices.Grow(b, n)[:len(b)+n]
+	_, _ = r.Read(b[len(b)-n:])
 	return b
 }

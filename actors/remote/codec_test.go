@@ -93,6 +93,12 @@ func FuzzCodec(f *testing.F) {
 	f.Add(marshal(f, libraryBatch(make([][]byte, mergedFrames+1))))
 	f.Fuzz(func(t *testing.T, b []byte) {
 		want, in := new(remote.RemoteMessage), &incomingMessage{message: new(remote.RemoteMessage)}
+		// Nothing remains of the stream's last batch, nor of the guard's changes to it.
+		g := guard{connected: true}
+		if !in.decodeBatch(buffers([][]byte{whole})) || g.pass(in.message) != nil {
+			t.Fatal("a valid batch was rejected")
+		}
+		in.message, in.frames = new(remote.RemoteMessage), in.frames[:0]
 		wantErr := proto.Unmarshal(b, want)
 		err := newCodec().Unmarshal(buffers([][]byte{b[:len(b)/2], b[len(b)/2:]}), in)
 		if err != nil || wantErr != nil {

@@ -7,7 +7,6 @@ import (
 	"slices"
 	"time"
 
-	"github.com/asynkron/protoactor-go/actor"
 	"github.com/asynkron/protoactor-go/remote"
 	"google.golang.org/protobuf/types/known/wrapperspb"
 )
@@ -18,14 +17,14 @@ import (
 // silently dropping its queue) affects no other.
 type dialedLink struct {
 	to      *peer
-	key     string // the address that the library sees
-	address string // host:port that is dialed
-	target  *actor.PID
+	key     string        // the address that the library sees
+	address string        // host:port that is dialed
+	wake    chan struct{} // makes its stream's writer look at waiting and ended
 
 	// The peer's lock guards the fields below.
 	//
-	// Invariants: waiting holds the unsent frames, in order, and the library has a placeholder for
-	// each. bytes is their total charge, at most PeerBytes. An ended dialedLink holds nothing.
+	// Invariants: waiting holds the unsent frames, in order. bytes is their total charge, at most
+	// PeerBytes. An ended dialedLink holds nothing.
 	waiting    []queuedFrame
 	bytes      int
 	cancel     context.CancelCauseFunc // of its stream; nil until it dials
@@ -43,17 +42,24 @@ type queuedFrame struct {
 	lease *frameLease // may be nil
 }
 
-// placeholder passes through the library in place of a frame; see codec.go.
+// placeholder is the only message that a dialedLink passes to the library; see outbound.SendMsg.
 var placeholder = new(wrapperspb.BytesValue)
 
-// oldest appends the oldest n frames to dst. ok is false if the link has ended.
+func (d *dialedLink) wakeWriter() {
+	select {
+	case d.wake <- struct{}{}:
+	default:
+	}
+}
+
+// oldest appends up to n of the oldest frames to dst. ok is false if the link has ended.
 func (d *dialedLink) oldest(dst []queuedFrame, n int) (frames []queuedFrame, ok bool) {
 	d.to.mu.Lock()
 	defer d.to.mu.Unlock()
 	if d.ended {
 		return dst, false
 	}
-	return append(dst, d.waiting[:n]...), true
+	return append(dst, d.waiting[:min(n, len(d.waiting))]...), true
 }
 
 // sent drops the oldest n frames.
@@ -121,7 +127,7 @@ func (d *dialedLink) end(err error) {
 	}
 	d.waiting, d.bytes = nil, 0
 	now := l.now()
-	if !d.upSince.IsZero() && now.Sub(d.upSince) > maxBackoff {
+	if !d.upSince.IsZero() && now.Sub(d.upSince) > stableLink {
 		p.failures = 0
 	}
 	p.retry = now.Add(min(minBackoff<<min(p.failures, 10), maxBackoff))
@@ -136,6 +142,9 @@ func (d *dialedLink) end(err error) {
 	}
 	l.dialed.Delete(d.key)
 	l.reportRefusal(p.node, err)
+	if errors.Is(err, errBroken) && !d.upSince.IsZero() && !p.isBulk() {
+		go l.probe(p.node, d.address)
+	}
 	switch left := errors.Is(err, errBroken) && l.options.Left(p.node); {
 	case p.isBulk() && !d.upSince.IsZero(): // the main connection reports a peer that has gone
 	case !left:

@@ -49,12 +49,15 @@
 //
 // # Use of the library
 //
-// The library connects, batches and dispatches, but it sees only a placeholder for each frame. The
-// frames bypass its serializer (codec.go), so a sender copies a frame only into the connection's
-// write buffer, and a receiver allocates it once.
+// The library connects and dispatches, but it sees only placeholders: one that opens a stream, and
+// one for each frame that arrives. A goroutine for each stream writes the frames in the library's
+// format (outbound.go). They bypass its serializer (codec.go), so a sender copies a frame only into
+// the connection's write buffer, and a receiver allocates it once.
 //
 // A process has one Link, because the library's Start replaces gRPC's global logger, which would
 // race with a second Link's reads of it.
+//
+// crash.go finds out whether a peer's process has ended.
 //
 // Start reading at link.go, then outbound.go (frames out), inbound.go and receiver.go (frames in).
 package remote

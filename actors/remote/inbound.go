@@ -144,7 +144,7 @@ func (in *inbound) RecvMsg(m any) error {
 		return in.link.reject(in.Context(), fmt.Errorf("a %T: %w", m, errNotPermitted))
 	}
 	clear(in.last.frames)
-	in.last, in.taken = incomingMessage{message: message, frames: in.last.frames[:0]}, 0
+	in.last.message, in.last.frames, in.taken = message, in.last.frames[:0], 0
 	if err := in.ServerStream.RecvMsg(&in.last); err != nil {
 		if status.Code(err) == codes.ResourceExhausted {
 			return in.link.reject(in.Context(), fmt.Errorf("%w: %w", errNotPermitted, err))

@@ -102,7 +102,7 @@ func (l *Link) start(host string, port int) (err error) {
 		oneAttempt))
 	r := &receiver{
 		link: l, streams: map[string]*inbound{}, newest: map[id.Node]*inbound{}, bulk: map[id.Node]*inbound{},
-		up: map[id.Node]bool{}, turns: map[id.Node]*sync.Mutex{}, ended: l.ended,
+		up: map[id.Node]bool{}, closed: map[id.Node]bool{}, turns: map[id.Node]*sync.Mutex{}, ended: l.ended,
 	}
 	props := actor.PropsFromFunc(r.Receive, actor.WithMailbox(func() actor.Mailbox { return &inlineMailbox{receiver: r} }))
 	l.receiver, err = l.system.Root.SpawnNamed(props, receiverName)

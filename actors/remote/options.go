@@ -72,6 +72,9 @@ type Options struct {
 	Now       func() time.Time // nil: the system's clock
 	// ConcurrentPeers lets Receive run for different peers at once.
 	ConcurrentPeers bool
+	// Crashed is called, perhaps repeatedly, when a node's process seems to have ended: see crash.go. It
+	// is called like Reachable, and may be nil.
+	Crashed func(node id.Node)
 }
 
 // complete validates the options and fills in defaults.
@@ -119,6 +122,9 @@ func (o *Options) complete() (host string, port int, err error) {
 	}
 	if o.Disowned == nil {
 		o.Disowned = func(error) {}
+	}
+	if o.Crashed == nil {
+		o.Crashed = func(id.Node) {}
 	}
 	if o.Reachable == nil {
 		o.Reachable = func(id.Node, bool) {}

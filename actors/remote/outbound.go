@@ -30,7 +30,9 @@ func (l *Link) dial(ctx context.Context, key string) (net.Conn, error) {
 		l.connectionFailed(key, err)
 		return nil, err
 	}
-	return (&net.Dialer{}).DialContext(ctx, "tcp", d.address)
+	conn, err := (&net.Dialer{}).DialContext(ctx, "tcp", d.address)
+	l.noteRefusal(d.to.node, err)
+	return conn, err
 }
 
 // connectionFailed records why a dialedLink's connection could not be established.
@@ -73,6 +75,7 @@ func (l *Link) openStream(ctx context.Context, desc *grpc.StreamDesc, conn *grpc
 		conn.Close()
 		return nil, err
 	}
+	context.AfterFunc(ctx, d.wakeWriter) // only the link's end cancels it
 	s := &outbound{dialed: d, conn: conn}
 	s.handshakeTimer = time.AfterFunc(connectTimeout, func() { s.end(errTimeout) })
 	ctx = metadata.AppendToOutgoingContext(ctx, helloKey, string(appendHello(nil, l.options.Identity)), targetKey, d.to.node.String())
@@ -147,35 +150,43 @@ type outbound struct {
 	grpc.ClientStream
 	dialed         *dialedLink
 	conn           *grpc.ClientConn
-	handshakeTimer *time.Timer   // ends a stream whose peer does not respond
-	responded      bool          // RecvMsg has one caller
-	batch          outgoingBatch // reused; SendMsg has one caller
+	handshakeTimer *time.Timer // ends a stream whose peer does not respond
+	responded      bool        // RecvMsg has one caller
 }
 
-// SendMsg implements grpc.ClientStream. It sends a batch of placeholders as the oldest frames that
-// wait. RecvMsg learns the reason for an error.
-func (s *outbound) SendMsg(m any) (err error) {
-	message, _ := m.(*remote.RemoteMessage)
-	batch := message.GetMessageBatch()
-	var open bool
-	s.batch.frames, open = s.dialed.oldest(s.batch.frames[:0], len(batch.GetEnvelopes()))
-	if !open {
+// SendMsg implements grpc.ClientStream. The library sends its connect request, and then one batch
+// with the placeholder. That batch starts the writer, and gives it the type and target of all frames.
+func (s *outbound) SendMsg(m any) error {
+	if _, open := s.dialed.oldest(nil, 0); !open {
 		return status.Error(codes.Unavailable, errReplaced.Error())
 	}
-	defer clear(s.batch.frames)
+	message, _ := m.(*remote.RemoteMessage)
+	batch := message.GetMessageBatch()
 	if batch == nil {
 		return s.ClientStream.SendMsg(m)
 	}
-	if s.batch.header == nil { // all batches of a stream have the same type and target
-		s.batch.header, err = proto.Marshal(&remote.MessageBatch{TypeNames: batch.TypeNames, Targets: batch.Targets})
-	}
+	header, err := proto.Marshal(&remote.MessageBatch{TypeNames: batch.TypeNames, Targets: batch.Targets})
 	if err == nil {
-		err = s.ClientStream.SendMsg(&s.batch)
-	}
-	if err == nil {
-		s.dialed.sent(len(s.batch.frames))
+		go s.write(&outgoingBatch{header: header})
 	}
 	return err
+}
+
+// write sends the link's frames until it ends. The library's writer would start a goroutine, grow
+// its stack and serialize an envelope for almost every frame. RecvMsg learns the reason for an error.
+func (s *outbound) write(batch *outgoingBatch) {
+	for open := true; open; clear(batch.frames) {
+		batch.frames, open = s.dialed.oldest(batch.frames[:0], mergedFrames)
+		switch {
+		case !open:
+		case len(batch.frames) == 0:
+			<-s.dialed.wake
+		case s.ClientStream.SendMsg(batch) != nil:
+			return
+		default:
+			s.dialed.sent(len(batch.frames))
+		}
+	}
 }
 
 // RecvMsg implements grpc.ClientStream. A peer responds once, and any later message ends the

@@ -14,9 +14,12 @@ const (
 	// connectTimeout limits the time from dialing to the end of the handshake.
 	connectTimeout = 5 * time.Second
 	// The backoff after a link fails doubles from minBackoff to maxBackoff. It is reset by a link
-	// that stays up for longer than maxBackoff.
+	// that stays up for longer than stableLink.
 	minBackoff = 50 * time.Millisecond
 	maxBackoff = 2 * time.Second
+	// stableLink is long enough for a heartbeat to pass. With a longer time, repeated resets would raise
+	// the backoff above an election timeout.
+	stableLink = 200 * time.Millisecond
 )
 
 // peer is a node that frames are sent to, over successive dialedLinks.
@@ -53,11 +56,11 @@ func (p *peer) offer(frame queuedFrame) (queued, linked bool) {
 	}
 	d.waiting = append(d.waiting, frame)
 	d.bytes += n
-	p.link.system.Root.Send(d.target, placeholder)
+	d.wakeWriter()
 	return true, true
 }
 
-// begin creates a dialedLink, which dials when it gets its first frame. The caller holds p.mu.
+// begin creates a dialedLink, and has the library dial it. The caller holds p.mu.
 func (p *peer) begin() bool {
 	if p.link.now().Before(p.retry) {
 		return false
@@ -67,9 +70,10 @@ func (p *peer) begin() bool {
 		return false
 	}
 	d := &dialedLink{to: p, key: fmt.Sprintf("%v-%d", p.node, p.link.numbers.Add(1)), address: address}
-	d.target = actor.NewPID(d.key, receiverName)
+	d.wake = make(chan struct{}, 1)
 	p.link.dialed.Store(d.key, d)
 	p.dialed = d
+	p.link.system.Root.Send(actor.NewPID(d.key, receiverName), placeholder)
 	return true
 }
 

@@ -21,6 +21,7 @@ type receiver struct {
 	newest  map[id.Node]*inbound
 	bulk    map[id.Node]*inbound // the newest bulk streams
 	up      map[id.Node]bool     // as last passed to Reachable
+	closed  map[id.Node]bool     // its port has refused a connection, and it has not connected since
 	ended   chan struct{}        // closed when it has stopped
 
 	turns      map[id.Node]*sync.Mutex // held during Receive; all share node 0's without ConcurrentPeers
@@ -62,10 +63,17 @@ func (r *receiver) Receive(c actor.Context) {
 		if r.newest[m.in.peer.Node] == m.in {
 			delete(r.newest, m.in.peer.Node)
 			r.lost(m.in.peer.Node)
+			r.reportCrash(m.in.peer.Node)
 		}
 	case reached:
 		r.up[m.node] = m.up
 		r.safely(func() { r.link.options.Reachable(m.node, m.up) })
+		if m.up {
+			delete(r.closed, m.node)
+		}
+	case portClosed:
+		r.closed[m.node] = true
+		r.reportCrash(m.node)
 	case *actor.Stopped:
 		close(r.ended)
 	}
@@ -75,6 +83,7 @@ func (r *receiver) Receive(c actor.Context) {
 // first and still arrive last.
 func (r *receiver) arrive(in *inbound) {
 	r.streams[in.name.Id] = in
+	delete(r.closed, in.peer.Node)
 	if in.bulk {
 		r.arriveBulk(in)
 		return

@@ -11,8 +11,7 @@ import (
 	"google.golang.org/grpc/mem"
 )
 
-// queueFrames is the initial size of the library's queue for a peer. The queue grows, and PeerBytes
-// bounds it.
+// queueFrames is the initial size of the library's queue for a peer, which would otherwise take 16 MB.
 const queueFrames = 1000
 
 // oneAttempt makes the library give up a dialedLink that cannot connect. The peer retries with a
