@@ -54,7 +54,7 @@ const (
 	WorkBackground = env.WorkBackground // scrubs, digests, removals and other work that is not latency-sensitive
 	WorkCompact    = env.WorkCompact    // steps of compaction passes, of copies of their output, and of uploads
 	WorkCatchUp    = env.WorkCatchUp    // reads for followers that lag
-	WorkPlan       = env.WorkPlan       // runs of the planner and lists of clients, which need no disk
+	WorkPlan       = env.WorkPlan       // runs of the planner and lists of clients or bounds, which need no disk
 )
 
 // Store is the object store of tiered storage. bucket is the URL in the cluster's settings, and keys

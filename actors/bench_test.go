@@ -7,7 +7,6 @@ import (
 	"sync"
 	"testing"
 
-	"troupe/actors/internal/catchup"
 	"troupe/actors/internal/env"
 	"troupe/partitions"
 	"troupe/partitions/batch"
@@ -200,19 +199,21 @@ func BenchmarkProduce(b *testing.B) {
 	}
 }
 
-// BenchmarkIdle measures one tick of a broker with 1,000 idle partitions.
+// BenchmarkIdle measures one tick of a broker with 10,000 idle partitions, including its share of the
+// scans that run less often.
 func BenchmarkIdle(b *testing.B) {
 	w := &testWorld{disk: newMemoryDisk(), now: 1000}
-	s := &shared{seams: Seams{Clock: w}, limits: DefaultLimits, catchUp: catchup.NewFlow(nil, nil, DefaultLimits.CatchUpBytes, 0), meter: unmetered{}}
-	s.peers = newPeers(s, nil)
+	n, err := NewNode(Options{Seams: Seams{Clock: w, Disk: w.disk, Pool: w}, Cluster: 1, Node: 1})
+	if err != nil {
+		b.Fatal(err)
+	}
 	var r tableEdits
-	for i := range 1000 {
+	for i := range 10_000 {
 		p := id.Partition{Topic: 16, Number: int32(i)}
 		r.set(p, &address{partition: p})
 	}
-	routing := newRoutingTable()
-	routing.published.Store(newRoutingView(catalog.NewStateMachine().State(), r.publish()))
-	t := &ticker{shared: s, routing: routing, status: newStatusBroadcast(&root{shared: s, routing: routing})}
+	n.routing.published.Store(newRoutingView(catalog.NewStateMachine().State(), r.publish()))
+	t := newTicker(&root{shared: n.shared, routing: n.routing, members: n.options.Members})
 	b.ReportAllocs()
 	for b.Loop() {
 		t.tick()

@@ -114,6 +114,8 @@ func TestRollingRestartDoesNotWaitForTheOwner(t *testing.T) {
 		b.kill()
 		s.upload(1)
 		b.start()
+		// MayChange has no error while the broker has not loaded the catalog.
+		s.until("ready", func() bool { return len(b.ready) == 1 && b.ready[0] == nil })
 		s.until("confirmed", func() bool { _, err := b.node.routing.bucket.MayChange(); return err == nil })
 	}
 	s.wantRecords()

@@ -85,6 +85,7 @@ type catalogActor struct {
 	register   registerCompaction
 
 	yielding  map[id.Replica]bool // replicas that are still transferring leadership
+	unasked   []*address          // those of them that wait for their turn
 	onYielded func()              // set while partitions yield; called when all have
 
 	started       func(error) // called once, when the start completes

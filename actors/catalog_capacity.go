@@ -6,8 +6,10 @@ import (
 	"time"
 
 	"troupe/actors/internal/capacity"
+	"troupe/actors/internal/delta"
 	"troupe/actors/internal/scrub"
 	"troupe/actors/planner"
+	"troupe/membership"
 	"troupe/partitions"
 	"troupe/partitions/catalog"
 	"troupe/partitions/id"
@@ -37,6 +39,8 @@ type capacityReporter struct {
 	wait    int              // measurements until the next one
 	leader  id.Node          // the catalog's leader that it was sent to
 	turn    int              // counts the reports to other brokers
+
+	replicas delta.List[capacity.Replica] // those of report
 }
 
 // diskMeasured tells the catalog actor that the disk monitor has just measured, or failed to. A
@@ -87,31 +91,45 @@ func (r *capacityReporter) renew(c *catalogActor, m diskMeasured) {
 			return since != 0 && now-since < openingWait
 		})
 	r.report, r.wait, r.leader = r.sampler.Report(now, samples), reportPeriod(len(samples)), 0
-	r.report.Opening = opening
+	r.replicas = capacityFormat.Next(r.replicas, r.report.Replicas)
+	r.report.Opening, r.report.Replicas = opening, r.replicas.Items
 	if !m.failed && space.Total > 0 {
 		r.report.Measured, r.report.Free, r.report.FileSystem = true, max(0, space.Free-reserve), space.FileSystem
 	}
 	c.capacities.put(c.shared.node, r.report, now)
 }
 
-// send sends the report to the catalog's leader, unless it has it, and to the brokers whose turn it is.
+// send sends the report to the catalog's leader, unless it has it, to the brokers whose turn it is,
+// and to those that could not use the last changes.
 func (r *capacityReporter) send(c *catalogActor) {
 	leader, _ := c.leaders.leader(catalog.Partition())
-	var others []*peer
+	var others []membership.Member
 	for _, m := range c.router.members.View().Members() {
 		switch {
 		case m.Node == c.shared.node || m.Level < catalog.Capacity || !c.linked(m.Node):
-		case m.Node != leader:
-			others = append(others, c.peers.to(m.Node))
-		case leader != r.leader:
+		case m.Node == leader && leader != r.leader:
 			r.leader = leader
-			c.peers.to(leader).post(encodedFrame(capacityFrame(r.report)))
+			r.sendTo(c, m)
+		case c.peers.to(m.Node).lists.ownReplicas.Requested():
+			r.sendTo(c, m)
+		case m.Node != leader:
+			others = append(others, m)
 		}
 	}
 	for range min(len(others), otherReports, max(1, otherReplicas/max(1, len(r.report.Replicas)))) {
 		r.turn++
-		others[r.turn%len(others)].post(encodedFrame(capacityFrame(r.report)))
+		r.sendTo(c, others[r.turn%len(others)])
 	}
+}
+
+func (r *capacityReporter) sendTo(c *catalogActor, m membership.Member) {
+	p := c.peers.to(m.Node)
+	if readsChanges(m, c.state.Level) {
+		p.post(encodedFrame(capacityChangesFrame(r.report, p.lists.ownReplicas.Send(capacityFormat, r.replicas))))
+		return
+	}
+	p.lists.ownReplicas.Reset()
+	p.post(encodedFrame(capacityFrame(r.report)))
 }
 
 // replicaInodes is about how many inodes a replica needs besides its segments: for its directory, its hard

@@ -141,7 +141,7 @@ func TestFillingDiskThatNoMoveHelps(t *testing.T) {
 // The targets' disks may have filled since their last reports.
 func TestOldReportsHoldBackBalancing(t *testing.T) {
 	c := newSizedCluster(t, 4)
-	c.lose = func(from, _ id.Node, frame []byte) bool { return from != 4 && frame[1] == frameCapacity }
+	c.lose = func(from, _ id.Node, frame []byte) bool { return from != 4 && isCapacity(frame) }
 	c.pass(5 * time.Second)
 	before := c.crowd(4)
 	c.expectReplicas(4, before, before)
@@ -177,7 +177,7 @@ func TestPlanningDoesNotHoldUpTheCatalog(t *testing.T) {
 func TestCapacityWaitsForFeatureLevel(t *testing.T) {
 	c := newMixedCluster(t, Limits{RaiseAfter: time.Second}, catalog.NewestLevel, catalog.NewestLevel, catalog.Capacity-1)
 	c.lose = func(from, _ id.Node, frame []byte) bool {
-		if frame[1] == frameCapacity {
+		if isCapacity(frame) {
 			t.Errorf("broker %d sent a report", from)
 		}
 		return false

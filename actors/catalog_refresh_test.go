@@ -18,7 +18,7 @@ func behind(t *testing.T) (*testCluster, *testBroker, id.Partition) {
 	c := newCluster(t, 2, Limits{})
 	c.hold = func(_, to id.Node, frame []byte) bool {
 		kind, what := kindOf(frame)
-		return to == 2 && (kind == frameResponse && what == reqFetch || kind == frameLeaders)
+		return to == 2 && (kind == frameResponse && what == reqFetch || kind == frameLeaders || kind == frameLeaderChanges)
 	}
 	var got responses[error]
 	var topic *catalog.Topic

@@ -42,16 +42,19 @@ type yielded struct {
 	address *address
 }
 
+// maxYielding bounds the transfers in progress. More would only delay each other, and other writes.
+const maxYielding = 1000
+
 // yield asks every partition to transfer its leadership.
 func (c *catalogActor) yield(done func()) {
 	if c.onYielded != nil || c.halting != nil {
 		c.safely(done)
 		return
 	}
+	c.yields.Store(true)
 	c.onYielded, c.yielding = done, map[id.Replica]bool{}
 	for _, r := range slices.Sorted(maps.Keys(c.hosted)) {
-		c.yielding[r] = true
-		c.send(c.node, yieldRequest{address: c.hosted[r].address})
+		c.yielding[r], c.unasked = true, append(c.unasked, c.hosted[r].address)
 	}
 	c.yielded(0)
 }
@@ -59,6 +62,10 @@ func (c *catalogActor) yield(done func()) {
 // yielded records that a replica has finished yielding.
 func (c *catalogActor) yielded(r id.Replica) {
 	delete(c.yielding, r)
+	for len(c.unasked) > 0 && len(c.yielding)-len(c.unasked) < maxYielding && c.halting == nil {
+		c.send(c.node, yieldRequest{address: c.unasked[0]})
+		c.unasked = c.unasked[1:]
+	}
 	if done := c.onYielded; done != nil && (len(c.yielding) == 0 || c.halting != nil) {
 		c.onYielded = nil
 		c.safely(done)
@@ -71,6 +78,7 @@ func (c *catalogActor) halt(done func()) {
 		return
 	}
 	c.halting = done
+	c.stopping.Store(int32(len(c.hosted)))
 	c.yielded(0)
 	c.completeStart(errStopped)
 	c.rejectAll()

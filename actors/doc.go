@@ -1,7 +1,7 @@
 // Package actors runs a broker's partitions as supervised actors, and routes requests and Raft
 // messages to them.
 //
-//	node ─┬─ ticker                ticks all partitions; broadcasts leadership; paces indexing
+//	node ─┬─ ticker                ticks partitions; sends beats; broadcasts leadership; paces indexing
 //	      ├─ disk-monitor          watches free space
 //	      ├─ scrubber              verifies old segments
 //	      ├─ catalog               follows __catalog-0: starts and removes partitions, writes the routing table
@@ -34,11 +34,13 @@
 // The packages in internal/ import nothing of this one. They see it through the adapters in hosts.go.
 //
 //   - env: the clock, the pool, the store, and a component's views of its broker and partition.
+//   - beats: the beats between brokers, which stand in for the heartbeats of sleeping partitions.
 //   - slots: limits how many partitions do something at once.
 //   - scrub: verifies old segments.
 //   - catchup: reads for followers that lag.
 //   - bucket: confirms, changes and purges the bucket of tiered storage.
 //   - tiering: uploads, reads and repairs a partition's tiered records, with the cache in downloads.
+//   - delta: keeps a copy of a list on another broker by sending its changes (peer_lists.go).
 //   - capacity and demotion: the planner's input, and the detection of slow brokers.
 //
 // # Routing
@@ -95,6 +97,12 @@
 // of copying them (frame_messages.go). A replica that only exchanges heartbeats takes one turn per
 // heartbeat, not one per tick (partition_ticks.go).
 //
+// # Idle partitions
+//
+// An idle partition sleeps (partitions/sleep.go). Its actor publishes one deadline and its leader
+// (partition_sleep.go), and leaves the ticker's agenda (agenda.go). The ticker sends the beats, and wakes
+// the partitions whose links change (link_watch.go).
+//
 // # Fetch
 //
 // The gateway first checks the bounds that a local leader has published (router_watch.go). If there
@@ -116,18 +124,18 @@
 //
 // A request about a queue (queue_request.go) goes to the partition's leader like a produce, and may
 // wait there like a fetch. The replica decides it (partitions/queue.go), and the actor runs the
-// reads that it needs (partition_queues.go). A partition with queues takes one turn a second to
-// notice changes in the catalog; one without takes none. The leader produces dead letters through
+// reads that it needs (partition_queues.go). A partition with queues takes up to one turn a second
+// to notice changes in the catalog; one without takes none. The leader produces dead letters through
 // the router (partition_dead_letters.go), and reports failures (dead_letter_problem.go).
 //
 // # Broker failure
 //
 // When a broker fails, the other replicas of its partitions stop receiving heartbeats, and elect a
-// leader that has every acknowledged record (partitions/replica.go). Gossip notices a little later
-// (membership/watch.go). When the broker returns, its logs recover (wal/doc.go), and its replicas
-// catch up from the leaders, by entries or, if those were trimmed, by a snapshot
-// (partitions/peers.go). If it stays down, the catalog's leader replaces its replicas on other
-// brokers (planner/planner.go).
+// leader that has every acknowledged record (partitions/replica.go). If its port refuses connections,
+// they do so at once (Node.Crashed). Gossip notices a little later (membership/watch.go). When
+// the broker returns, its logs recover (wal/doc.go), and its replicas catch up from the leaders, by
+// entries or, if those were trimmed, by a snapshot (partitions/peers.go). If it stays down, the
+// catalog's leader replaces its replicas on other brokers (planner/planner.go).
 //
 // A broker that runs but is slow, or cannot reach another, is demoted instead: peer_monitor.go
 // measures, package internal/demotion decides, and leaders act on it (partitions/leader_choice.go).

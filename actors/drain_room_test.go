@@ -34,7 +34,7 @@ func TestCheckDrainRoom(t *testing.T) {
 	expect(catalog.ErrNodeInUse)
 	c.brokers[3].kill()
 	expect(nil)
-	c.lose = func(_, _ id.Node, frame []byte) bool { return frame[1] == frameCapacity }
+	c.lose = func(_, _ id.Node, frame []byte) bool { return isCapacity(frame) }
 	c.brokers[3].start()
 	expect(partitions.ErrNotReady)
 }
@@ -85,7 +85,7 @@ func TestEveryBrokerSaysThatARebuildLacksRoom(t *testing.T) {
 	}
 	b.kill()
 	b.memoryOf(at(c.topic, 0)).damage = &partitions.Damage{Kind: partitions.DamageAmnesia, Reason: "no vote"}
-	c.lose = func(_, _ id.Node, frame []byte) bool { return frame[1] == frameCapacity }
+	c.lose = func(_, _ id.Node, frame []byte) bool { return isCapacity(frame) }
 	b.start()
 	c.pass(reportWait / 4) // the leader hears of the damage before it hears of the smaller disk
 	c.lose = nil

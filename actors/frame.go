@@ -41,7 +41,9 @@ const frameVersion = 1
 //	15 pong      likewise
 //	16 capacity  frame_capacity.go; from feature level 22 on
 //	17 startup   a ping with more fields; from feature level 27 on
+//	18 beat      frame_beat.go; from feature level 28 on
 //	20 to 22     frame_bulk.go; from feature level 22 on
+//	23 to 25     frame_changes.go; from feature level 28 on
 //
 //	partition    topic u64 | number u32
 const (
@@ -63,10 +65,15 @@ const (
 	framePong         = 15
 	frameCapacity     = 16
 	frameStartupPing  = 17
+	frameBeat         = 18
 
 	frameBarrier   = 20
 	frameReceipt   = 21
 	frameBulkChunk = 22
+
+	frameLeaderChanges   = 23
+	frameCapacityChanges = 24
+	frameResend          = 25
 
 	frameHeader    = 2
 	partitionBytes = 8 + 4
@@ -119,15 +126,21 @@ type led struct {
 func leadersFrame(all []led) []byte {
 	b := startFrame(frameLeaders, len(all)*leaderBytes)
 	for _, l := range all {
-		b = binary.LittleEndian.AppendUint64(appendPartition(b, l.partition), uint64(l.term))
+		b = appendLed(b, l)
 	}
 	return b
 }
 
+func appendLed(b []byte, l led) []byte {
+	return binary.LittleEndian.AppendUint64(appendPartition(b, l.partition), uint64(l.term))
+}
+
+func (r *frameReader) led() led { return led{partition: r.partition(), term: id.Term(r.u64())} }
+
 func (r *frameReader) leaders() ([]led, error) {
 	all := make([]led, 0, len(r.rest)/leaderBytes)
 	for len(r.rest) > 0 && !r.short {
-		all = append(all, led{partition: r.partition(), term: id.Term(r.u64())})
+		all = append(all, r.led())
 	}
 	if r.short {
 		return nil, r.malformed("leaders")

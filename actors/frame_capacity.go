@@ -14,42 +14,50 @@ import (
 //
 // No i64 is negative.
 const (
-	capacityHeader       = 2 + 3*8 + 4
+	capacityDiskBytes    = 2 + 3*8
 	capacityReplicaBytes = partitionBytes + 3*8 + 1
 )
 
 func capacityFrame(r *capacity.Report) []byte {
-	b := appendBool(startFrame(frameCapacity, capacityHeader+len(r.Replicas)*capacityReplicaBytes), r.Measured)
-	b = appendNumbers(appendBool(b, r.Opening), int64(r.FileSystem), r.Free, r.CopyRate)
+	b := appendCapacityDisk(startFrame(frameCapacity, capacityDiskBytes+4+len(r.Replicas)*capacityReplicaBytes), r)
 	b = binary.LittleEndian.AppendUint32(b, uint32(len(r.Replicas)))
 	for _, one := range r.Replicas {
-		b = appendPartition(b, one.Partition)
-		b = appendBool(appendNumbers(b, int64(one.ID), one.Bytes, one.WriteRate), one.Incoming)
+		b = appendCapacityReplica(b, one)
 	}
 	return b
 }
 
+func appendCapacityDisk(b []byte, r *capacity.Report) []byte {
+	return appendNumbers(appendBool(appendBool(b, r.Measured), r.Opening), int64(r.FileSystem), r.Free, r.CopyRate)
+}
+
+func appendCapacityReplica(b []byte, r capacity.Replica) []byte {
+	return appendBool(appendNumbers(appendPartition(b, r.Partition), int64(r.ID), r.Bytes, r.WriteRate), r.Incoming)
+}
+
 func (r *frameReader) capacity() (*capacity.Report, error) {
-	report := &capacity.Report{
-		Measured: r.bool(), Opening: r.bool(), FileSystem: r.u64(), Free: int64(r.u64()), CopyRate: int64(r.u64()),
-	}
+	report := r.capacityDisk()
 	report.Replicas = make([]capacity.Replica, r.count(capacityReplicaBytes))
-	lowest := min(report.Free, report.CopyRate)
 	for i := range report.Replicas {
-		one := capacity.Replica{
-			Partition: r.partition(), ID: id.Replica(r.u64()),
-			Bytes: int64(r.u64()), WriteRate: int64(r.u64()), Incoming: r.bool(),
-		}
-		report.Replicas[i], lowest = one, min(lowest, one.Bytes, one.WriteRate)
+		report.Replicas[i] = r.capacityReplica()
 	}
-	r.short = r.short || lowest < 0
 	return report, r.end("capacity")
 }
 
-func (n *Node) receiveCapacity(from *peer, body *frameReader) error {
-	report, err := body.capacity()
-	if err == nil {
-		n.shared.capacities.put(from.node, report, n.shared.seams.Clock.Now().Elapsed)
+// capacityDisk reads a report up to its replicas.
+func (r *frameReader) capacityDisk() *capacity.Report {
+	report := &capacity.Report{
+		Measured: r.bool(), Opening: r.bool(), FileSystem: r.u64(), Free: int64(r.u64()), CopyRate: int64(r.u64()),
 	}
-	return err
+	r.short = r.short || min(report.Free, report.CopyRate) < 0
+	return report
+}
+
+func (r *frameReader) capacityReplica() capacity.Replica {
+	one := capacity.Replica{
+		Partition: r.partition(), ID: id.Replica(r.u64()),
+		Bytes: int64(r.u64()), WriteRate: int64(r.u64()), Incoming: r.bool(),
+	}
+	r.short = r.short || min(one.Bytes, one.WriteRate) < 0
+	return one
 }

@@ -15,19 +15,26 @@ import (
 // u64, a list is a count u32 and its items, and text is a length u32 and its bytes.
 //
 //	34 queue   op u8 | queue | member | session | max records u32 | max bytes u32 | wait u32: milliseconds |
-//	           whole batches u8 | detail u8 | offset | min bytes u32 | list of ack | list of span
+//	           whole batches u8 | detail u8 | offset | min bytes u32 | list of ack | list of span |
+//	           if op is opResetZones: list of zone
 //
 //	           term | acked u8 | list of error | lock | lock duration: nanoseconds | ready u32 |
 //	           list of { span | count u16 } | list of { length u32, batch } | list of span: redriven |
-//	           0 u8, or 1 u8 and a status | from level 26 on, and only for a suspect record: 1 u8
+//	           0 u8, or 1 u8 and a status, or from level 29 on 2 u8, a status and a schedule |
+//	           from level 26 on, and only for a suspect record: 1 u8
 //
 //	span       first | next
 //	ack        span | type u8 | lock | delay: nanoseconds | reason: text
 //	status     queue | started u8 | the numbers of queueStatusNumbers | limit: text | problem: text | list of span
+//	schedule   scheduled | next due | head | delay: nanoseconds | held bytes | blocked: text | list of zone
+//	zone       span | count | cursor's timestamp | cursor's offset | latest
 const (
 	reqQueue = 34
+	// opResetZones stands for a queues.OpReset with zones. It needs level 29.
+	opResetZones = 0x80 | byte(queues.OpReset)
 
 	spanBytes          = 2 * 8
+	zoneBytes          = spanBytes + 4*8
 	ackBytes           = spanBytes + 1 + 8 + 8 + 4
 	acquiredBytes      = spanBytes + 2
 	queueRequestBytes  = 1 + 3*8 + 3*4 + 2 + 8 + 3*4
@@ -39,6 +46,9 @@ const (
 
 func queueRequestSize(q *queues.Request) int {
 	size := queueRequestBytes + len(q.Acks)*ackBytes + len(q.Spans)*spanBytes
+	if len(q.Zones) > 0 {
+		size += 4 + len(q.Zones)*zoneBytes
+	}
 	for i := range q.Acks {
 		size += min(len(q.Acks[i].Reason), maxReasonBytes)
 	}
@@ -46,7 +56,11 @@ func queueRequestSize(q *queues.Request) int {
 }
 
 func appendQueueRequest(b []byte, q *queues.Request, now time.Duration) []byte {
-	b = appendNumbers(append(b, byte(q.Op)), int64(q.Queue), int64(q.Holder.Member), int64(q.Holder.Session))
+	op, zones := byte(q.Op), q.Op == queues.OpReset && len(q.Zones) > 0
+	if zones {
+		op = opResetZones
+	}
+	b = appendNumbers(append(b, op), int64(q.Queue), int64(q.Holder.Member), int64(q.Holder.Session))
 	b = binary.LittleEndian.AppendUint32(b, uint32(q.MaxRecords))
 	b = binary.LittleEndian.AppendUint32(b, uint32(min(q.MaxBytes, maxFetchBytes)))
 	wait := min(max(q.Until-now, 0), math.MaxUint32*time.Millisecond)
@@ -58,7 +72,10 @@ func appendQueueRequest(b []byte, q *queues.Request, now time.Duration) []byte {
 		b = appendNumbers(append(appendSpan(b, ack.Span), byte(ack.Type)), int64(ack.Lock), int64(ack.Delay))
 		b = appendBytes(b, ack.Reason[:min(len(ack.Reason), maxReasonBytes)])
 	}
-	return appendSpans(b, q.Spans)
+	if b = appendSpans(b, q.Spans); zones {
+		b = appendZones(b, q.Zones)
+	}
+	return b
 }
 
 // queueRequest reads a request. The leader validates its meaning, as it does for a local one.
@@ -81,6 +98,10 @@ func (r *frameReader) queueRequest(now time.Duration) (queues.Request, error) {
 		return ack
 	})
 	q.Spans = readList(r, spanBytes, r.span)
+	if byte(q.Op) == opResetZones {
+		q.Op, q.Zones = queues.OpReset, r.zones()
+		r.short = r.short || q.Zones == nil
+	}
 	return q, r.end("queue request")
 }
 
@@ -104,14 +125,7 @@ func (q peerRequest) queued(a queues.Answer) []byte {
 	for _, batch := range a.Batches {
 		b = appendBytes(b, batch)
 	}
-	b = appendBool(appendSpans(b, a.Redriven), a.Status != nil)
-	if s := a.Status; s != nil {
-		b = appendBool(appendNumbers(b, int64(s.Queue)), s.Started)
-		for _, n := range queueStatusNumbers(s) {
-			b = appendNumbers(b, *n)
-		}
-		b = appendSpans(appendBytes(appendBytes(b, s.Limit), s.Problem), s.Unfinished)
-	}
+	b = appendQueueStatus(appendSpans(b, a.Redriven), a.Status)
 	if a.Suspect {
 		b = appendBool(b, true)
 	}
@@ -138,19 +152,61 @@ func (r *frameReader) queued(acks int) (queues.Answer, error) {
 	})
 	a.Batches = readList(r, 4, r.bytes)
 	a.Redriven = readList(r, spanBytes, r.resultSpan)
-	if r.bool() {
-		s := &queues.Status{Queue: queues.ID(r.u64()), Started: r.bool()}
-		for _, n := range queueStatusNumbers(s) {
-			*n = int64(r.u64())
-		}
-		s.Limit, s.Problem = string(r.bytes()), string(r.bytes())
-		s.Unfinished, a.Status = readList(r, spanBytes, r.resultSpan), s
-	}
+	a.Status = r.queueStatus()
 	if len(r.rest) > 0 && len(a.Acquired) == 1 {
 		a.Suspect = r.bool()
 		r.short = r.short || !a.Suspect
 	}
 	return a, r.end("queue response")
+}
+
+// What follows the redriven spans of a response.
+const (
+	withoutStatus = 0
+	withStatus    = 1
+	withSchedule  = 2
+)
+
+// appendQueueStatus appends a status, which may be nil.
+func appendQueueStatus(b []byte, s *queues.Status) []byte {
+	switch {
+	case s == nil:
+		return append(b, withoutStatus)
+	case s.Schedule == nil:
+		b = append(b, withStatus)
+	default:
+		b = append(b, withSchedule)
+	}
+	b = appendBool(appendNumbers(b, int64(s.Queue)), s.Started)
+	for _, n := range queueStatusNumbers(s) {
+		b = appendNumbers(b, *n)
+	}
+	b = appendSpans(appendBytes(appendBytes(b, s.Limit), s.Problem), s.Unfinished)
+	if d := s.Schedule; d != nil {
+		b = appendNumbers(b, d.Scheduled, int64(d.NextDue), int64(d.Head), int64(d.Delay), d.HeldBytes)
+		b = appendZones(appendBytes(b, d.Blocked), d.Zones)
+	}
+	return b
+}
+
+func (r *frameReader) queueStatus() *queues.Status {
+	kind := r.u8()
+	if r.short = r.short || kind > withSchedule; kind == withoutStatus {
+		return nil
+	}
+	s := &queues.Status{Queue: queues.ID(r.u64()), Started: r.bool()}
+	for _, n := range queueStatusNumbers(s) {
+		*n = int64(r.u64())
+	}
+	s.Limit, s.Problem = string(r.bytes()), string(r.bytes())
+	s.Unfinished = readList(r, spanBytes, r.resultSpan)
+	if kind == withSchedule {
+		s.Schedule = &queues.ScheduleStatus{
+			Scheduled: int64(r.u64()), NextDue: id.Timestamp(r.u64()), Head: id.Offset(r.u64()),
+			Delay: time.Duration(r.u64()), HeldBytes: int64(r.u64()), Blocked: string(r.bytes()), Zones: r.zones(),
+		}
+	}
+	return s
 }
 
 // queueStatusNumbers lists the numbers of a status in the order in which they are encoded.
@@ -176,6 +232,23 @@ func appendSpans(b []byte, spans []queues.Span) []byte {
 		b = appendSpan(b, s)
 	}
 	return b
+}
+
+func appendZones(b []byte, zones []queues.Zone) []byte {
+	b = appendCount(b, len(zones))
+	for _, z := range zones {
+		b = appendNumbers(appendSpan(b, z.Span), z.Count, int64(z.Cursor.Time), int64(z.Cursor.Offset), int64(z.Latest))
+	}
+	return b
+}
+
+func (r *frameReader) zones() []queues.Zone {
+	return readList(r, zoneBytes, func() queues.Zone {
+		return queues.Zone{
+			Span: r.resultSpan(), Count: int64(r.u64()),
+			Cursor: queues.Cursor{Time: id.Timestamp(r.u64()), Offset: id.Offset(r.u64())}, Latest: id.Timestamp(r.u64()),
+		}
+	})
 }
 
 func (r *frameReader) span() queues.Span {

@@ -15,6 +15,7 @@ import (
 
 	"github.com/google/go-cmp/cmp"
 
+	"troupe/actors/internal/beats"
 	"troupe/actors/internal/capacity"
 	"troupe/actors/internal/demotion"
 	"troupe/partitions"
@@ -80,6 +81,12 @@ func sampleFrames(t testing.TB) []namedFrame {
 				{ID: 4, Partition: id.Partition{Topic: 17, Number: 2}, Bytes: 5, WriteRate: 6}, {ID: 7, Incoming: true},
 			},
 		})},
+		{"leader changes", leaderChangesFrame(sampleChanges(ledFormat,
+			[]led{{id.Partition{Topic: 16}, 9}, {id.Partition{Topic: 17}, 1}, {p, 5}},
+			[]led{{id.Partition{Topic: 16}, 9}, {p, 6}}))},
+		{"capacity changes", capacityChangesFrame(&capacity.Report{Measured: true, FileSystem: 1, Free: 2, CopyRate: 3},
+			sampleChanges(capacityFormat, nil, []capacity.Replica{{ID: 4, Partition: p, Bytes: 5, WriteRate: 6}}))},
+		{"resend", resendFrame(frameLeaderChanges)},
 		{"limits", limitsFrame([]partitions.LimitUsage{
 			{Limit: partitions.LimitGroupMembers, Partition: id.Partition{Topic: 2, Number: 3}, Group: "g", Used: 4, Max: 5},
 		})},
@@ -91,6 +98,10 @@ func sampleFrames(t testing.TB) []namedFrame {
 		})},
 		{"ping with startup", pingFrame(pingStamp{1, 2}, &demotion.Report{
 			Startup: partitions.Startup{Readiness: partitions.FullyReady, Delayed: true},
+		})},
+		{"beat", beatFrame(&beats.Beat{
+			Incarnation: 1, Clock: 2, Heard: 3, Echo: 4, Received: 5, Missing: true, First: 6, More: true, Pace: 9,
+			Notices: []beats.Notice{{Partition: p, Term: 7, Round: 8}},
 		})},
 		{"pong", pongFrame(pingStamp{1, 2})},
 		{"piece", chunk{number: 7, size: 100, at: 90, bytes: []byte("ten bytes.")}.frame()},
@@ -109,6 +120,7 @@ func sampleFrames(t testing.TB) []namedFrame {
 			kind: &groupKind, req: &groups.Leave{Group: "g", Members: []groups.Leaving{{Member: "m"}}},
 		},
 		&transferRequest{to: 5}, &producersRequest{}, &clientsRequest{query: []byte("query")},
+		&boundsRequest{digest: 0x41},
 	}
 	for _, q := range requests {
 		frame := requestFrame(3, p, q, 0)
@@ -150,7 +162,7 @@ func sampleFrames(t testing.TB) []namedFrame {
 	repaired := partitions.TierRepairAnswer{Term: 4, Done: true, Changes: "c", Problem: "p"}
 	inspect := requestFrame(3, p, &describeRequest{replica: 7, inspect: true}, 0)
 	setNumber(inspect, 0x31)
-	return append(slices.Concat(all, compactedFrames(p), transactionFrames(p), transactionalProduceFrames(p), queueFrames(p), schemaFrames()),
+	return append(slices.Concat(all, compactedFrames(p), transactionFrames(p), transactionalProduceFrames(p), queueFrames(p), schemaFrames(), scheduleFrames(p)),
 		namedFrame{"answer 1", head(reqProduce).produced(partitions.ProduceAnswer{Base: 1, AppendTime: -1, LogStart: 2, HighWatermark: 3, Term: 4, Duplicate: true})},
 		namedFrame{"answer 1 of the catalog", head(reqProduce).produced(partitions.ProduceAnswer{Base: 1, Result: result})},
 		namedFrame{"answer 1 refused", head(reqProduce).errorFrame(elsewhere)},
@@ -162,6 +174,10 @@ func sampleFrames(t testing.TB) []namedFrame {
 		namedFrame{"answer 5", head(reqDescribe).described(status)},
 		namedFrame{"answer 5 refused", head(reqDescribe).errorFrame(partitions.ErrNotReady)},
 		namedFrame{"answer 64", head(reqClients).stateResponse([]byte("report"), nil)},
+		namedFrame{"answer 65", head(reqBounds).stateResponse(encodeBoundsChanges(sampleChanges(boundsFormat, nil, []ledBounds{
+			{p, partitions.Bounds{LogStart: 1, HighWatermark: 9, Withheld: partitions.Withheld{Unstable: 2, Unreadable: 3}, Term: 4}},
+		})), nil)},
+		namedFrame{"answer 65 refused", head(reqBounds).errorFrame(partitions.ErrNotReady)},
 		namedFrame{"answer 6", head(reqState).stateResponse([]byte("state"), nil)},
 		namedFrame{"answer 7", head(reqEntries).supplied([]partitions.Entry{
 			{Index: 5, Term: 2, Type: partitions.EntryEmpty}, {Index: 6, Term: 3, Type: partitions.EntryBatch, AppendTime: 4, Payload: []byte("a batch")},
@@ -250,12 +266,24 @@ func reencode(b []byte) ([]byte, error) {
 	case frameCapacity:
 		report, err := r.capacity()
 		return capacityFrame(report), err
+	case frameLeaderChanges:
+		changes, err := r.leaderChanges()
+		return leaderChangesFrame(changes), err
+	case frameCapacityChanges:
+		report, changes, err := r.capacityChanges()
+		return capacityChangesFrame(report, changes), err
+	case frameResend:
+		wanted, err := r.resend()
+		return resendFrame(wanted), err
 	case frameUsage:
 		u, err := r.usage()
 		return usageFrame(u), err
 	case frameLimits:
 		all, err := r.limits()
 		return limitsFrame(all), err
+	case frameBeat:
+		beat, err := r.beat()
+		return beatFrame(&beat), err
 	case framePing, frameStartupPing:
 		stamp, report, err := r.ping(kind, 1)
 		if err != nil {
@@ -334,6 +362,13 @@ func reencodeResponse(r frameReader) ([]byte, error) {
 	case reqState, reqClients:
 		snapshot, respErr, err := r.stateResponse()
 		return q.stateResponse(snapshot, respErr), err
+	case reqBounds:
+		encoded, respErr, err := r.stateResponse()
+		if err != nil || respErr != nil {
+			return q.stateResponse(encoded, respErr), err
+		}
+		changes, err := decodeBoundsChanges(encoded)
+		return q.stateResponse(encodeBoundsChanges(changes), nil), err
 	case reqEntries:
 		req := &entriesRequest{lo: 1, hi: 1000}
 		var frame []byte

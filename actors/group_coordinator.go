@@ -42,6 +42,11 @@ func (r *Router) coordinate(q groups.Request, g guard, done func(groups.Answer))
 			catalog.Queues, r.shared.level(), catalog.ErrLevel)))
 		return func() {}
 	}
+	if _, streams := q.(*groups.StreamsBeat); streams && r.shared.level() < catalog.StreamsGroups {
+		done(q.Refuse(fmt.Errorf("streams groups need feature level %d, but the cluster is at level %d: %w",
+			catalog.StreamsGroups, r.shared.level(), catalog.ErrLevel)))
+		return func() {}
+	}
 	if _, copies := q.(*groups.CopyOffsets); copies && r.shared.level() < catalog.Interoperability {
 		done(q.Refuse(fmt.Errorf("copying offsets needs feature level %d, but the cluster is at level %d: %w",
 			catalog.Interoperability, r.shared.level(), catalog.ErrLevel)))
@@ -169,7 +174,7 @@ func maxGroupWait(req groups.Request, limits *Limits) time.Duration {
 func createsGroup(req groups.Request) bool {
 	switch req.(type) {
 	case *groups.ClassicJoin, *groups.Beat, *groups.CommitOffsets, *groups.CommitInTransaction, *groups.EndTransaction,
-		*groups.ShareBeat, *groups.CopyOffsets:
+		*groups.ShareBeat, *groups.CopyOffsets, *groups.StreamsBeat:
 		return true
 	}
 	return false

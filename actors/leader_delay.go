@@ -93,8 +93,12 @@ func (s *shared) presumedStartup() partitions.Startup {
 	return partitions.Startup{Delayed: delayed, Unlisted: delayed}
 }
 
-// sendable returns a report without what the cluster's feature level does not allow in a ping.
+// sendable returns a report without what the cluster's feature level does not allow in a ping. A broker that
+// yields reports itself as unsteady, or it would get its leaderships back during a long stop.
 func (s *shared) sendable(r demotion.Report) demotion.Report {
+	if s.yields.Load() {
+		r.Cause = max(r.Cause, partitions.DemotedUnsteady)
+	}
 	if s.level() < catalog.Maintenance {
 		r.Startup = partitions.Startup{}
 	}

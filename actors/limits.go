@@ -49,6 +49,7 @@ type Limits struct {
 	// they get ErrNotReady.
 	OpeningTicks int // default 60: 3 s
 	// CacheBytes limits the total size of all replicas' tail caches. It is enforced at each tick.
+	// The partitions with scheduled queues share as much again for their next records.
 	CacheBytes int64 // default 64 MiB
 	// RestAfter is how long a log must be without writes before it releases its memory.
 	RestAfter time.Duration // default 15 s
@@ -122,10 +123,11 @@ type Limits struct {
 	// TierClaimWait is how long a cluster that has restarted waits for a running owner of the bucket to
 	// respond, before it uploads and deletes again.
 	TierClaimWait time.Duration // default 10 s
-	// LeadersEvery is how often, in ticks, the broker broadcasts all partitions that it leads.
+	// LeadersEvery is how often, in ticks, the broker confirms to the others all partitions that it
+	// leads.
 	// Changes are broadcast at once.
 	LeadersEvery int // default 60: 3 s
-	// RetainEvery is how often, in ticks, a leader checks its topic's retention limits.
+	// RetainEvery is how often, in ticks, a leader checks its topic's retention limits, unless it is idle.
 	RetainEvery int // default 10: 500 ms
 	// CatalogWait is how long a fetch from the catalog waits for new records.
 	CatalogWait time.Duration // default 2 s
@@ -166,6 +168,8 @@ type Limits struct {
 	PromoteAfter time.Duration // default 30 s
 	// LeaderDelay is how long after its start the broker leads only what no other can.
 	LeaderDelay time.Duration // default 0
+	// NoSleep keeps idle partitions exchanging heartbeats, and checking their retention at the full rate.
+	NoSleep bool // default false
 }
 
 // DefaultLimits has the values that replace zero fields of Limits.

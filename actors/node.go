@@ -101,6 +101,7 @@ type Node struct {
 	router   *Router
 	requests *requestQueue[catalogRequest]
 	catalog  *actor.PID
+	ticker   *actor.PID
 	pid      *actor.PID
 }
 
@@ -151,7 +152,7 @@ func NewNode(o Options) (*Node, error) {
 	n.shared.catchUp = catchup.NewFlow(brokerHost{n.shared}, n.shared.leaders.leader,
 		n.shared.limits.CatchUpBytes, n.shared.limits.CatchUpInFlightBytes)
 	n.shared.peers = newPeers(n.shared, n.pid)
-	n.catalog = o.System.NewLocalPID(o.Name + "/catalog")
+	n.catalog, n.ticker = o.System.NewLocalPID(o.Name+"/catalog"), o.System.NewLocalPID(o.Name+"/ticker")
 	n.requests = &requestQueue[catalogRequest]{limit: n.shared.limits.Proposals, wake: func() { n.shared.send(n.catalog, wake{}) }}
 	n.router = &Router{shared: n.shared, routing: n.routing, requests: n.requests, view: n.view, down: n.down, members: o.Members}
 	n.shared.router = n.router
@@ -386,10 +387,7 @@ func (r *root) Receive(c actor.Context) {
 	defer r.RecoverPanic("node", func(error) {})
 	switch m := c.Message().(type) {
 	case *actor.Started:
-		r.spawn(c, &ticker{
-			shared: r.shared, caches: tailCaches{shared: r.shared}, routing: r.routing, status: newStatusBroadcast(r),
-			monitor: peerMonitor{shared: r.shared, routing: r.routing, members: r.members},
-		}, "ticker")
+		r.spawn(c, newTicker(r), "ticker")
 		r.spawn(c, r.catalogActor, "catalog")
 		r.spawn(c, &diskMonitor{shared: r.shared, routing: r.routing, catalog: r.catalog}, "disk-monitor")
 		for _, p := range r.peers.all() { // links may exist before the node starts

@@ -138,6 +138,7 @@ type (
 
 // Receive handles one message. A panic ends the current instance, not the actor.
 func (p *partition) Receive(c actor.Context) {
+	defer p.endReceive(c.Message())
 	defer p.RecoverPanic(p.name, p.fail)
 	switch m := c.Message().(type) {
 	case *actor.Started:
@@ -443,6 +444,7 @@ func (p *partition) abandon() {
 	p.removals.Release(p.replica)
 	p.compaction.releaseSlot()
 	p.tier.stop()
+	p.sleeper.stop()
 	if p.phase != phaseGone {
 		p.reportProblem("the replica stopped unexpectedly")
 	}

@@ -20,7 +20,7 @@ type address struct {
 	pid             *actor.PID
 	queue           requestQueue[request]
 	requests        atomic.Uint64 // the last request number
-	ticking         atomic.Bool   // the replica needs ticks
+	ticking         atomic.Bool   // the replica needs every tick
 	cached          atomic.Int64  // bytes that the replica can drop from its cache
 	logBytes        atomic.Int64  // the size of the log at the last measureLog
 	segments        atomic.Int64  // and its number of segments
@@ -37,6 +37,8 @@ type address struct {
 	leaderlessSince atomic.Int64  // monotonic time since which the replica has known no leader; 0 if it knows one or is not running
 	announced       id.Term       // the value of leads that was last broadcast; only the ticker uses it
 	deferred        deferredTicks
+	schedule        schedule
+	sleep           sleepState
 	route           *route
 	served          servedBounds              // for Router.Watch; route.watches.mu guards it
 	inbox           requestQueue[peerMessage] // messages from replicas on other brokers

@@ -42,13 +42,14 @@ type partitionFeatures struct {
 	tier         tierFeature
 	lastCopy     lastCopyCheck
 	backlogs     catchUpFeature
+	sleeper      sleepRunner
 }
 
 // features lists the features in the order in which the actor calls them.
-func (f *partitionFeatures) features() [9]feature {
+func (f *partitionFeatures) features() [10]feature {
 	return [...]feature{
 		&f.compaction, &f.transfer, &f.queues, &f.transactions, &f.coordination, &f.repair, &f.tier, &f.lastCopy,
-		&f.backlogs,
+		&f.backlogs, &f.sleeper,
 	}
 }
 
@@ -58,13 +59,14 @@ func (p *partition) connectFeatures() {
 	p.partitionFeatures = partitionFeatures{
 		compaction:   compactionRunner{featureBase: base, host: p},
 		transfer:     segmentTransfer{featureBase: base, host: p, compaction: &p.compaction},
-		queues:       queueRunner{featureBase: base, host: p, tier: &p.tier.runner},
+		queues:       queueRunner{featureBase: base, host: p, tier: &p.tier.runner, scheduled: scheduleRunner{featureBase: base}},
 		transactions: transactionSender{featureBase: base, host: p},
 		coordination: coordination{featureBase: base, host: p, transactions: &p.transactions},
 		repair:       logRepair{featureBase: base, host: p, transfer: &p.transfer},
 		tier:         tierFeature{featureBase: base, host: partitionHost{p}},
 		lastCopy:     lastCopyCheck{featureBase: base, host: p},
 		backlogs:     catchUpFeature{base, catchup.NewSender(p.catchUp, p.address.partition, partitionHost{p})},
+		sleeper:      sleepRunner{featureBase: base, host: p},
 	}
 	p.tier.reset() // a partition may stop before it opens
 }
@@ -96,7 +98,7 @@ func (f *catchUpFeature) stop() { f.sender.Stop() }
 
 func (f *catchUpFeature) endTurn() (needsTicks bool) {
 	f.sender.EndTurn()
-	return false
+	return f.sender.NeedsTicks()
 }
 
 // tierFeature runs a tiering.Runner.

@@ -47,9 +47,13 @@ type lagging struct {
 // watchFollowers is called at every tick.
 func (p *partition) watchFollowers() {
 	p.lagging.ticks++
-	if p.lagging.ticks%laggingEvery != 0 {
-		return
+	if p.lagging.ticks%laggingEvery == 0 {
+		p.sampleFollowers()
 	}
+}
+
+// sampleFollowers publishes the followers that lag now, and did at the last call.
+func (p *partition) sampleFollowers() {
 	followers := p.current.replica.Followers()
 	p.lagging.behind.Sample(&p.backlogs.sender, followers, p.progressOf)
 	var now []lag

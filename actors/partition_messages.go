@@ -16,6 +16,7 @@ func (p *partition) work(message any) {
 	switch m := message.(type) {
 	case wake:
 		p.deliverOwedTicks()
+		p.sleeper.beginTurn()
 		p.takeRequests()
 	case tick:
 		p.handleTick()
@@ -146,10 +147,7 @@ func (p *partition) finishTurn() {
 	for _, f := range p.features() {
 		needsTicks = f.endTurn() || needsTicks
 	}
-	if idle := p.current.replica.Idle() && !needsTicks; p.ticking.Load() == idle {
-		p.ticking.Store(!idle)
-	}
-	p.allowDeferral()
+	p.scheduleTicks(needsTicks)
 	p.publishLimitUsage()
 	p.publishProducers()
 	p.times.publish(p.current.replica.TimeRange())
@@ -169,6 +167,9 @@ func (p *partition) carryOutReplica() {
 	out := p.current.replica.Outbox()
 	p.publishBounds()
 	p.postMessages(out.Messages)
+	for _, n := range out.Notices {
+		p.sleeper.post(n)
+	}
 	if len(out.Writes) > 0 {
 		p.countAppended(out.Writes)
 		p.storage.submit(writeRequest{instance: p.instance, writes: out.Writes})
@@ -331,8 +332,7 @@ func (p *partition) windDown() {
 	}
 	if p.exit == exitLeaving {
 		p.exit = exitSaving
-		coordinator := p.partition.Topic < catalog.FirstUserTopic && p.partition != catalog.Partition()
-		if !coordinator || !p.shared.clusterStops.Load() {
+		if p.savesLastCheckpoint() {
 			p.current.replica.SaveCheckpoint()
 			p.carryOutReplica()
 		}
@@ -340,4 +340,18 @@ func (p *partition) windDown() {
 	if p.saving == 0 {
 		p.fail(nil)
 	}
+}
+
+// A broker with manyReplicas saves no last checkpoint of a partition that has fewer than shortReplayBytes to
+// replay. Their fsyncs would take most of the stop's time, and hardly shorten the start.
+const (
+	manyReplicas     = 4000
+	shortReplayBytes = 64 << 10
+)
+
+func (p *partition) savesLastCheckpoint() bool {
+	if p.partition.Topic < catalog.FirstUserTopic {
+		return p.partition == catalog.Partition() || !p.shared.clusterStops.Load()
+	}
+	return p.stopping.Load() < manyReplicas || p.current.replica.ReplayBytes() >= shortReplayBytes
 }

@@ -94,12 +94,12 @@ func (p *replicaSpec) start(s *shared, log partitions.Log, o openRequest) (*repl
 		Prove: o.afterFailure, Congested: s.congested, Buffers: s.entryBuffers(), SerialWrites: true, Queues: s.queueConfig,
 		ExtendCheckpoints: func() bool { return s.level() >= catalog.GapCounts }, FollowerReads: s.followerReads,
 		Demoted: s.demoted, MayCheckpoint: s.checkpoints.allow, RoundTrip: s.roundTrip, WriteTime: s.peerWriteTime,
-		Clock:     s.clocks.status,
+		Clock: s.clocks.status, ScheduleCacheBytes: s.scheduleCacheBytes,
 		Integrity: func() bool { return s.level() >= catalog.Integrity }, Restored: s.restored(p.address.partition),
 		ExtendMessages: func() bool { return s.level() >= catalog.Maintenance },
 		Readmitted:     !s.readmission.withAll && s.readmission.active.Load(),
 		AfterTermSkip:  s.afterTermSkip(p.address.partition), BackgroundReads: true,
-		FullNow: s.fullFor(p.address.partition),
+		FullNow: s.fullFor(p.address.partition), Contact: s.contactFor(p.address), MaySleep: s.sleeps,
 	}, s.seams.Clock.Now())
 	if errors.Is(err, partitions.ErrDamaged) {
 		l.replica, l.quarantine = nil, partitions.NewQuarantine(log, err)

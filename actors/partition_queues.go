@@ -20,9 +20,10 @@ type tendQueues struct{ unlogged }
 // letters (partition_dead_letters.go), and holds requests until the catalog has their queue.
 type queueRunner struct {
 	featureBase
-	host    queueHost
-	tier    *tiering.Runner
-	letters letterWriters
+	host      queueHost
+	tier      *tiering.Runner
+	letters   letterWriters
+	scheduled scheduleRunner
 }
 
 // queueHost is what queues need from their partition.
@@ -121,6 +122,7 @@ func (r *queueRunner) stop() {
 	r.letters = letterWriters{}
 	r.letterStall.Store(nil)
 	r.hasQueues.Store(false)
+	r.scheduled.stop()
 }
 
 // endTurn publishes whether the partition needs tendQueues.
@@ -128,6 +130,7 @@ func (r *queueRunner) endTurn() (needsTicks bool) {
 	if has := r.host.active().replica.HasQueues() || len(r.letters.byQueue) > 0; has != r.hasQueues.Load() {
 		r.hasQueues.Store(has)
 	}
+	r.scheduled.endTurn(r.host.active().replica)
 	return false
 }
 

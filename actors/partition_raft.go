@@ -19,6 +19,7 @@ type peerMessage struct {
 	from    *peer
 	message partitions.Message
 	bytes   int64
+	notice  *partitions.SleepNotice // in place of message, if it is set
 }
 
 // deliver passes a frame's messages to their partitions. A replica may retain a message's memory,
@@ -74,12 +75,18 @@ func (p *partition) stepReplica() {
 	p.messages = p.inbox.pop(p.messages[:0], p.limits.RequestsATurn)
 	for _, m := range p.messages {
 		p.inboxBytes.Add(-m.bytes)
-	}
-	if len(p.messages) > 0 && p.phase == phaseQueued {
-		p.slots.Prioritize(p.replica, slots.UrgentPeers)
+		if m.notice != nil {
+			p.sleep.notices.read()
+		} else if p.phase == phaseQueued {
+			p.slots.Prioritize(p.replica, slots.UrgentPeers)
+		}
 	}
 	for _, m := range p.messages {
-		if p.running() {
+		switch {
+		case !p.running():
+		case m.notice != nil:
+			p.current.replica.Notified(*m.notice)
+		default:
 			p.current.replica.Step(m.from.node, m.message)
 		}
 	}

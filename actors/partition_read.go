@@ -105,6 +105,11 @@ func (p *partition) retain() {
 		p.current.replica.Retain(p.seams.Clock.Now(), agreed)
 		p.compaction.checkDue()
 		p.tier.runner.CheckDue()
+		now := p.seams.Clock.Now()
+		if pause, known := p.current.replica.RetentionPause(now); known {
+			p.schedule.retainsOnly.Store(!p.current.replica.Compacts() && !p.settings.Tiering.Used)
+			p.schedule.retainAt.Store(int64(now.Elapsed + min(pause, maxChorePause)))
+		}
 	}
 }
 

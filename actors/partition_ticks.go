@@ -1,13 +1,18 @@
 package actors
 
-import "sync/atomic"
+import (
+	"sync/atomic"
+
+	"troupe/actors/internal/scrub"
+	"troupe/partitions"
+)
 
 // deferredTicks lets the ticker count a tick for a partition instead of waking its actor. The actor
 // delivers the counted ticks before it steps a message or handles a tick, so the replica sees the same
 // ticks in the same order with its messages.
 //
-// An idle partition with three replicas then takes three turns per heartbeat instead of thirteen. If
-// the ticker reads an outdated allowance, one tick is delivered one tick late.
+// An idle partition with three replicas that does not sleep then takes three turns per heartbeat
+// instead of thirteen. If the ticker reads an outdated allowance, one tick is delivered one tick late.
 type deferredTicks struct {
 	allowed atomic.Int32 // how many may be owed; written by the actor
 	owed    atomic.Int32
@@ -40,12 +45,37 @@ func (p *partition) handleTick() {
 	p.tick()
 }
 
-// allowDeferral publishes what may wait for the next turn.
-func (p *partition) allowDeferral() {
-	ticks := 0
-	if p.phase == phaseServing && p.exit == exitNone && p.pendingFailure == nil {
-		ticks = p.current.replica.QuietTicks(p.seams.Clock.Now().Elapsed)
+// scheduleTicks publishes which ticks the partition needs, and what may wait for its next turn.
+// needsTicks is set if a feature needs all of them.
+func (p *partition) scheduleTicks(needsTicks bool) {
+	replica, now := p.current.replica, p.seams.Clock.Now().Elapsed
+	stays := p.exit == exitNone || p.exit == exitYielded && replica.RaftStatus().Role == partitions.RoleFollower
+	steady := p.phase == phaseServing && stays && p.pendingFailure == nil
+	wakeAt, quiet := p.sleeper.wakeAt(), 0
+	ticking := needsTicks || wakeAt <= now || (!steady || p.inboxBytes.Load() > 0) && !replica.Idle()
+	if ticking || wakeAt == partitions.NoDeadline {
+		wakeAt = 0
 	}
-	p.deferred.allowed.Store(int32(ticks))
-	p.deferred.responses.Store(ticks > 0 && p.current.replica.AppliedAll())
+	if ticking && steady {
+		quiet = replica.QuietTicks(now)
+	}
+	if p.ticking.Load() != ticking {
+		p.ticking.Store(ticking)
+	}
+	if p.sleep.wakeAt.Load() != int64(wakeAt) {
+		p.sleep.wakeAt.Store(int64(wakeAt))
+	}
+	p.deferred.allowed.Store(int32(quiet))
+	p.deferred.responses.Store(quiet > 0 && replica.AppliedAll())
+}
+
+// endReceive lists the partition in the ticker's agenda, so that it sees what the turn has published.
+func (p *partition) endReceive(message any) {
+	switch message.(type) {
+	case tick, wake, retain, tendQueues, contactsChanged, unreachable, dropCache, scrub.Measure:
+		// The sleepRunner notes if they have applied an entry.
+	default:
+		p.schedule.noteChange()
+	}
+	p.agenda.add(p.address)
 }

@@ -34,6 +34,7 @@ func (t *ticker) checkTimes(all []*address) {
 				"next", "check the clock; if it is right, this is repaired automatically from feature level 20 on")
 		}
 		ahead = ahead || future
+		a.schedule.changedAt = t.last
 		if t.level() >= catalog.Integrity && !a.retains.Load() {
 			t.send(a.pid, retain{})
 		}

@@ -11,6 +11,7 @@ import (
 
 	"github.com/asynkron/protoactor-go/actor"
 
+	"troupe/actors/internal/beats"
 	"troupe/actors/internal/catchup"
 	"troupe/partitions"
 	"troupe/partitions/id"
@@ -42,9 +43,12 @@ type peer struct {
 	warnedAt atomic.Int64 // monotonic time of that warning, or 0
 
 	incoming incomingRequests
+	lists    peerLists
 	chunks   chunkAssembly
 	load     linkLoad
 	link     linkState
+	beats    beats.Link
+	pace     atomic.Int64 // of its last beat
 
 	bulkChunks chunkAssembly
 	progress   catchup.Progress
@@ -147,6 +151,7 @@ func (n *Node) Receive(from id.Node, frame []byte) {
 	p := n.shared.peers.to(from)
 	p.quiet.Store(0)
 	p.link.silent.Store(0)
+	p.beats.SetCrashed(false)
 	p.load.bytes.Add(int64(len(frame)))
 	if err := n.receive(p, frame); err != nil {
 		p.drop(err)
@@ -175,8 +180,10 @@ func (n *Node) Reachable(node id.Node, up bool) {
 	p := n.shared.peers.to(node)
 	p.up.Store(up)
 	if up {
+		p.lists.linkStarted()
 		n.shared.peers.begun.Add(1)
 		p.newLink.Store(true)
+		p.beats.SetCrashed(false)
 		return
 	}
 	n.shared.capacities.linkEnded(node)
@@ -210,16 +217,8 @@ func (n *Node) receive(from *peer, frame []byte) error {
 		number, err := body.cancel()
 		from.incoming.endWait(number)
 		return err
-	case frameLeaders:
-		all, err := body.leaders()
-		for _, l := range all {
-			if l.term == 0 {
-				n.shared.leaders.forgetLeader(l.partition, from.node)
-				continue
-			}
-			n.shared.leaders.learn(l.partition, l.term, from.node)
-		}
-		return err
+	case frameLeaders, frameLeaderChanges, frameCapacity, frameCapacityChanges, frameResend:
+		return from.receiveList(kind, &body)
 	case frameLost:
 		all, err := body.lost()
 		if err == nil {
@@ -230,8 +229,6 @@ func (n *Node) receive(from *peer, frame []byte) error {
 		return n.receiveHealth(from, &body)
 	case frameUsage:
 		return from.receiveUsage(&body)
-	case frameCapacity:
-		return n.receiveCapacity(from, &body)
 	case frameLimits:
 		return from.receiveLimits(&body)
 	case frameFull:
@@ -241,6 +238,8 @@ func (n *Node) receive(from *peer, frame []byte) error {
 		return from.receiveClock(&body)
 	case framePing, frameStartupPing:
 		return from.receivePing(kind, &body)
+	case frameBeat:
+		return n.receiveBeat(from, &body)
 	case framePong:
 		return from.receivePong(&body)
 	case frameChunk, frameBulkChunk:

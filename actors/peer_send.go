@@ -22,6 +22,7 @@ import (
 type peerSender struct {
 	*shared
 	*peer
+	name  string     // for the report of a panic
 	taken []outgoing // from the queue, in order; those before at have been handled
 	at    int
 
@@ -48,7 +49,7 @@ type messageSource struct {
 }
 
 func newPeerSender(p *peer) *peerSender {
-	c := &peerSender{shared: p.shared, peer: p, pending: map[uint64]*forward{}}
+	c := &peerSender{shared: p.shared, peer: p, name: "sender to " + p.node.String(), pending: map[uint64]*forward{}}
 	c.bulk = bulkSender{c: c, streams: map[stream]*bulkStream{}}
 	return c
 }
@@ -58,7 +59,7 @@ type flush struct{ unlogged }
 
 // Receive handles one message.
 func (c *peerSender) Receive(ctx actor.Context) {
-	defer c.RecoverPanic("sender to "+c.peer.node.String(), c.skip)
+	defer c.RecoverPanic(c.name, c.skip)
 	switch ctx.Message().(type) {
 	case *actor.Started, wake:
 		c.serve()

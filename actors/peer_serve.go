@@ -93,6 +93,9 @@ func (n *Node) serve(from *peer, r frameReader) error {
 	if kind == &clientsKind {
 		return n.serveClients(in, r)
 	}
+	if kind == &boundsKind {
+		return n.serveBounds(from, in, r)
+	}
 	a := n.router.find(head.partition)
 	if a == nil {
 		from.reply(head, head.errorFrame(n.noReplicaError(head.partition)))

@@ -5,6 +5,7 @@ import (
 
 	"github.com/asynkron/protoactor-go/actor"
 
+	"troupe/actors/internal/delta"
 	"troupe/membership"
 	"troupe/partitions"
 	"troupe/partitions/catalog"
@@ -12,8 +13,8 @@ import (
 )
 
 // statusBroadcast sends this broker's leaderships and problems to the other brokers. It sends
-// changes at once, and everything periodically, since frames can be lost. It belongs to the ticker.
-// Every broker does this, so all of them are linked.
+// changes at once, and confirms everything periodically, since frames can be lost. It belongs to
+// the ticker. Every broker does this, so all of them are linked.
 type statusBroadcast struct {
 	*shared
 	routing      *routingTable
@@ -24,6 +25,9 @@ type statusBroadcast struct {
 	up           map[id.Node]bool // brokers that gossip reports alive and that are reachable
 	catalog      *actor.PID       // the catalog actor, which is notified of new brokers
 	ticks        int
+
+	listed   delta.List[led] // the last result of ledPartitions
+	listedAt int             // in ticks
 
 	diskFull bool // at the last tick; a change is sent at once, because leaders use up the reserve meanwhile
 }
@@ -38,8 +42,8 @@ func newStatusBroadcast(r *root) *statusBroadcast {
 	}
 }
 
-// tick is called with every tick.
-func (h *statusBroadcast) tick() {
+// tick is called with every tick. Only the partitions that the ticker has visited can have changed.
+func (h *statusBroadcast) tick(visited []*address) {
 	if h.seams.Peers == nil {
 		return
 	}
@@ -47,9 +51,8 @@ func (h *statusBroadcast) tick() {
 	h.countSilence()
 	fullBroadcast := h.ticks%h.limits.LeadersEvery == 0
 	var changed []led
-	addresses := h.routing.published.Load().addresses()
 	now := h.seams.Clock.Now().Elapsed
-	for _, a := range addresses {
+	for _, a := range visited {
 		term := id.Term(a.leads.Load())
 		if term == 0 && !a.leaderless(now) {
 			continue // another broker leads it, or soon will, and announces that itself
@@ -72,10 +75,10 @@ func (h *statusBroadcast) tick() {
 			h.sendTime(m)
 		}
 		switch {
-		case greets || fullBroadcast:
+		case greets || fullBroadcast || p.lists.ownLeaders.Requested():
 			h.greeted[m.Node] = true
 			h.sendHealth(p)
-			h.sendLeaders(p, h.ledPartitions(addresses))
+			h.confirmLeaders(m, h.routing.published.Load().addresses())
 		default:
 			if problemsChanged || h.ticks%max(1, h.limits.LeadersEvery/2) == 0 { // often enough that no report counts as outdated
 				h.sendHealth(p)
@@ -83,6 +86,21 @@ func (h *statusBroadcast) tick() {
 			h.sendLeaders(p, changed)
 		}
 	}
+}
+
+// confirmLeaders gives a broker all leaderships, as the changes since the last time if it can read
+// those.
+func (h *statusBroadcast) confirmLeaders(m membership.Member, addresses []*address) {
+	if h.listedAt != h.ticks {
+		h.listed, h.listedAt = ledFormat.Next(h.listed, h.ledPartitions(addresses)), h.ticks
+	}
+	p := h.peers.to(m.Node)
+	if readsChanges(m, h.level()) {
+		p.post(encodedFrame(leaderChangesFrame(p.lists.ownLeaders.Send(ledFormat, h.listed))))
+		return
+	}
+	p.lists.ownLeaders.Reset()
+	h.sendLeaders(p, h.listed.Items)
 }
 
 // ledPartitions returns the partitions that this broker leads. It adds, with term 0, those whose
@@ -153,7 +171,7 @@ func (h *statusBroadcast) sendTime(m membership.Member) {
 	}
 }
 
-// sendLeaders sends leaderships, in as many frames as needed. The next full broadcast makes up for
+// sendLeaders sends leaderships, in as many frames as needed. The next confirmLeaders makes up for
 // a lost frame.
 func (h *statusBroadcast) sendLeaders(p *peer, all []led) {
 	const limit = MaxFrameBytes / leaderBytes / 2

@@ -10,12 +10,21 @@ import (
 // can acknowledge nothing, while replicas on other brokers could.
 const hangTime = 5 * time.Second
 
+// While backlogWrites commits are pending and old ones end, the others only wait for their turn. That is
+// no stall: moving leadership would add a write for every replica.
+const (
+	backlogWrites = 500
+	backlogWait   = time.Second
+)
+
 // pendingWrites tracks the group commits in progress. The lock of diskSpace guards it.
 type pendingWrites struct {
 	next  int
 	began map[int]time.Duration // monotonic start times
 	late  int                   // consecutive checks that found a late write
 	hangs bool
+	// backlogAt is when a backlog last made progress. No commit counts as older than that.
+	backlogAt time.Duration
 
 	ended     int           // commits that have ended since the last sample
 	took      time.Duration // their total duration
@@ -38,6 +47,9 @@ func (r *diskSpace) writeBegins(clock Clock) (ends func()) {
 		took := clock.Now().Elapsed - now
 		r.mu.Lock()
 		defer r.mu.Unlock()
+		if len(w.began) >= backlogWrites && took >= backlogWait {
+			w.backlogAt = now + took
+		}
 		delete(w.began, n)
 		w.ended++
 		w.took += took
@@ -71,7 +83,7 @@ func (r *diskSpace) watchWrites(now time.Duration) (changed bool) {
 	defer r.mu.Unlock()
 	w, late := &r.writes, false
 	for _, began := range w.began { // any order: one is enough
-		late = late || now-began > hangTime
+		late = late || now-max(began, w.backlogAt) > hangTime
 	}
 	w.late++
 	if !late {

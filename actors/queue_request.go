@@ -26,6 +26,10 @@ func (r *Router) Queue(p id.Partition, q queues.Request, done func(queues.Answer
 		call.reject(err)
 		return func() {}
 	}
+	if state := r.Catalog(); len(q.Zones) > 0 && state.Level < catalog.Scheduling {
+		call.reject(r.plannerInput(state).Below("scheduled records need", catalog.Scheduling))
+		return func() {}
+	}
 	w := &routedRequest{router: r, partition: p}
 	member := queueMember{p, q.Queue, q.Holder.Member}
 	switch {

@@ -568,7 +568,7 @@ func TestRefusedQueueRequests(t *testing.T) {
 	c.must(q.submit(b, queues.Request{Op: queues.OpDescribe}).Err)
 }
 
-// A partition takes one turn per second for an idle queue, and none without queues.
+// A partition takes a turn every few seconds for a queue that has been idle for a minute, and none without queues.
 func TestIdleQueuesNeedNoTicks(t *testing.T) {
 	turns := map[id.Partition]int{}
 	c := newQueueCluster(t, 1, func(o *Options) {
@@ -582,7 +582,7 @@ func TestIdleQueuesNeedNoTicks(t *testing.T) {
 	c.pass(time.Minute)
 	clear(turns)
 	c.pass(10 * time.Second)
-	if turns[plain] != 0 || turns[q.p] != 10 {
+	if turns[plain] != 0 || turns[q.p] < 2 || turns[q.p] > 3 {
 		t.Errorf("in 10 s: %d turns without a queue, and %d with one", turns[plain], turns[q.p])
 	}
 }

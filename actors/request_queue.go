@@ -21,6 +21,7 @@ type requestQueue[T any] struct {
 	mu     sync.Mutex
 	queue  []T
 	woken  bool  // wake has been called since the last pop
+	unread int   // calls of countUnread since then that found it so
 	closed error // the error for new requests; nil while the queue is open
 }
 
@@ -68,12 +69,23 @@ func (d *requestQueue[T]) pop(into []T, limit int) []T {
 	rest := copy(d.queue, d.queue[n:])
 	clear(d.queue[rest:])
 	d.queue = d.queue[:rest]
-	d.woken = rest > 0
+	d.woken, d.unread = rest > 0, 0
 	d.mu.Unlock()
 	if rest > 0 {
 		d.wake()
 	}
 	return into
+}
+
+// countUnread returns how many calls in a row, including this one, have found requests waiting without
+// a pop in between.
+func (d *requestQueue[T]) countUnread() int {
+	d.mu.Lock()
+	defer d.mu.Unlock()
+	if d.woken {
+		d.unread++
+	}
+	return d.unread
 }
 
 // close makes the queue reject requests with err, and returns those that are still queued. A second

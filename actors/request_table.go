@@ -38,6 +38,7 @@ func init() {
 		&queueKind,
 		&inspectKind,
 		&clientsKind,
+		&boundsKind,
 		tierRepairKind.row(),
 	} {
 		addRequestKind(kind)

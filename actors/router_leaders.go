@@ -15,6 +15,7 @@ type leaders struct {
 	routes    map[id.Partition]*route
 	scanAbove int           // number of routes above which forget scans for stale ones
 	changes   atomic.Uint64 // incremented for each new leader
+	edits     atomic.Uint64 // incremented for each change of a route's leader or term, and each dropped route
 }
 
 // route holds the routing state of one partition.
@@ -61,9 +62,23 @@ func (l *leaders) learn(p id.Partition, term id.Term, node id.Node) {
 	if r.node != 0 && r.node != before {
 		l.changes.Add(1)
 	}
+	if r.node != before || term > seen {
+		l.edits.Add(1)
+	}
 	l.mu.Unlock()
 	if term > seen {
 		r.watches.notify()
+	}
+}
+
+// learnAll records what a broker says that it leads. Term 0 means that it does not.
+func (l *leaders) learnAll(all []led, node id.Node) {
+	for _, one := range all {
+		if one.term == 0 {
+			l.forgetLeader(one.partition, node)
+		} else {
+			l.learn(one.partition, one.term, node)
+		}
 	}
 }
 
@@ -74,6 +89,7 @@ func (l *leaders) forgetLeader(p id.Partition, node id.Node) {
 	defer l.mu.Unlock()
 	if r := l.routes[p]; r != nil && r.node == node {
 		r.node = 0
+		l.edits.Add(1)
 	}
 }
 
@@ -101,6 +117,7 @@ func (l *leaders) forget(gone func(id.Partition) bool) {
 	for p, r := range l.routes { // any order
 		if r.order.idle() && gone(p) {
 			delete(l.routes, p)
+			l.edits.Add(1)
 		}
 	}
 	l.scanAbove = 2 * len(l.routes)

@@ -45,12 +45,14 @@ type shared struct {
 	catchUp     *catchup.Flow
 	compactions compactionLimiter
 	checkpoints checkpointLimiter
+	agenda      agenda
 	router      *Router
 	clocks      clocks
 	fence       fence
 	scrubState  scrub.State
 	inflate     inflater
 	excerpts    excerpts
+	schedules   scheduleCaches
 	ahead       readAhead
 	tiers       *tiering.Services
 	tierCache   *downloads.Cache
@@ -66,6 +68,8 @@ type shared struct {
 	readiness  atomic.Uint32                           // see Node.SetReadiness
 
 	downloading  atomic.Int64 // bytes in the chunks of all downloads
+	stopping     atomic.Int32 // how many replicas the broker had when it began to stop; 0 before
+	yields       atomic.Bool  // Node.Yield was called
 	clusterStops atomic.Bool  // see Node.ExpectClusterStop
 }
 

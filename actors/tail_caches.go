@@ -6,24 +6,38 @@ package actors
 // written to it in one round, so a busy one holds more than a quiet one. It belongs to the ticker.
 type tailCaches struct {
 	*shared
-	next int // index of the next address to visit
+	next  int   // index of the next address to visit
+	bytes int64 // the sum of schedule.cached
 }
 
 // dropCache asks a partition to drop its tail cache.
 type dropCache struct{ unlogged }
 
-// shrink makes partitions drop their caches, whose total size is bytes, until the rest is within
-// the limit.
-func (c *tailCaches) shrink(all []*address, bytes int64) {
+// reset starts the total over, with other partitions.
+func (c *tailCaches) reset(all []*address) {
+	c.bytes = 0
+	for _, a := range all {
+		a.schedule.cached = 0
+	}
+}
+
+// count updates the total after a partition's turn.
+func (c *tailCaches) count(a *address) {
+	cached := a.cached.Load()
+	c.bytes, a.schedule.cached = c.bytes+cached-a.schedule.cached, cached
+}
+
+// shrink makes partitions drop their caches until the rest is within the limit.
+func (c *tailCaches) shrink(all []*address) {
 	for range all {
-		if bytes <= c.limits.CacheBytes {
+		if c.bytes <= c.limits.CacheBytes {
 			return
 		}
 		a := all[c.next%len(all)]
 		c.next = (c.next + 1) % len(all)
-		if held := a.cached.Swap(0); held > 0 {
-			bytes -= held
+		if a.cached.Swap(0) > 0 {
 			c.send(a.pid, dropCache{})
 		}
+		c.count(a)
 	}
 }

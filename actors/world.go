@@ -67,6 +67,43 @@ func (n *Node) HandOver(ctx context.Context) error {
 	}
 }
 
+// minHandOvers is how many leaderships must move in each HandOverTime for HandOverAll to go on.
+const minHandOvers = 100
+
+// HandOverAll is like HandOver with a limit of HandOverTime, which it renews while many leaderships move.
+// It calls progress before each renewal, and reports whether the transfers are over.
+func (n *Node) HandOverAll(progress func()) bool {
+	done := make(chan struct{})
+	n.Yield(func() { close(done) })
+	return awaitHandOvers(n.shared.seams.Clock, done, n.leaderships, progress)
+}
+
+func awaitHandOvers(clock Clock, done <-chan struct{}, leaderships func() int, progress func()) bool {
+	for left := leaderships(); ; progress() {
+		late := make(chan struct{})
+		cancel := clock.After(HandOverTime, func() { close(late) })
+		select {
+		case <-done:
+			cancel()
+			return true
+		case <-late:
+		}
+		before := left
+		if left = leaderships(); before-left < minHandOvers {
+			return false
+		}
+	}
+}
+
+func (n *Node) leaderships() (count int) {
+	for _, a := range n.routing.published.Load().addresses() {
+		if a.leads.Load() != 0 {
+			count++
+		}
+	}
+	return count
+}
+
 // Shutdown stops the node and waits until it has stopped. It returns the context's error if that takes longer.
 func (n *Node) Shutdown(ctx context.Context) error {
 	done := make(chan struct{})

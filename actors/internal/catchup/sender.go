@@ -49,6 +49,11 @@ func (c *Sender) Tick() {
 	}
 }
 
+// NeedsTicks reports whether Tick has anything to do.
+func (c *Sender) NeedsTicks() bool {
+	return c.paused || slices.ContainsFunc(c.parts, func(p *backlogPart) bool { return p.last != 0 && p.ticks < catchUpAckTicks })
+}
+
 // EndTurn releases the parts that have ended, and requests the next ones.
 func (c *Sender) EndTurn() {
 	replica := c.host.Replica()

@@ -95,7 +95,7 @@ const (
 	WorkBackground             // scrubs, digests, removals and other work that is not latency-sensitive
 	WorkCompact                // steps of compaction passes, of copies of their output, and of uploads
 	WorkCatchUp                // reads for followers that lag
-	WorkPlan                   // runs of the planner and lists of clients, which need no disk
+	WorkPlan                   // runs of the planner and lists of clients or bounds, which need no disk
 
 	workKinds = iota
 )
