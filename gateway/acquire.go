@@ -56,7 +56,7 @@ func (s *Session) acquire(c call, r *protocol.AcquireRequest, seen exchange.Cata
 		c.reject(s.queueError(r.Queue, err))
 		return
 	}
-	rotation := s.rotations.of(r.Queue, topics)
+	rotation := s.rotation(r.Queue, topics)
 	if r.MaxRecords > 0 && knowsQueue(seen, r.Queue, r.Topics...) {
 		s.take(c, r, seen, topics, rotation)
 		return
@@ -86,7 +86,7 @@ func acquiredTopics(seen exchange.CatalogView, r *protocol.AcquireRequest) (topi
 		topics, err = resolveTopics(seen, r.Topics)
 	}
 	if err == nil && len(topics) == 0 {
-		err = fmt.Errorf("this client may not read any of the queue's topics: %w", queues.ErrUnknown)
+		err = fmt.Errorf("the queue has no topic that exists and that this client may read: %w", queues.ErrUnknown)
 	}
 	return topics, cmp.Or(err, checkServing(seen, topics))
 }
@@ -95,12 +95,20 @@ func acquiredTopics(seen exchange.CatalogView, r *protocol.AcquireRequest) (topi
 type rotations struct {
 	byKey      map[rotationKey]*exchange.Rotation
 	partitions int // of all of them
+	scale      int // multiplies the bounds, if it is not 0
 }
 
 // rotationKey has a hash of the topics' IDs. A collision affects only speed and fairness.
 type rotationKey struct {
 	queue  string
 	topics uint64
+}
+
+func (s *Session) rotation(queue string, topics []*catalog.Topic) *exchange.Rotation {
+	if s.sharedRotation != nil {
+		return s.sharedRotation(queue, topics)
+	}
+	return s.rotations.of(queue, topics)
 }
 
 func (r *rotations) of(queue string, topics []*catalog.Topic) *exchange.Rotation {
@@ -111,8 +119,9 @@ func (r *rotations) of(queue string, topics []*catalog.Topic) *exchange.Rotation
 		partitions += len(t.Partitions)
 	}
 	if r.byKey[key] == nil {
-		if r.byKey == nil || len(r.byKey) >= maxRotations || r.partitions+partitions > maxRotationPartitions {
-			*r = rotations{byKey: map[rotationKey]*exchange.Rotation{}}
+		scale := max(r.scale, 1)
+		if r.byKey == nil || len(r.byKey) >= scale*maxRotations || r.partitions+partitions > scale*maxRotationPartitions {
+			r.byKey, r.partitions = map[rotationKey]*exchange.Rotation{}, 0
 		}
 		r.byKey[key], r.partitions = new(exchange.Rotation), r.partitions+partitions
 	}

@@ -78,6 +78,32 @@ func TestResponsesAreThrottled(t *testing.T) {
 	}
 }
 
+// With ReserveLate, a fetch needs memory only for what it has read.
+func TestLateReservation(t *testing.T) {
+	c := newSessionClient(t, newFakeBroker(t, topic("a", 1)), Limits{})
+	c.produced("a", 0, batchOf(t, "x", 1000, testStart))
+	all := c.session.shared.Bytes
+	fetchWith := func(free int) decodedReply {
+		taken := all.Hold()
+		defer taken.Release()
+		taken.Try(c.session.limits.InflightBytesInAll - free)
+		return c.roundTrip(fetchOf("a", 0, 0))
+	}
+	if a := fetchWith(1 << 20); codeOf(a.err) != protocol.CodeThrottled {
+		t.Errorf("with an early reservation: got %v", a.err)
+	}
+	c.session.reserveLate = true
+	if got := fetched(t, fetchWith(1<<20))[0].Batches; len(got) != 1 || len(got[0]) < 2*lateReserveBytes {
+		t.Errorf("got %d batches, want one that exceeds the reservation", len(got))
+	}
+	if a := fetchWith(2 * lateReserveBytes); codeOf(a.err) != protocol.CodeThrottled {
+		t.Errorf("without memory for the batch: got %v", a.err)
+	}
+	if all.Used() != 0 {
+		t.Errorf("%d bytes are held by nobody", all.Used())
+	}
+}
+
 // A parked fetch holds no memory for batches. If it wakes while there is none, it is throttled and
 // loses no records.
 func TestParkedFetchesHoldNothing(t *testing.T) {

@@ -124,7 +124,7 @@ func (q *queueChange) check() error {
 	topic, named := q.settings.Set[catalog.QueueDeadLetterTopic]
 	topic = strings.TrimSpace(topic) // as the catalog stores it
 	replaced := named || slices.Contains(q.settings.Unset, catalog.QueueDeadLetterTopic)
-	err := catalog.OpenQueue{Name: name, Topics: topicIDs(q.added), Mirrors: q.opensMirrors()}.Check(q.seen.State)
+	err := q.checkOpen()
 	if err != nil && !(replaced && errors.As(err, new(*catalog.DeadLetterAccessError))) {
 		return err
 	}
@@ -150,6 +150,20 @@ func (q *queueChange) check() error {
 	}
 	if err := q.planDeadLetters(id.Topic(topic)); err != nil {
 		return fmt.Errorf("dead-letter topic %q: %w", topic, err)
+	}
+	return nil
+}
+
+// checkOpen checks the added topics. Whether they suit a scheduled queue depends on its new settings.
+func (q *queueChange) checkOpen() error {
+	open := catalog.OpenQueue{Name: q.settings.Name, Topics: topicIDs(q.added), Mirrors: q.opensMirrors()}
+	err := open.Check(q.seen.State)
+	if len(q.added) == 0 || !q.changesSettings() || err != nil && !errors.Is(err, catalog.ErrInvalidSetting) {
+		return err
+	}
+	altered, _ := q.seen.Try(q.settings)
+	if err := open.Check(altered); errors.Is(err, catalog.ErrInvalidSetting) {
+		return err
 	}
 	return nil
 }

@@ -95,6 +95,9 @@ func (s *Session) describeQueue(c call, r *protocol.DescribeQueueRequest, seen e
 	s.queues.Describe(r.Queue, partitions, options, func(statuses []exchange.QueueStatus) {
 		for i := range statuses {
 			status := &statuses[i]
+			if status.Schedule != nil && len(status.Schedule.Zones) > 0 && !r.Zones {
+				*status = exchange.QueueStatus{Partition: status.Partition, Err: errZonesUnknown, Oldest: -1}
+			}
 			resp.Partitions = append(resp.Partitions, s.queuePartition(seen.Topics.At(status.Partition.Topic), status))
 		}
 		all.Done()
@@ -129,6 +132,7 @@ func (s *Session) queuePartition(t *catalog.Topic, status *exchange.QueueStatus)
 		Delivered: totals.Delivered, Accepted: totals.Accepted, Released: totals.Released, Expired: totals.Expired,
 		Rejected: totals.Rejected, Exhausted: totals.Exhausted, DeadLettered: totals.DeadLettered,
 		Trimmed: totals.Trimmed, Redriven: totals.Redriven, Limit: status.Limit, Problem: status.Problem,
+		Schedule: queueSchedule(status.Schedule, s.broker.Now().Time),
 	}
 	if !status.Started {
 		p.Start, p.Next = protocol.NoOffset, protocol.NoOffset

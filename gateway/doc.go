@@ -25,6 +25,6 @@
 //     in bytes, is not read any further.
 //
 // Start reading at session.go and apis.go, then produce.go and fetch.go. Only server.go,
-// connection.go, sending.go, the direct writers and the TLS files use sockets. The wire format is
-// in package protocol.
+// connection.go, sending.go, http_port.go, the direct writers and the TLS files use sockets. The wire
+// format is in package protocol.
 package gateway

@@ -34,8 +34,15 @@ func (s *Session) fetchBytes(r *protocol.FetchRequest) int {
 	return min(int(r.MaxBytes), s.limits.FetchBytes)
 }
 
+// lateReserveBytes is what a fetch reserves before it reads, with ConnConfig.ReserveLate. It is not 0, so
+// that no read starts once the memory for records is exhausted.
+const lateReserveBytes = 4 << 10
+
 // responseBytes returns what a fetch reserves for batches.
 func (s *Session) responseBytes(r *protocol.FetchRequest) int {
+	if s.reserveLate {
+		return lateReserveBytes
+	}
 	return s.limits.FetchReserve(s.fetchBytes(r))
 }
 

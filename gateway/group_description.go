@@ -82,6 +82,9 @@ func (s *Session) describeGroup(c call, r *protocol.DescribeGroupRequest, seen e
 			}
 			resp.Members = append(resp.Members, member)
 		}
+		if g.Kind == groups.Streams {
+			describeApplication(resp, a, s.view(c, state, nil))
+		}
 		c.reply(resp)
 	})
 }

@@ -4,6 +4,7 @@ import (
 	"slices"
 	"strings"
 
+	"troupe/gateway/internal/handover"
 	"troupe/gateway/protocol"
 	"troupe/partitions/catalog"
 	"troupe/partitions/groups"
@@ -15,7 +16,9 @@ type LagReport struct {
 	query  LagQuery
 	groups []groupPosition
 	topics map[id.TopicID]*topicOffsets // has every topic in groups
-	err    error
+	// applications has the groups for which the query's topic is internal.
+	applications []string
+	err          error
 }
 
 // groupPosition is the part of a group that its lag depends on.
@@ -52,6 +55,9 @@ func (r *LagReport) addGroup(name string, d *groups.Described, state *catalog.St
 	}
 	if r.query.Topic == "" || len(g.topics) > 0 {
 		r.groups = append(r.groups, g)
+	}
+	if r.query.Topic != "" && handover.IsStreamsInternal(&d.Group, id.Topic(r.query.Topic)) {
+		r.applications = append(r.applications, name)
 	}
 }
 
@@ -100,7 +106,7 @@ func (r *LagReport) rows() int {
 // Response computes the lag. Its cost grows with the number of commits and partitions, so it should
 // not be called in MeasureLag's callback.
 func (r *LagReport) Response() *protocol.GroupLagResponse {
-	resp := &protocol.GroupLagResponse{}
+	resp := &protocol.GroupLagResponse{Applications: slices.Sorted(slices.Values(r.applications))}
 	if r.err != nil {
 		resp.Err = protocol.NewError(protocol.CodeUnavailable, "the lag of some groups is unknown: %v", r.err)
 	}

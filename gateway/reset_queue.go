@@ -30,7 +30,7 @@ func (s *Session) resetQueue(c call, r *protocol.ResetQueueRequest, seen exchang
 		c.reject(s.queueError(r.Queue, err))
 		return
 	}
-	reset := exchange.QueueReset{ByTime: r.To == protocol.ResetTime, Time: r.Time}
+	reset := exchange.QueueReset{ByTime: r.To == protocol.ResetTime, Time: r.Time, Zones: queueZones(r.Zones)}
 	switch r.To {
 	case protocol.ResetLatest:
 		reset.Offset = queues.End
@@ -83,7 +83,7 @@ func partitionsToReset(seen exchange.CatalogView, r *protocol.ResetQueueRequest)
 		return nil, fmt.Errorf("the topic is not a mirror, or has been cut over: %w", queues.ErrInvalid)
 	case len(r.Partitions) > 0 && r.Topic == "":
 		return nil, fmt.Errorf("a request that lists partitions must also name a topic: %w", queues.ErrInvalid)
-	case len(r.Unfinished) > 0 && (r.To != protocol.ResetOffset || len(r.Partitions) != 1):
+	case len(r.Unfinished)+len(r.Zones) > 0 && (r.To != protocol.ResetOffset || len(r.Partitions) != 1):
 		return nil, fmt.Errorf("a request can list unfinished offsets only if it resets a single partition "+
 			"to a specific offset: %w", queues.ErrInvalid)
 	case len(r.Partitions) == 0:

@@ -10,7 +10,7 @@ import (
 
 // sending is the part of a connection that sends replies. No goroutine waits for replies: queue
 // starts a sender if none is running. Brief replies go to the server's replySenders. The connection
-// gets its own goroutine for other replies, and while the socket's buffer is full.
+// gets its own goroutine for other replies (replyWriters), and while the socket's buffer is full.
 //
 // Invariants: replies is empty unless busy. One goroutine at a time sends, so replies keep their
 // order.
@@ -43,7 +43,7 @@ func (c *connection) queue(r Reply) {
 	case c.isBrief(&r):
 		c.server.senders.add(c)
 	default:
-		go c.write()
+		c.server.writers.start(c)
 	}
 }
 

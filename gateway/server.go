@@ -34,6 +34,7 @@ type Server struct {
 	logins     *LoginRates
 	users      userConnections
 	senders    replySenders
+	writers    replyWriters
 	slow       slowRequests
 	shortage   memoryShortage
 	tracer     Tracer // may be nil
@@ -160,6 +161,7 @@ func (s *Server) take(conn net.Conn, from *port) {
 		s.addresses[c.address]++
 		from.open++
 		s.senders.setParking(true)
+		s.writers.setParking(true)
 		s.ended.Add(1)
 		from.meter.Connected()
 		go c.run()
@@ -208,6 +210,7 @@ func (s *Server) forget(c *connection) {
 	delete(s.connections, c)
 	c.port.open--
 	s.senders.setParking(len(s.connections) > 0)
+	s.writers.setParking(len(s.connections) > 0)
 	s.addresses[c.address]--
 	if s.addresses[c.address] == 0 {
 		delete(s.addresses, c.address)

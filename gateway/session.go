@@ -1,6 +1,7 @@
 package gateway
 
 import (
+	"cmp"
 	"errors"
 	"fmt"
 	"sync/atomic"
@@ -37,9 +38,11 @@ type Session struct {
 	run          func(func())     // runs work that would block a broker completion
 	began        func() time.Time // when the first byte of the current frame arrived; may be nil
 
-	identity *access.Identity
-	quota    *quota.Conn    // may be nil
-	activity *activity.Conn // may be nil
+	identity    *access.Identity
+	quota       *quota.Conn    // may be nil
+	activity    *activity.Conn // may be nil
+	protocol    string         // its name in the list of clients
+	reserveLate bool           // see exchange.ConnConfig
 
 	closed       atomic.Bool
 	disconnected func() bool // as in exchange.ConnConfig
@@ -54,6 +57,8 @@ type Session struct {
 	fetches   int                   // counts fetches, so that each begins with another partition
 	pattern   exchange.GroupPattern // of the group's member that uses this connection
 	rotations rotations
+
+	sharedRotation func(string, []*catalog.Topic) *exchange.Rotation // replaces rotations, if it is not nil
 
 	backlog  *exchange.Backlog
 	pipeline *exchange.Pipeline
@@ -78,6 +83,7 @@ func newSession(t exchange.ConnConfig) *Session {
 		apis: apis, broker: t.Broker, limits: t.Limits, shared: t.Shared, send: t.Send, run: t.Run, began: t.Began, address: t.Client, identity: t.Identity,
 		parking: exchange.NewParking(t.Shared, t.Limits), backlog: exchange.NewBacklog(t.Broker, t.Run),
 		disconnected: t.Disconnected, quota: t.Quota, activity: t.Activity,
+		protocol: cmp.Or(t.Protocol, "native"), sharedRotation: t.Rotation, reserveLate: t.ReserveLate,
 		pipeline: exchange.NewPipeline(t.Broker), queues: exchange.NewQueues(t.Broker, queues.StartEarliest),
 	}
 }

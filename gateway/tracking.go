@@ -11,7 +11,7 @@ import (
 
 // identify names the client of a request. row is nil for an unknown API.
 func (s *Session) identify(row *api) {
-	s.activity.Identify("native", s.identity.User(), s.client, row == nil || row.beforeLogin)
+	s.activity.Identify(s.protocol, s.identity.User(), s.client, row == nil || row.beforeLogin)
 }
 
 // trackProduced counts the batches that were appended. The request's frame must still be valid.

@@ -8,8 +8,18 @@ import (
 
 // ExportQueue is [Client.DescribeQueue] with the unfinished offsets of each partition, for a backup.
 func (c *Client) ExportQueue(ctx context.Context, queue string) (*DescribeQueueResponse, error) {
-	req, resp := &protocol.DescribeQueueRequest{Queue: queue, Detail: true}, new(protocol.DescribeQueueResponse)
-	if err := c.cluster.query(ctx, "export queue "+queue, req, resp); err != nil {
+	return c.exportQueue(ctx, &protocol.DescribeQueueRequest{Queue: queue, Detail: true})
+}
+
+// ExportQueueWithZones is [Client.ExportQueue] for a caller that also restores the zones of scheduled
+// records. With ExportQueue, a partition that has such records has an error.
+func (c *Client) ExportQueueWithZones(ctx context.Context, queue string) (*DescribeQueueResponse, error) {
+	return c.exportQueue(ctx, &protocol.DescribeQueueRequest{Queue: queue, Detail: true, Zones: true})
+}
+
+func (c *Client) exportQueue(ctx context.Context, req *protocol.DescribeQueueRequest) (*DescribeQueueResponse, error) {
+	resp := new(protocol.DescribeQueueResponse)
+	if err := c.cluster.query(ctx, "export queue "+req.Queue, req, resp); err != nil {
 		return nil, err
 	}
 	return resp, nil

@@ -50,7 +50,8 @@ func (x *expectStates) of(p id.Partition) *expectState {
 // time and are not ordered with respect to [Client.Produce].
 //
 // In a partition that transactions write to, end must count their markers and aborted records: use
-// the LogEnd of [Client.ListOffsets].
+// the LogEnd of [Client.ListOffsets]. It includes the records of open transactions, which readers
+// may not have seen, unless StableOffset equals it.
 func (c *Client) ProduceExpect(ctx context.Context, topic string, partition int32, end id.Offset, records ...*Record) error {
 	action := fmt.Sprintf("produce to %s/%d at offset %d", topic, partition, end)
 	t, err := c.topics.get(ctx, topic)

@@ -18,8 +18,8 @@ func (c *Client) ListGroups(ctx context.Context) ([]protocol.ListedGroup, error)
 	return resp.Groups, nil
 }
 
-// DescribeGroup returns the state and members of a consumer group. It fails with UNKNOWN_GROUP if
-// the group does not exist.
+// DescribeGroup returns the state and members of a consumer group, and the tasks of a streams
+// group. It fails with UNKNOWN_GROUP if the group does not exist.
 func (c *Client) DescribeGroup(ctx context.Context, group string) (*protocol.DescribeGroupResponse, error) {
 	resp := new(protocol.DescribeGroupResponse)
 	if err := c.cluster.query(ctx, "describe group "+group, &protocol.DescribeGroupRequest{Group: group}, resp); err != nil {

@@ -78,6 +78,12 @@ type (
 	TakeOverBucketResponse = protocol.TakeOverBucketResponse
 	TierState              = protocol.TierState
 	Transaction            = protocol.Transaction
+
+	// The parts of a DescribeGroupResponse for a streams group.
+	StreamsGroup  = protocol.StreamsGroup
+	StreamsMember = protocol.StreamsMember
+	StreamsStatus = protocol.StreamsStatus
+	StreamsTasks  = protocol.StreamsTasks
 )
 
 // Compression codecs, for use with [WithCompression].

@@ -168,7 +168,8 @@ func (w *worker) take(ctx context.Context) error {
 	return nil
 }
 
-// drained reports whether the queue has no unfinished records in the handle's topics.
+// drained reports whether the queue has no unfinished records in the handle's topics, apart from
+// scheduled ones that are not due.
 func (q *Queue) drained(ctx context.Context) (bool, error) {
 	described, err := q.client.DescribeQueue(ctx, q.name)
 	if err != nil {

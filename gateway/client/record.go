@@ -35,7 +35,7 @@ type Record struct {
 	Offset id.Offset
 	// Timestamp has millisecond precision and must not be before 1970. If it is zero, Produce uses
 	// the current time. time.UnixMilli(-1) represents a record without a timestamp, both when
-	// consuming and when producing.
+	// consuming and when producing. A scheduled queue delivers the record no earlier than this.
 	Timestamp time.Time
 	// Key selects the partition as in Kafka: records with equal keys go to the same partition.
 	// Records with a nil key rotate through the partitions, one batch at a time.

@@ -7,6 +7,7 @@ import (
 	"troupe/gateway/internal/activity"
 	"troupe/gateway/internal/quota"
 	"troupe/gateway/protocol"
+	"troupe/partitions/catalog"
 )
 
 // Protocol is the wire protocol that a listener serves.
@@ -32,6 +33,14 @@ type ConnConfig struct {
 	Quota *quota.Conn
 	// Activity records what the client does. If it is nil, the client is not listed.
 	Activity *activity.Conn
+	// Protocol replaces "native" in the list of clients, for a session that serves another protocol.
+	Protocol string
+	// Rotation returns the state for requests to a queue's topics, if sessions share it. A session that
+	// lasts for one request would otherwise favor the partitions that answer first. It may be nil.
+	Rotation func(queue string, topics []*catalog.Topic) *Rotation
+	// ReserveLate makes a fetch reserve memory for its batches when it has read them, as it does after a
+	// wait. It is for sessions of which thousands fetch a few records at the same moment.
+	ReserveLate bool
 	// Send takes the reply to each request, on any goroutine, perhaps before Take returns. It does not block, and does not call the conversation.
 	Send func(Reply)
 	// Run runs work that would block a broker completion.

@@ -52,7 +52,7 @@ func (g *groupAudit) coordinate(q groups.Request, done func(groups.Answer)) (giv
 		if q.All {
 			g.expectReset(q.Group)
 		}
-	case *groups.Beat, *groups.ClassicBeat, *groups.ClassicSync:
+	case *groups.Beat, *groups.StreamsBeat, *groups.ClassicBeat, *groups.ClassicSync:
 		g.inspects.Store(false)
 	case *groups.Leave:
 		done = g.logRemovals(q, done)

@@ -122,7 +122,7 @@ type QueueStatus struct {
 	Err       error
 	queues.Status
 	// Oldest is the timestamp of the batch that holds the oldest unfinished record. It is -1 if there is
-	// none, if it cannot be read, or if it was not asked for.
+	// none, if it cannot be read, or if it was not asked for. In a scheduled queue it is a due time.
 	Oldest id.Timestamp
 }
 
@@ -168,7 +168,11 @@ func (q *Queues) Oldest(p id.Partition, s *queues.Status, done func(id.Timestamp
 		done(noTimestamp)
 		return
 	}
-	q.broker.Fetch(p, partitions.Fetch{Offset: max(s.Start, s.LogStart), MaxBytes: 1}, func(a partitions.FetchAnswer) {
+	start, schedule := s.Start, s.Schedule
+	if schedule != nil {
+		start = schedule.Head
+	}
+	q.broker.Fetch(p, partitions.Fetch{Offset: max(start, s.LogStart), MaxBytes: 1}, func(a partitions.FetchAnswer) {
 		oldest := noTimestamp
 		for _, b := range a.Batches {
 			if h, err := batch.ParseHeader(b); err == nil && h.Records > 0 {
@@ -176,8 +180,14 @@ func (q *Queues) Oldest(p id.Partition, s *queues.Status, done func(id.Timestamp
 				if h.AppendTime() {
 					oldest = h.MaxTimestamp
 				}
+				if schedule != nil && h.MaxTimestamp >= 0 { // the batch's other records may have been due long ago
+					oldest = h.MaxTimestamp + id.Timestamp(schedule.Delay.Milliseconds())
+				}
 				break
 			}
+		}
+		if schedule != nil && schedule.NextDue != 0 && (oldest < 0 || schedule.NextDue < oldest) {
+			oldest = schedule.NextDue
 		}
 		if a.Lease != nil {
 			a.Lease.Release()
@@ -225,6 +235,9 @@ type QueueReset struct {
 
 	Err    error
 	Before id.Offset // the previous start; -1 if the queue had not started
+
+	// Zones are the scheduled records below the position.
+	Zones []queues.Zone
 }
 
 // Reset moves a queue that is open for the partitions' topics. If it completes with an error, such as
@@ -273,7 +286,7 @@ func (q *Queues) reset(config *queues.Config, r *QueueReset, status *QueueStatus
 		case dryRun:
 			r.Offset = max(min(offset, status.HighWatermark), status.LogStart)
 		default:
-			request := queues.Request{Op: queues.OpReset, Offset: offset, Spans: r.Unfinished}
+			request := queues.Request{Op: queues.OpReset, Offset: offset, Spans: r.Unfinished, Zones: r.Zones}
 			q.Do(config.Name, r.Partition, request, func(a queues.Answer) {
 				r.Err = a.Err
 				if a.Err == nil {
@@ -284,6 +297,15 @@ func (q *Queues) reset(config *queues.Config, r *QueueReset, status *QueueStatus
 			return
 		}
 		done()
+	}
+	if move := moveTo; len(r.Zones) == 0 && q.protectsSchedule(config, r.Partition) {
+		moveTo = func(offset id.Offset, err error) {
+			if err != nil {
+				move(offset, err)
+				return
+			}
+			q.checkReset(config, status, offset, move)
+		}
 	}
 	if r.ByPolicy {
 		switch startPolicy(q.broker.Catalog(), config, r.Partition.Topic) {
@@ -304,12 +326,16 @@ func (q *Queues) reset(config *queues.Config, r *QueueReset, status *QueueStatus
 
 // Delete deletes a queue, or its state in some topics. Deleting the whole queue also deletes its
 // Kafka group and its redrive position. The error is queues.ErrInUse if the queue has Kafka
-// members. Unless force is set, the same holds if records are locked, and the error is a
+// members. Unless force is set, the same holds if records are locked or scheduled, and the error is a
 // partition's if that cannot be checked.
 func (q *Queues) Delete(c catalog.DeleteQueue, force bool, done func(error)) {
 	state := q.broker.Catalog()
 	if err := c.Check(state); err != nil {
 		done(err)
+		return
+	}
+	if len(c.Topics) == 0 && !force && state.ProtectsDeletedSchedule(c.Name) {
+		done(errScheduled("may have scheduled records in a deleted topic that can still be undeleted"))
 		return
 	}
 	var all []id.Partition
@@ -320,13 +346,7 @@ func (q *Queues) Delete(c catalog.DeleteQueue, force bool, done func(error)) {
 		}
 		all = PartitionsOf(state, topics)
 	}
-	q.checkUnused(c.Name, all, func(statuses []QueueStatus, err error) {
-		for i := 0; err == nil && i < len(statuses); i++ {
-			if err = statuses[i].Err; err != nil {
-				err = fmt.Errorf("cannot check partition %d for locked records (a forced deletion skips this check): %w",
-					statuses[i].Partition.Number, err)
-			}
-		}
+	q.checkDeletable(c.Name, all, func(err error) {
 		switch {
 		case err != nil:
 			done(err)
@@ -341,6 +361,23 @@ func (q *Queues) Delete(c catalog.DeleteQueue, force bool, done func(error)) {
 				q.broker.ChangeQueues(c, done)
 			})
 		}
+	})
+}
+
+// checkDeletable completes with the error of Delete for some partitions.
+func (q *Queues) checkDeletable(name string, all []id.Partition, done func(error)) {
+	q.checkUnused(name, all, func(statuses []QueueStatus, err error) {
+		for i := 0; err == nil && i < len(statuses); i++ {
+			if err = statuses[i].Err; err != nil {
+				err = fmt.Errorf("cannot check partition %d for locked records (a forced deletion skips this check): %w",
+					statuses[i].Partition.Number, err)
+			}
+		}
+		if err != nil {
+			done(err)
+			return
+		}
+		q.checkNothingScheduled(name, statuses, done)
 	})
 }
 

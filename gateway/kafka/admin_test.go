@@ -187,6 +187,7 @@ func TestFeaturesFollowTheLevel(t *testing.T) {
 		if level > catalog.FirstLevel {
 			b.change(t, catalog.Raise{Level: level})
 			want["group.version"], want["share.version"], want["transaction.version"] = 1, 2, 2
+			want["streams.version"] = 1
 		}
 		resp, got := sendOnce[*kmsg.ApiVersionsResponse](t, b, &kmsg.ApiVersionsRequest{Version: 3}), map[string]int16{}
 		for _, f := range resp.FinalizedFeatures {

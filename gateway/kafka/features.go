@@ -25,7 +25,7 @@ type feature struct {
 	level    int16 // what the cluster has finalized; 0 means disabled
 }
 
-// features lists the supported features. Kafka's others, such as streams.version, are left out,
+// features lists the supported features. Kafka's others, such as kraft.version, are left out,
 // which clients read as level 0.
 func features(state *catalog.State) []feature {
 	groups := feature{name: "group.version", max: 1}
@@ -40,10 +40,15 @@ func features(state *catalog.State) []feature {
 	if state.Level >= catalog.Queues {
 		shares.level = 2 // with dead-letter topics
 	}
+	streams := feature{name: "streams.version", max: 1}
+	if state.Level >= catalog.StreamsGroups {
+		streams.level = 1
+	}
 	return []feature{
 		groups,
 		{"metadata.version", metadataVersion, metadataVersion, metadataVersion},
 		shares,
+		streams,
 		transactions,
 		{"troupe.feature.level", int16(catalog.FirstLevel), int16(catalog.NewestLevel), int16(state.Level)},
 	}

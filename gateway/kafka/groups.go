@@ -32,6 +32,7 @@ const consumerType = "consumer"
 // groupTypes holds Kafka's names for the kinds of groups.
 var groupTypes = map[groups.Kind]string{
 	groups.Offsets: "classic", groups.Classic: "classic", groups.Heartbeat: "consumer", groups.Share: shareType,
+	groups.Streams: streamsType,
 }
 
 // Upper bounds on the size of a group and of a member in a response, without client-supplied data.
@@ -111,8 +112,11 @@ func (c *call) list(resp *kmsg.ListGroupsResponse, r *kmsg.ListGroupsRequest, l 
 	for i := range l.Groups {
 		g := &l.Groups[i]
 		state, kind := groupStates[g.State], groupTypes[g.Kind]
-		if g.Kind == groups.Heartbeat {
+		switch g.Kind {
+		case groups.Heartbeat:
 			state = consumerStates[g.State]
+		case groups.Streams:
+			state = streamsStates[g.State]
 		}
 		if seen.ListsGroup(g.Name) && matchesFilter(r.StatesFilter, state) && matchesFilter(r.TypesFilter, kind) {
 			resp.Groups = append(resp.Groups,
@@ -143,6 +147,8 @@ func typeOf(k groups.Kind, classic string) string {
 		return consumerType
 	case groups.Share:
 		return shareType
+	case groups.Streams:
+		return streamsType
 	}
 	return classic
 }
@@ -178,8 +184,8 @@ func (s *Session) describeGroups(c *call, r *kmsg.DescribeGroupsRequest) {
 }
 
 func (c *call) describeGroup(result *kmsg.DescribeGroupsResponseGroup, a *groups.Described, state *catalog.State) {
-	if a.Group.Kind == groups.Share {
-		a.Err = fmt.Errorf("%q is a share group, not a consumer group: %w", a.Group.Name, groups.ErrUnknownGroup)
+	if kind := a.Group.Kind; kind == groups.Share || kind == groups.Streams {
+		a.Err = fmt.Errorf("%q is a %s group, not a consumer group: %w", a.Group.Name, kind, groups.ErrUnknownGroup)
 	}
 	code, g, protocol := c.groupCode(a.Err), &a.Group, ""
 	if code == codeUnknownGroup || code == codeInvalidGroup {

@@ -129,6 +129,8 @@ func (s *Session) groupBroker(q groups.Request) exchange.Broker {
 		fences, periodic = q.Epoch == 0, q.Epoch > 0
 	case *groups.ShareBeat:
 		fences, periodic = q.Epoch == 0, q.Epoch > 0
+	case *groups.StreamsBeat:
+		fences, periodic = q.Epoch == 0, q.Epoch > 0
 	case *groups.ClassicBeat:
 		periodic = true
 	}

@@ -45,6 +45,7 @@ var requiredACLs = map[string][]string{
 	"WriteTxnMarkers": {"alter cluster", "cluster-action cluster"},
 	"ShareFetch":      {"read group"}, "ShareAcknowledge": {"read group"}, // for topics, see TestShareFetchNeedsACLs
 	"ShareGroupHeartbeat": {"read group, describe topic"}, "ShareGroupDescribe": {"describe group"},
+	"StreamsGroupHeartbeat": {"read group, describe topic"}, "StreamsGroupDescribe": {"describe group"},
 	// For their topics, see TestShareGroupsNeedTopicACLs in package troupetest.
 	"DescribeShareGroupOffsets": {"describe group"}, "AlterShareGroupOffsets": {"read group"}, "DeleteShareGroupOffsets": {"delete group"},
 	"DescribeTransactions": {"describe transactional-id"}, "ListTransactions": {"describe transactional-id"},
@@ -95,6 +96,8 @@ func single(a *api) kmsg.Request {
 		*r = kmsg.NewListTransactionsRequest()
 	case *kmsg.ConsumerGroupHeartbeatRequest:
 		r.ServerAssignor = nil
+	case *kmsg.StreamsGroupHeartbeatRequest:
+		r.Topology.Subtopologies[0].SourceTopicRegex, r.Topology.Subtopologies[0].CopartitionGroups = nil, nil
 	case *kmsg.ListGroupsRequest:
 		r.StatesFilter, r.TypesFilter = nil, nil
 	case *kmsg.FetchRequest:

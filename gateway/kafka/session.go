@@ -58,6 +58,8 @@ type Session struct {
 	fetchSessions *FetchSessions
 	attached      attachedSessions
 
+	creation failedCreation
+
 	queues        *exchange.Queues
 	shareSessions *ShareSessions
 	openShares    []*shareSession // that end with this connection; ShareSessions.mu guards it

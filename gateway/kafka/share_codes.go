@@ -43,7 +43,7 @@ func (c *call) shareFetchError(err error) (int16, *string) {
 	code := c.readCode(err)
 	switch {
 	case errors.Is(err, queues.ErrLimit), errors.Is(err, queues.ErrInvalid), errors.Is(err, groups.ErrOtherProtocol),
-		errors.Is(err, groups.ErrInvalidGroup):
+		errors.Is(err, groups.ErrInvalidGroup), errors.Is(err, catalog.ErrInvalidSetting):
 		code = codeUnknownServerError // clients log it, because an operator has to act
 	case errors.Is(err, queues.ErrUnknown), errors.Is(err, queues.ErrNotStarted), code == codeOffsetOutOfRange:
 		code = codeOffsetNotAvailable // the group was deleted or reset meanwhile

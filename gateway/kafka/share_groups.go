@@ -108,7 +108,7 @@ func (c *call) shareBeat(r *kmsg.ShareGroupHeartbeatRequest) (*groups.ShareBeat,
 	if q.Epoch < 0 || len(open.Topics) == 0 {
 		return q, nil
 	}
-	return q, open.Check(seen.State) // a limit, or the queue's own dead-letter topic
+	return q, open.Check(seen.State) // a limit, the queue's own dead-letter topic, or one that its schedule rules out
 }
 
 // requireQueues returns catalog.ErrLevel if the cluster has no queues yet.
@@ -147,7 +147,7 @@ func (c *call) shareGroupCode(err error) int16 {
 		return codeGroupInUse
 	case errors.Is(err, queues.ErrLimit):
 		return codeGroupFull
-	case errors.Is(err, queues.ErrInvalid):
+	case errors.Is(err, queues.ErrInvalid), errors.Is(err, catalog.ErrInvalidSetting):
 		return codeInvalidRequest
 	}
 	return c.heartbeatCode(err)

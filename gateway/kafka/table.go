@@ -104,6 +104,8 @@ var apis = newTable(
 	shareGroupDescribeAPI,
 	shareFetchAPI,
 	shareAcknowledgeAPI,
+	streamsGroupHeartbeatAPI,
+	streamsGroupDescribeAPI,
 	describeShareGroupOffsetsAPI,
 	alterShareGroupOffsetsAPI,
 	deleteShareGroupOffsetsAPI,

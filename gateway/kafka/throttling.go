@@ -23,6 +23,9 @@ func (s *Session) chargeOnReceipt(c *call, security *catalog.Security, bytes int
 	case c.api.beforeLogin:
 	case key == kmsg.Heartbeat || key == kmsg.ConsumerGroupHeartbeat || key == kmsg.ShareGroupHeartbeat:
 		s.cfg.Quota.Heartbeat(security)
+	case key == kmsg.StreamsGroupHeartbeat: // it may create topics, which counts against a quota
+		s.cfg.Quota.Heartbeat(security)
+		c.quota = s.cfg.Quota.Begin(security, s.cfg.Identity.User(), c.client)
 	default:
 		c.quota = s.cfg.Quota.Begin(security, s.cfg.Identity.User(), c.client)
 		if key == kmsg.Produce {
@@ -41,10 +44,10 @@ func (c *call) admitMutation(partitions int, strictFrom int16) error {
 	return nil
 }
 
-// admitCreation is admitMutation for a new topic. Metadata does not create one while its client is over
-// the quota, and reports it as unknown, which clients retry.
+// admitCreation is admitMutation for a new topic. Metadata and StreamsGroupHeartbeat do not create one
+// while their client is over the quota, and report it as missing, which clients retry.
 func (c *call) admitCreation(partitions int) error {
-	if kmsg.Key(c.api.key) == kmsg.Metadata {
+	if key := kmsg.Key(c.api.key); key == kmsg.Metadata || key == kmsg.StreamsGroupHeartbeat {
 		return c.quota.AdmitMutation(partitions)
 	}
 	return c.admitMutation(partitions, createTopicsQuotaVersion)

@@ -29,7 +29,7 @@ type ListedClient struct {
 	User     string // empty without a login
 	ClientID string
 	Address  string // without the port
-	Protocol string // "kafka" or "native"
+	Protocol string // "kafka", "native" or "http"
 	Software string // empty if the client did not send it
 	Version  string
 

@@ -17,6 +17,9 @@ type GroupLagRequest struct {
 type GroupLagResponse struct {
 	Groups []GroupLag // sorted by name
 	Err    *Error     // why groups may be missing, or nil if the list is complete
+	// Applications are the groups of Kafka Streams, running or not, that have the requested Topic as a
+	// changelog or repartition topic. They are sorted.
+	Applications []string
 }
 
 // GroupLag is the lag of a group. It covers every partition of each topic in which the group has a
@@ -105,7 +108,10 @@ func (m *GroupLagRequest) decode(r *reader) { readStruct(r, m) }
 func (*GroupLagResponse) API() API { return APIGroupLag }
 
 func (m *GroupLagResponse) layout() []field {
-	return []field{listField("groups", &m.Groups, maxResponseItems), errorField(&m.Err)}
+	return []field{
+		listField("groups", &m.Groups, maxResponseItems), errorField(&m.Err),
+		textsField("applications", &m.Applications, maxResponseItems),
+	}
 }
 
 func (m *GroupLagResponse) encode(w *writer) { w.put(m.layout()) }

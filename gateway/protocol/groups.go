@@ -118,13 +118,14 @@ type DescribeGroupRequest struct{ Group string }
 
 // DescribeGroupResponse describes a consumer group and its members.
 type DescribeGroupResponse struct {
-	Kind     string // "classic", "heartbeat", "offsets only"
-	State    string // "empty", "joining", "assigning", "stable"
+	Kind     string // "classic", "heartbeat", "streams", "offsets only"
+	State    string // "empty", "joining", "assigning", "stable", "not ready"
 	Epoch    int32
 	Protocol string // assignment strategy
 	Members  []GroupMember
 	// IdleSince is when the retention of the group's offsets began. It is 0 if the group has members.
 	IdleSince id.Timestamp
+	Streams   *StreamsGroup // nil unless Kind is "streams"
 }
 
 // GroupMember describes a member of a consumer group.
@@ -134,9 +135,10 @@ type GroupMember struct {
 	Client     string
 	Host       string
 	Epoch      int32
-	Topics     []string // subscribed topics
+	Topics     []string // subscribed topics; for a streams group, see StreamsGroup.Inputs
 	Pattern    string
 	Partitions []GroupPartitions // assigned partitions
+	Streams    *StreamsMember    // nil unless it is in a streams group
 }
 
 // ListGroupsRequest requests all groups.

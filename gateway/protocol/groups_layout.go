@@ -28,7 +28,7 @@ func (m *GroupMember) layout() []field {
 	return []field{
 		textField("member", &m.Member), textField("instance", &m.Instance), textField("client", &m.Client), textField("host", &m.Host),
 		intField("epoch", &m.Epoch, 0), textsField("topics", &m.Topics, maxResponseItems), textField("pattern", &m.Pattern),
-		listField("partitions", &m.Partitions, maxResponseItems),
+		listField("partitions", &m.Partitions, maxResponseItems), optionalField("streams", &m.Streams),
 	}
 }
 
@@ -180,6 +180,7 @@ func (m *DescribeGroupResponse) layout() []field {
 		textField("protocol", &m.Protocol),
 		listField("members", &m.Members, maxResponseItems),
 		intField("idle_since", &m.IdleSince, 0),
+		optionalField("streams", &m.Streams),
 	}
 }
 

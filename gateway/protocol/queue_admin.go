@@ -47,6 +47,8 @@ type ListQueuesResponse struct {
 type DescribeQueueRequest struct {
 	Queue  string
 	Detail bool // fills QueuePartition.Unfinished
+	// Zones makes Detail fill QueueSchedule.Zones too. Without it, a partition that has zones has an error.
+	Zones bool
 }
 
 // DescribeQueueResponse describes a queue.
@@ -82,6 +84,8 @@ type QueuePartition struct {
 	Limit, Problem string
 	// Unfinished lists the unfinished offsets below Next, if the request asked for detail.
 	Unfinished []OffsetSpan
+	// Schedule is nil unless the queue is scheduled, or still holds records back.
+	Schedule *QueueSchedule
 }
 
 // OffsetSpan is the offsets from First to below Next.
@@ -118,6 +122,9 @@ type ResetQueueRequest struct {
 	DryRun     bool // only return the positions
 	// MirrorOnly rejects the request unless its topics are mirrors that are not cut over.
 	MirrorOnly bool
+	// Zones locates scheduled records below the position, in ascending order. It has the needs of
+	// Unfinished. Brokers of earlier releases ignore it, so check that the feature level is at least 29.
+	Zones []QueueZone
 }
 
 // ResetQueueResponse has a result for each partition, ordered by topic and number.
@@ -188,7 +195,7 @@ type RedriveQueueResponse struct {
 type DeleteQueueRequest struct {
 	Queue  string
 	Topics []string // empty: the whole queue
-	Force  bool     // delete it even if records are locked, or partitions are unavailable
+	Force  bool     // delete it even if records are locked or scheduled, or partitions are unavailable
 }
 
 // DeleteQueueResponse is empty.

@@ -29,7 +29,9 @@ func (m *ListQueuesResponse) layout() []field {
 }
 
 func (m *DescribeQueueRequest) layout() []field {
-	return []field{queueField(&m.Queue), boolField("detail", &m.Detail)}
+	zones := boolField("zones", &m.Zones)
+	zones.omit = func() bool { return !m.Zones }
+	return []field{queueField(&m.Queue), boolField("detail", &m.Detail), zones}
 }
 
 func (m *DescribeQueueResponse) layout() []field {
@@ -48,7 +50,7 @@ func (p *QueuePartition) layout() []field {
 		intField("expired", &p.Expired, 0), intField("rejected", &p.Rejected, 0), intField("exhausted", &p.Exhausted, 0),
 		intField("dead_lettered", &p.DeadLettered, 0), intField("trimmed", &p.Trimmed, 0),
 		intField("redriven", &p.Redriven, 0), textField("limit", &p.Limit), textField("problem", &p.Problem),
-		listField("unfinished", &p.Unfinished, maxResponseItems),
+		listField("unfinished", &p.Unfinished, maxResponseItems), optionalField("schedule", &p.Schedule),
 	}
 }
 
@@ -61,7 +63,7 @@ func (m *ResetQueueRequest) layout() []field {
 		queueField(&m.Queue), textField("topic", &m.Topic), numbersField("partitions", &m.Partitions),
 		wordField("to", &m.To, resetToNames).required(), intField("offset", &m.Offset, 0), intField("time", &m.Time, 0),
 		listField("unfinished", &m.Unfinished, maxResponseItems), boolField("dry_run", &m.DryRun),
-		boolField("mirror_only", &m.MirrorOnly),
+		boolField("mirror_only", &m.MirrorOnly), zonesField(&m.Zones),
 	}
 }
 

@@ -32,7 +32,7 @@ func queueSamples() []sample {
 		{"AlterQueueResponse", &AlterQueueResponse{info}},
 		{"ListQueuesRequest", &ListQueuesRequest{}},
 		{"ListQueuesResponse", &ListQueuesResponse{Queues: []QueueInfo{info}}},
-		{"DescribeQueueRequest", &DescribeQueueRequest{Queue: "mail", Detail: true}},
+		{"DescribeQueueRequest", &DescribeQueueRequest{Queue: "mail", Detail: true, Zones: true}},
 		{"DescribeQueueResponse", &DescribeQueueResponse{
 			QueueInfo: info, Defaults: map[string]string{"share.delivery.count.limit": "5"}, Members: 2,
 			Partitions: []QueuePartition{{
@@ -40,11 +40,15 @@ func queueSamples() []sample {
 				LogStart: 10, HighWatermark: 50, Waiting: 1, Locked: 2, Delayed: 3, Dead: 4, OldestAgeMillis: 5,
 				Delivered: 6, Accepted: 7, Released: 8, Expired: 9, Rejected: 10, Exhausted: 11, DeadLettered: 12,
 				Trimmed: 13, Redriven: 14, Limit: "locks", Problem: "no such topic", Unfinished: spans,
+				Schedule: &QueueSchedule{
+					Scheduled: 15, NextDue: 1700000000123, OverdueMillis: 16, HeldBytes: 17, Blocked: "a clock",
+					Zones: []QueueZone{{12, 30, 15, 1700000000123, 14, 1700000000456}},
+				},
 			}},
 		}},
 		{"ResetQueueRequest", &ResetQueueRequest{
 			Queue: "mail", Topic: "jobs", Partitions: []int32{3}, To: ResetOffset, Offset: 40, Time: 1700000000123,
-			Unfinished: spans, DryRun: true, MirrorOnly: true,
+			Unfinished: spans, DryRun: true, MirrorOnly: true, Zones: []QueueZone{{12, 30, 15, -1, 14, 1700000000456}},
 		}},
 		{"ResetQueueResponse", &ResetQueueResponse{Partitions: []ResetPartition{
 			{Topic: "jobs", Partition: 3, Err: sampleLeader(), Before: 12, Offset: 40},

@@ -6,6 +6,7 @@ import (
 	"fmt"
 	"strings"
 	"testing"
+	"time"
 
 	"github.com/twmb/franz-go/pkg/kmsg"
 
@@ -29,7 +30,7 @@ const (
 		KafkaDescribeUserScramCredentials KafkaDescribeQuorum KafkaDescribeCluster KafkaDescribeProducers
 		KafkaDescribeTransactions KafkaListTransactions KafkaConsumerGroupDescribe KafkaListConfigResources
 		KafkaDescribeTopicPartitions KafkaShareGroupDescribe KafkaDescribeShareGroupOffsets
-		KafkaAlterReplicaLogDirs KafkaUpdateFeatures`
+		KafkaAlterReplicaLogDirs KafkaUpdateFeatures KafkaStreamsGroupDescribe`
 	// trafficAPIs are the ordinary work of producers, consumers and workers.
 	trafficAPIs = `InitProducer Produce RestoreRecords GroupHeartbeat InitTransactions EndTransaction Acquire Acknowledge
 		KafkaProduce KafkaInitProducerId KafkaJoinGroup KafkaHeartbeat KafkaSyncGroup KafkaAddPartitionsToTxn
@@ -83,6 +84,7 @@ func TestEveryChangeIsAudited(t *testing.T) {
 	a.changeGroups()
 	a.changeQueues()
 	a.changeTopics()
+	a.createInternalTopic()
 	a.changeCluster(b.Inside().Cluster().Self)
 	a.changeDeletedTopics()
 	a.changeAccess()
@@ -128,6 +130,28 @@ func (a *auditTrial) changeGroups() {
 		ExportedGroup: protocol.ExportedGroup{Group: "g",
 			Settings: map[string]string{"consumer.session.timeout.ms": "50000"}},
 	})
+}
+
+// createInternalTopic joins a streams group. The response does not wait for its changelog.
+func (a *auditTrial) createInternalTopic() {
+	join, none := kmsg.NewPtrStreamsGroupHeartbeatRequest(), []kmsg.TaskIDs{}
+	join.Group, join.MemberID, join.RebalanceTimeoutMillis = "app", "m", 60_000
+	join.ActiveTasks, join.StandbyTasks, join.WarmupTasks = none, none, none
+	join.Topology = &kmsg.StreamsGroupHeartbeatRequestTopology{Subtopologies: []subtopology{
+		{SourceTopics: []string{"table"}, StateChangelogTopics: []kmsg.TopicInfo{{Topic: "app-changelog"}}},
+	}}
+	conn, events := dialKafka(a.t, a.Broker), ""
+	a.Events()
+	resp := conn.roundTrip(join)
+	for deadline := time.Now().Add(time.Minute); !strings.Contains(events, "topic created"); events += a.Events() {
+		if time.Now().After(deadline) {
+			a.t.Fatalf("the join logged %q; response: %+v", events, resp)
+		}
+		conn.roundTrip(&kmsg.MetadataRequest{Version: 4})
+	}
+	if a.checked["kafkastreamsgroupheartbeat"] = true; !strings.Contains(events, `"client":"127.0.0.1"`) {
+		a.t.Errorf("the join logged %q, without its client", events)
+	}
 }
 
 func (a *auditTrial) changeQueues() {

@@ -185,6 +185,42 @@ func TestQueueOnTieredRecords(t *testing.T) {
 	wantJobs(t, q.take(2), want...)
 }
 
+// Records with future timestamps are uploaded, outlast retention, an undeletion and a restart, and are then
+// read from the bucket.
+func TestScheduledRecordsInTheBucket(t *testing.T) {
+	testenv.Long(t)
+	o := startTiered(t, 1, "local.retention.ms=1", "retention.ms=100")
+	q := queueAt(t, o.Broker(0), "mail")
+	q.create("orders", map[string]string{"share.schedule": "timestamp"})
+	o.write(8, time.Hour)
+	o.awaitLogStart(8)
+	o.write(60, -50*time.Minute)
+	o.awaitTierEnd(68)
+	if _, err := o.c.ClusterSettings(t.Context(), map[string]string{"deleted.topic.retention.ms": "1d"}, nil); err != nil {
+		t.Fatal(err)
+	}
+	if err := o.c.DeleteTopic(t.Context(), "orders"); err != nil {
+		t.Fatal(err)
+	}
+	if _, err := o.c.UndeleteTopic(t.Context(), client.UndeleteTopicRequest{Topic: "orders"}); err != nil {
+		t.Fatal(err)
+	}
+	o.Broker(0).Restart(t)
+	o.until("the records are scheduled", func() bool {
+		d, err := o.c.DescribeQueue(t.Context(), "mail")
+		return err == nil && d.Partitions[0].Schedule != nil && d.Partitions[0].Schedule.Scheduled == 60
+	})
+	release := map[string]string{"share.schedule": "none", "share.schedule.protection": "false"}
+	if _, err := o.c.AlterQueue(t.Context(), client.AlterQueueRequest{Queue: "mail", Settings: release}); err != nil {
+		t.Fatal(err)
+	}
+	for i, j := range queueAt(t, o.Broker(0), "mail").take(60) {
+		if j.Offset != id.Offset(8+i) || j.value != o.written[8+i].Value {
+			t.Fatalf("job %d has offset %d, or a wrong value", i, j.Offset)
+		}
+	}
+}
+
 func TestRedriveFromATieredDeadLetterTopic(t *testing.T) {
 	testenv.Long(t)
 	o := startTiered(t, 1, "local.retention.ms=1")

@@ -36,6 +36,7 @@ func TestCachedManifestIsReplacedByItsSuccessor(t *testing.T) {
 	o.tier(16)
 	o.tier(32)
 	o.awaitNoOrphans()
+	committed := len(o.store.Objects())
 	o.store.Hold(troupetest.StoreList)
 	o.store.Fail(troupetest.StorePut, errOutage) // a listing follows the failure
 	o.write(16, 2*time.Hour)
@@ -69,6 +70,7 @@ func TestCachedManifestIsReplacedByItsSuccessor(t *testing.T) {
 	if p := o.awaitProblem("troupe tier takeover"); p.LogStart != 0 || p.Tier.End != 48 {
 		t.Fatalf("the log starts at %d, with the tier %+v", p.LogStart, p.Tier)
 	}
+	abandoned := int64(len(o.store.Objects()) - committed) // by an upload that began before the leader noticed
 	if _, err := o.c.TakeOverBucket(t.Context(), "", false); !errors.Is(err, client.CodeNotAuthorized) {
 		t.Fatalf("a takeover without the secret returned %v", err)
 	}
@@ -80,8 +82,8 @@ func TestCachedManifestIsReplacedByItsSuccessor(t *testing.T) {
 		t.Fatal(resp, err)
 	}
 	o.awaitLogStart(16)
-	if p := o.awaitTierEnd(64); p.Tier.Orphans != 1 { // the other cluster has left its expired segment
-		t.Errorf("got the tier %+v", p.Tier)
+	if p := o.awaitTierEnd(64); p.Tier.Orphans != 1+abandoned { // the other cluster has left its expired segment
+		t.Errorf("got the tier %+v after %d abandoned objects, with the objects %q", p.Tier, abandoned, o.store.Objects())
 	}
 	if resp, err := o.c.RepairTier(t.Context(), "orders", 0, protocol.TierClean); err != nil || resp.Problem != "" {
 		t.Fatal(resp, err)

@@ -10,13 +10,22 @@ import (
 	"troupe/partitions/id"
 )
 
-// streamsProtocol is the name of the assignor of Kafka Streams. A group keeps it after its last member
-// has left.
+// streamsProtocol is the name of the assignor of Kafka Streams in a classic group. The group keeps
+// it after its last member has left, as a streams group keeps its topology.
 const streamsProtocol = "stream"
+
+// IsStreamsInternal reports whether a group is a Kafka Streams application that has a changelog
+// or a repartition topic of the name.
+func IsStreamsInternal(g *groups.Group, name id.Topic) bool {
+	use := streamsUse(g, name)
+	return use == protocol.StreamsChangelog || use == protocol.StreamsRepartition
+}
 
 // streamsUse returns what a topic of the name would be to a group, or "" if that is not Kafka Streams.
 func streamsUse(g *groups.Group, name id.Topic) string {
 	switch rest, owned := strings.CutPrefix(string(name), g.Name+"-"); {
+	case g.Kind == groups.Streams:
+		return topologyUse(g.Application.Topology, name)
 	case g.Protocol != streamsProtocol:
 		return ""
 	case owned && strings.HasSuffix(rest, "-changelog"):
@@ -27,6 +36,24 @@ func streamsUse(g *groups.Group, name id.Topic) string {
 		return protocol.StreamsRepartition
 	}
 	return protocol.StreamsInput
+}
+
+// topologyUse is streamsUse for a streams group. The source topic of a table may also serve as its
+// changelog. It still is an input.
+func topologyUse(t *groups.Topology, name id.Topic) string {
+	named := func(topic groups.InternalTopic) bool { return topic.Name == name }
+	use := protocol.StreamsInput
+	for i := range t.Subtopologies {
+		switch s := &t.Subtopologies[i]; {
+		case slices.Contains(s.Sources, name):
+			return protocol.StreamsInput
+		case slices.Contains(s.Sinks, name), slices.ContainsFunc(s.Repartitions, named):
+			return protocol.StreamsRepartition
+		case slices.ContainsFunc(s.Changelogs, named):
+			use = protocol.StreamsChangelog
+		}
+	}
+	return use
 }
 
 // repartitionSuffixes includes those of a named foreign-key join.

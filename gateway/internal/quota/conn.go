@@ -48,6 +48,23 @@ func (l *Limiter) NewConn() *Conn { return &Conn{limiter: l} }
 // Begin charges a request to request_percentage. It returns nil if the client has no quotas. user is
 // "" if the client has not logged in.
 func (c *Conn) Begin(s *catalog.Security, user, clientID string) *Request {
+	r := c.request(s, user, clientID)
+	r.charge(catalog.RequestPercentage, requestCost.Seconds(), unconditional)
+	return r
+}
+
+// Debt returns how long a client needs to repay what it owes on a quota, also from other connections. It is
+// for protocols whose clients often connect for a single request.
+func (c *Conn) Debt(s *catalog.Security, user, clientID string, k catalog.QuotaKind) time.Duration {
+	r := c.request(s, user, clientID)
+	if !r.has(k) {
+		return 0
+	}
+	debt, _ := c.limiter.tables[k].charge(&r.limits[k], 0, unconditional, c.limiter.now())
+	return debt
+}
+
+func (c *Conn) request(s *catalog.Security, user, clientID string) *Request {
 	if c == nil || len(s.Quotas) == 0 {
 		return nil
 	}
@@ -57,9 +74,7 @@ func (c *Conn) Begin(s *catalog.Security, user, clientID string) *Request {
 	if c.limits == nil {
 		return nil
 	}
-	r := &Request{conn: c, limits: c.limits, user: user, clientID: clientID}
-	r.charge(catalog.RequestPercentage, requestCost.Seconds(), unconditional)
-	return r
+	return &Request{conn: c, limits: c.limits, user: user, clientID: clientID}
 }
 
 func (c *Conn) resolve(s *catalog.Security, user, clientID string) {

@@ -53,6 +53,7 @@ func scenes() []scene {
 		produceScene(), producersScene(), fetchScene(), offsetsScene(), deleteRecordsScene(), securityScene(), quotasScene(),
 		adminScene(), compactionScene(), shareFetchScene(),
 		coordinatorsScene(), groupsScene(), consumersScene(), shareGroupsScene(), transactionsScene(), // last: until then Kafka has no topics of its own
+		streamsGroupsScene(),
 	}
 }
 

@@ -94,6 +94,7 @@ func outageRequests() []outageRequest {
 		{"all", listGroups()},
 		{"a group", describeGroups("g")},
 		{"a classic group", &kmsg.ConsumerGroupDescribeRequest{Groups: []string{"g"}}},
+		{"a classic group", &kmsg.StreamsGroupDescribeRequest{Groups: []string{"g"}}},
 		{"an unknown member", leaveGroup("g", "nobody")},
 		{"of a group", deleteOffsets("g", "orders", 0)},
 		{"a group", deleteGroups("g")},
@@ -127,7 +128,7 @@ func TestEveryAdminAPIIsAskedInAnOutage(t *testing.T) {
 		kmsg.ApiVersions, kmsg.SASLHandshake, kmsg.SASLAuthenticate, kmsg.Fetch, kmsg.OffsetForLeaderEpoch,
 		kmsg.JoinGroup, kmsg.SyncGroup, kmsg.Heartbeat, kmsg.ConsumerGroupHeartbeat,
 		kmsg.AddPartitionsToTxn, kmsg.AddOffsetsToTxn, kmsg.TxnOffsetCommit, kmsg.EndTxn,
-		kmsg.ShareGroupHeartbeat, kmsg.ShareFetch, kmsg.ShareAcknowledge,
+		kmsg.ShareGroupHeartbeat, kmsg.ShareFetch, kmsg.ShareAcknowledge, kmsg.StreamsGroupHeartbeat,
 	}
 	requests := outageRequests()
 	for _, api := range connect(t, troupetest.Start(t).KafkaAddr(), false).apis {

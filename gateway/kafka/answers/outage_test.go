@@ -164,6 +164,9 @@ func (o *outage) request(client *kgo.Client, request kmsg.Request) (kmsg.Respons
 		return o.brokers[o.awaitLeader(r.Topics[0].Topic)].roundTrip(versioned(9, r))
 	case *kmsg.MetadataRequest, *kmsg.DescribeLogDirsRequest, *kmsg.AlterReplicaLogDirsRequest:
 		return client.Broker(0).Request(ctx, r) // the client would ask its cache, or every replica
+	case *kmsg.StreamsGroupDescribeRequest: // the client does not know where to send it
+		found := o.must(versioned(3, findCoordinator(0, r.Groups[0]))).(*kmsg.FindCoordinatorResponse)
+		return client.Broker(int(found.NodeID)).Request(ctx, r)
 	}
 	return client.Request(ctx, request)
 }

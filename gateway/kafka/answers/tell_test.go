@@ -54,6 +54,9 @@ func (b *broker) flatten(resp kmsg.Response, err error) []fact {
 	if resp, is := resp.(*kmsg.ShareGroupHeartbeatResponse); is && resp.MemberEpoch > 0 {
 		b.epoch = resp.MemberEpoch
 	}
+	if resp, is := resp.(*kmsg.StreamsGroupHeartbeatResponse); is && resp.MemberEpoch > 0 {
+		b.epoch = resp.MemberEpoch
+	}
 	t := flattener{broker: b, quorum: resp.Key() == kmsg.DescribeQuorum.Int16()}
 	t.structure(whole, "", reflect.ValueOf(resp).Elem())
 	return t.facts
@@ -94,7 +97,7 @@ func (t *flattener) structure(of, key string, v reflect.Value) {
 }
 
 // keys are the fields that name list elements, most likely first.
-var keys = []string{"Topic", "TopicID", "ResourceName", "Name", "Partition", "Group", "GroupID", "MemberID", "User", "Key", "ApiKey", "NodeID", "Dir", "Mechanism", "Feature", "TransactionalID", "ReplicaID"}
+var keys = []string{"Topic", "TopicID", "ResourceName", "Name", "Partition", "Group", "GroupID", "MemberID", "User", "Key", "ApiKey", "NodeID", "Dir", "Mechanism", "Feature", "TransactionalID", "ReplicaID", "SubtopologyID"}
 
 // hasOnlyID reports whether an element identifies its topic by id and leaves the name empty.
 func hasOnlyID(v reflect.Value) bool {
@@ -191,7 +194,7 @@ func (t *flattener) number(name string, n int64) string {
 	switch {
 	case n < 0:
 		return text
-	case name == "LeaderEpoch", name == "ProducerID", name == "SessionID", name == "FinalizedFeaturesEpoch", name == "Size", name == "TotalBytes", name == "UsableBytes":
+	case name == "LeaderEpoch", name == "ProducerID", name == "SessionID", name == "EndpointInformationEpoch", name == "FinalizedFeaturesEpoch", name == "Size", name == "TotalBytes", name == "UsableBytes":
 		return "some"
 	case name == "MemberEpoch", name == "Epoch", name == "GroupEpoch", name == "AssignmentEpoch": // clients only compare them
 		return [...]string{"earlier", "current", "later"}[1+cmp.Compare(n, int64(t.broker.epoch))]
@@ -211,7 +214,7 @@ func (t *flattener) text(name, text string) string {
 	switch {
 	case text == "":
 		return ""
-	case name == "ErrorMessage", name == "Documentation":
+	case name == "ErrorMessage", name == "Documentation", name == "StatusDetail":
 		return "a-sentence"
 	case len(text) > 100:
 		return fmt.Sprintf("%s..%d", text[:3], len(text))

@@ -1,0 +1,84 @@
+package gateway
+
+import (
+	"fmt"
+	"net/http"
+	"sync"
+
+	"troupe/gateway/access"
+	"troupe/gateway/exchange"
+	"troupe/gateway/internal/httpport"
+	"troupe/partitions/catalog"
+)
+
+// HTTPPort admits the clients of an HTTP listener, whose handler serves them through sessions from Begin.
+// They share the server's login rates, quotas, memory, connection limit per user and list of clients.
+type HTTPPort struct {
+	server *Server
+	logins httpport.Logins
+
+	mu        sync.Mutex
+	rotations rotations // of all sessions
+}
+
+// NewHTTPPort returns the port for a listener's policy. plain allows requests without TLS.
+func (s *Server) NewHTTPPort(policy *access.Policy, plain bool) *HTTPPort {
+	return &HTTPPort{server: s, rotations: rotations{scale: 32}, logins: httpport.Logins{
+		Broker: s.broker, Policy: policy, Plain: plain, BeginLogin: s.logins.Begin, Service: "REST",
+		Advice: "log in with HTTP Basic authentication, a bearer token or a client certificate",
+	}}
+}
+
+// NewServer returns an HTTP server that bounds the size and duration of requests, but not of responses.
+func (p *HTTPPort) NewServer(h http.Handler) *http.Server {
+	server := httpport.NewServer(h, p.server.log)
+	// A load balancer must close an idle connection first, or it may send a write just as this side does.
+	server.IdleTimeout = p.server.limits.IdleTime
+	return server
+}
+
+// Meter returns the server's meter. The handler reports its connections and requests to it.
+func (p *HTTPPort) Meter() Meter { return p.server.meter }
+
+// Authenticate returns the identity of a request. If it returns nil, it has added any challenge to the
+// response's header, and status and message say why.
+func (p *HTTPPort) Authenticate(response http.Header, r *http.Request) (_ *access.Identity, status int, message string) {
+	var client *access.Identity
+	refusal := p.logins.CheckTLS(r)
+	if refusal == nil {
+		client, refusal = p.logins.Authenticate(r)
+	}
+	if refusal == nil {
+		return client, http.StatusOK, ""
+	}
+	if refusal.Status == http.StatusUnauthorized {
+		p.logins.Challenge(response)
+	}
+	return nil, refusal.Status, refusal.Message
+}
+
+// Connect returns the configuration of a session, without Send and Run, and a function to call when the
+// session has ended. The error is an *exchange.LimitError.
+func (p *HTTPPort) Connect(client *access.Identity, address string) (_ exchange.ConnConfig, end func(), _ error) {
+	s, user := p.server, client.User()
+	if limit := s.users.limit(s.broker.Catalog().Security); user != "" && !s.users.add(user, limit) {
+		return exchange.ConnConfig{}, nil, &exchange.LimitError{Limit: "connections_per_user",
+			Sentence: fmt.Sprintf("user %s has reached the limit of %d connections", quote(user), limit)}
+	}
+	tracked := s.clients.NewConn(address)
+	config := exchange.ConnConfig{
+		Broker: exchange.Audited(s.broker, client), Limits: s.limits, Shared: s.shared, Client: address,
+		Identity: client, Quota: s.quotas.NewConn(), Activity: tracked, Protocol: "http", Rotation: p.rotation,
+		ReserveLate: true,
+	}
+	return config, func() {
+		tracked.Close()
+		s.users.remove(user)
+	}, nil
+}
+
+func (p *HTTPPort) rotation(queue string, topics []*catalog.Topic) *exchange.Rotation {
+	p.mu.Lock()
+	defer p.mu.Unlock()
+	return p.rotations.of(queue, topics)
+}
