@@ -1,18 +1,16 @@
 package main
 
 import (
-	"context"
 	"net"
 	"net/http"
 	"os"
 	"path/filepath"
 	"slices"
 	"strings"
-	"sync"
+	"syscall"
 	"testing"
 	"time"
 
-	"troupe/gateway/client"
 	"troupe/simulation/testenv"
 )
 
@@ -76,11 +74,11 @@ func systemd(t *testing.T) (until func(line string) []string) {
 	}
 }
 
-// TestServeNotifiesOfDamage starts a broker on a damaged log that the other replicas repair slowly.
-// Until they finish, its status says what it is waiting for.
+// TestServeNotifiesOfDamage starts a broker on a damaged log while the other brokers are paused.
+// Until they have repaired it, its status says what it is waiting for.
 func TestServeNotifiesOfDamage(t *testing.T) {
 	testenv.Long(t)
-	members := cluster(t, 3, "--set", "cluster.catch_up_bytes=128KiB")
+	members := cluster(t, 3)
 	at, damaged := members[0].Gateway, members[2]
 	must(t, "", "topic", "create", "hurt", "--replicas", "3", "--broker", at)
 	must(t, "second\n"+strings.Repeat(strings.Repeat("0123456789abcdef", 1000)+"\n", 64), "produce", "hurt", "--broker", at, "--compression", "none")
@@ -97,28 +95,28 @@ func TestServeNotifiesOfDamage(t *testing.T) {
 		}
 	}
 
-	writing, enough := context.WithCancel(t.Context()) // without producers, catch-up is not throttled
-	var writer sync.WaitGroup
-	writer.Go(func() {
-		c, err := client.New(client.WithBroker(at))
-		if err != nil {
-			t.Error(err)
-			return
+	signalPeers := func(signal syscall.Signal) {
+		for _, m := range members[:2] {
+			if err := syscall.Kill(m.PID(), signal); err != nil {
+				t.Fatal(err)
+			}
 		}
-		defer c.Close()
-		for writing.Err() == nil {
-			_ = c.ProduceSync(writing, &client.Record{Topic: "hurt", Value: []byte("more")})
-		}
-	})
+	}
+	signalPeers(syscall.SIGSTOP) // a repair can otherwise end between two status reports
 	until := systemd(t)
 	damaged.restart(t, "--join", members[0].Gossip)
-	output := until("READY=1")
-	enough()
-	writer.Wait()
-	if !slices.ContainsFunc(output, func(s string) bool {
-		return strings.HasPrefix(s, "STATUS=") && strings.Contains(s, "on this broker not yet in sync since startup, including ")
-	}) {
-		t.Errorf("while a log was mended systemd heard %q", output)
+	for waits := false; !waits; {
+		output := until("STATUS=")
+		if slices.Contains(output, "READY=1") {
+			t.Fatalf("before the repair, systemd heard %q", output)
+		}
+		waits = strings.Contains(strings.Join(output, "\n"), "on this broker not yet in sync since startup, including ")
+	}
+	signalPeers(syscall.SIGCONT)
+	until("READY=1")
+	log, err := os.ReadFile(filepath.Join(damaged.directory, "broker.log"))
+	if !strings.Contains(string(log), `"partition recovered","partition":"hurt/0"`) {
+		t.Errorf("the broker is ready, but its log reports no repair (read error: %v)", err)
 	}
 	if got := must(t, "", "consume", "hurt", "-n", "1", "--broker", damaged.Gateway); got != "second\n" {
 		t.Errorf("it reads %q", got)

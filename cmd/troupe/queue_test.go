@@ -22,10 +22,10 @@ import (
 	"troupe/simulation/testenv"
 )
 
-// TestQueuePage runs the commands of QUEUES.md.
+// TestQueuePage runs the commands of QUEUES.md, except those that TestFirstPrograms runs.
 func TestQueuePage(t *testing.T) {
 	t.Parallel()
-	runPage(t, "../../docs/guides/QUEUES.md")
+	runPage(t, queuesPage, schedulingSections["Python"], schedulingSections["Java"])
 }
 
 func TestQueueCommands(t *testing.T) {

@@ -3,6 +3,7 @@ package main
 import (
 	"os"
 	"path/filepath"
+	"slices"
 	"testing"
 
 	"troupe/gateway/troupetest"
@@ -20,9 +21,10 @@ func TestSchemasPage(t *testing.T) {
 	runPage(t, "../../docs/guides/SCHEMAS.md")
 }
 
-// runPage runs a page's console blocks against one broker, and checks the output that they show.
-func runPage(t *testing.T, path string) {
-	steps := pageSteps(t, path, func(string) bool { return true })
+// runPage runs a page's console blocks against one broker, and checks the output that they show. It leaves
+// out the sections with the given headings.
+func runPage(t *testing.T, path string, except ...string) {
+	steps := pageSteps(t, path, func(heading string) bool { return !slices.Contains(except, heading) })
 	if len(steps) < 6 {
 		t.Fatalf("the page shows only %d commands", len(steps))
 	}

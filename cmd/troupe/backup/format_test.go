@@ -86,10 +86,10 @@ func TestGapsSurviveRestoreRestartAndBackup(t *testing.T) {
 
 func TestNewerFormatIsRefused(t *testing.T) {
 	dir := t.TempDir()
-	check(os.WriteFile(filepath.Join(dir, markerFile), []byte(`{"format":6,"cluster":"c1"}`), 0o600))
+	check(os.WriteFile(filepath.Join(dir, markerFile), []byte(`{"format":7,"cluster":"c1"}`), 0o600))
 	_, err := Open(dir)
 	wantError(t, err, "use a newer troupe")
-	_, err = decodeManifest("m", []byte(`{"format":6,"topics":7}`))
+	_, err = decodeManifest("m", []byte(`{"format":7,"topics":7}`))
 	wantError(t, err, "use a newer troupe")
 }
 

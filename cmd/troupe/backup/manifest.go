@@ -20,7 +20,8 @@ const (
 	tailFormat    = 3 // a manifest with a partition that has a tail or omitted records
 	schemaFormat  = 4 // a manifest with schemas or the ACLs of subjects
 	quotaFormat   = 5 // a manifest with client quotas
-	formatVersion = quotaFormat
+	zoneFormat    = 6 // a manifest with scheduled records
+	formatVersion = zoneFormat
 )
 
 // Manifest describes one complete backup. It is stored as JSON.
@@ -177,6 +178,9 @@ func (r partitionRef) segmentKey(s Segment) string { return path.Join(r.generati
 
 // lowestFormat returns the lowest format version whose readers interpret the manifest correctly.
 func (m *Manifest) lowestFormat() int {
+	if slices.ContainsFunc(m.Queues, func(q Queue) bool { return slices.ContainsFunc(q.Topics, QueueTopic.hasZones) }) {
+		return zoneFormat
+	}
 	if len(m.Quotas) > 0 {
 		return quotaFormat
 	}

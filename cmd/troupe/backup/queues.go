@@ -11,6 +11,7 @@ import (
 	"troupe/cmd/internal/task"
 	"troupe/gateway/client"
 	"troupe/gateway/protocol"
+	"troupe/partitions/catalog"
 	"troupe/partitions/id"
 )
 
@@ -29,12 +30,28 @@ type QueueTopic struct {
 	Partitions []QueuePosition `json:"partitions"`
 }
 
-// QueuePosition records that the offsets below Next are finished, except for those in Unfinished.
+// QueuePosition records that the offsets below Next are finished, except for those in Unfinished and Zones.
 // The zero value, for a partition in which the queue has not started, has no finished offsets.
 type QueuePosition struct {
 	Next id.Offset `json:"next"`
 	// Unfinished lists ranges in ascending order, each as its first offset and the one after its last.
 	Unfinished [][2]id.Offset `json:"unfinished,omitempty"`
+	// Zones locates the scheduled records, in ascending order.
+	Zones []QueueZone `json:"zones,omitempty"`
+}
+
+// QueueZone has the fields of protocol.QueueZone.
+type QueueZone struct {
+	First  id.Offset    `json:"first"`
+	Next   id.Offset    `json:"next"`
+	Count  int64        `json:"records"`
+	Time   id.Timestamp `json:"from_time"`
+	Offset id.Offset    `json:"from_offset"`
+	Latest id.Timestamp `json:"latest_time"`
+}
+
+func (t QueueTopic) hasZones() bool {
+	return slices.ContainsFunc(t.Partitions, func(p QueuePosition) bool { return len(p.Zones) > 0 })
 }
 
 // internal reports whether the queue holds the position of another queue's redrive.
@@ -78,6 +95,13 @@ func (q *Queue) validate(partitions map[string]int) error {
 					return fmt.Errorf("queue %q has invalid unfinished offsets in %s/%d", q.Name, t.Topic, i)
 				}
 				at = s[1]
+			}
+			at = 0
+			for _, z := range p.Zones {
+				if z.First < at || z.Next <= z.First || z.Next > p.Next || z.Count <= 0 || z.Count > int64(z.Next-z.First) {
+					return fmt.Errorf("queue %q has invalid scheduled records in %s/%d", q.Name, t.Topic, i)
+				}
+				at = z.Next
 			}
 		}
 	}
@@ -128,7 +152,7 @@ func (b *creation) readQueues(ctx context.Context, topics []Topic) ([]Queue, err
 // readQueue fills in a queue's topics, if it exists. It retries while a partition has no leader.
 func (b *creation) readQueue(ctx context.Context, q *Queue, topics map[client.TopicID]*Topic) error {
 	for deadline := time.Now().Add(leaderTimeout); ; {
-		described, err := b.client.ExportQueue(ctx, q.Name)
+		described, err := b.client.ExportQueueWithZones(ctx, q.Name)
 		if errors.Is(err, protocol.CodeUnknownQueue) {
 			return nil
 		} else if err != nil {
@@ -161,6 +185,9 @@ func positionsOf(q *protocol.DescribeQueueResponse, topics map[client.TopicID]*T
 			position.Next = p.Next
 			for _, s := range p.Unfinished {
 				position.Unfinished = append(position.Unfinished, [2]id.Offset{s.First, s.Next})
+			}
+			for i := 0; p.Schedule != nil && i < len(p.Schedule.Zones); i++ {
+				position.Zones = append(position.Zones, QueueZone(p.Schedule.Zones[i]))
 			}
 		}
 	}
@@ -197,8 +224,34 @@ func (r *restoration) restoreQueues(ctx context.Context, queues []Queue) error {
 		if err := r.client.RestoreQueue(ctx, q.Name, names); err != nil {
 			return err
 		}
+		if err := r.checkSchedule(ctx, q.Name); err != nil {
+			return err
+		}
 	}
 	return task.Each(ctx, resets, workers, r.resetQueue)
+}
+
+// savedSettings returns the settings of a queue in the backup.
+func (r *restoration) savedSettings(queue string) map[string]string {
+	if i := slices.IndexFunc(r.manifest.Groups, func(g Group) bool { return g.Name == queue }); i >= 0 {
+		return r.manifest.Groups[i].Settings
+	}
+	return nil
+}
+
+// checkSchedule fails if a scheduled queue has other settings in the cluster, under which it would deliver
+// the restored records before they are due.
+func (r *restoration) checkSchedule(ctx context.Context, queue string) error {
+	saved := r.savedSettings(queue)
+	if !catalog.Scheduled(saved) {
+		return nil
+	}
+	described, err := r.client.DescribeQueue(ctx, queue)
+	if err == nil && len(described.Defaults) > 0 && catalog.DeliversSooner(saved, described.Settings) {
+		err = fmt.Errorf("queue %q would deliver the restored records before they are due; give it the backup's %s and %s "+
+			"with `troupe queue alter`, and run the restore again", queue, catalog.QueueSchedule, catalog.QueueDelay)
+	}
+	return err
 }
 
 // within returns the reset that restores a position in a partition. The partition can end below the
@@ -209,6 +262,9 @@ func (p QueuePosition) within(bounds Partition) protocol.ResetQueueRequest {
 		if first, next := max(s[0], bounds.Start), min(s[1], reset.Offset, bounds.End); first < next {
 			reset.Unfinished = append(reset.Unfinished, protocol.OffsetSpan{First: first, Next: next})
 		}
+	}
+	for _, z := range p.Zones {
+		reset.Zones = append(reset.Zones, protocol.QueueZone(z)) // the broker clips them
 	}
 	return reset
 }

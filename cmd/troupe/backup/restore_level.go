@@ -9,10 +9,11 @@ import (
 	"sync"
 
 	"troupe/partitions/batch"
+	"troupe/partitions/catalog"
 )
 
 // The feature levels that a cluster needs to restore any backup, compacted batches, queues, schemas,
-// client quotas and tiered topics.
+// client quotas, tiered topics and scheduled queues.
 const (
 	restoreLevel    = 5
 	compactionLevel = 6
@@ -20,6 +21,7 @@ const (
 	schemaLevel     = 12
 	quotaLevel      = 14
 	tieringLevel    = 15
+	scheduleLevel   = 29
 )
 
 // checkLevel sets r.level, and fails if it is too low for the topics.
@@ -51,7 +53,9 @@ func (r *restoration) checkLevel(ctx context.Context) error {
 	}
 	for _, q := range r.queues() {
 		for _, t := range q.Topics {
-			if cluster.Level < queueLevel {
+			if cluster.Level < scheduleLevel && (t.hasZones() || catalog.Scheduled(r.savedSettings(q.Name))) {
+				need, causes[t.Topic] = max(need, scheduleLevel), t.Topic+" (is read by a scheduled queue)"
+			} else if cluster.Level < queueLevel {
 				need, causes[t.Topic] = max(need, queueLevel), t.Topic+" (is read by a queue)"
 			}
 		}

@@ -132,7 +132,7 @@ func (b *service) allowedHosts() []string {
 func (b *service) clientHosts() []string {
 	hosts := []string{"localhost", "127.0.0.1", "::1", b.config.Cluster.Advertise}
 	hosts = append(hosts, strings.Split(b.config.Gateway.Names, ",")...)
-	addresses := []string{b.config.Gateway.Address, b.config.HTTP.Address, b.config.Registry.Address}
+	addresses := []string{b.config.Gateway.Address, b.config.HTTP.Address, b.config.Registry.Address, b.config.REST.Address}
 	for _, l := range b.config.Kafka.All() {
 		hosts, addresses = append(hosts, hostOf(l.Advertise)), append(addresses, l.Address)
 	}

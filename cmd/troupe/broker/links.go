@@ -184,7 +184,8 @@ func (b *service) link(identity wal.Identity, cluster id.Cluster) error {
 			}
 			b.node.Reachable(n, up)
 		},
-		Log: b.log,
+		Crashed: func(n id.Node) { b.node.Crashed(n) },
+		Log:     b.log,
 	})
 	switch {
 	case errors.Is(err, remote.ErrOptions), errors.Is(err, remote.ErrUnsecured), errors.Is(err, remote.ErrCertificates):

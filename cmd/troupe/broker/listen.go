@@ -52,7 +52,7 @@ func servedOnLoopback(ctx context.Context, address string) bool {
 // change, as the operator wrote it.
 func cannotListen(flag, named, address string, err error) error {
 	switch {
-	case errors.Is(err, syscall.EADDRINUSE) && (flag == "http" || flag == "registry"):
+	case errors.Is(err, syscall.EADDRINUSE) && (flag == "http" || flag == "registry" || flag == "rest"):
 		return fmt.Errorf(
 			"%s %s is taken (address already in use); choose another address, or '' to disable the listener",
 			named, address)

@@ -6,6 +6,7 @@ import (
 	"fmt"
 	"net"
 	"net/http"
+	"sync"
 	"syscall"
 
 	"troupe/actors"
@@ -94,22 +95,18 @@ func guardPlaintext(hosts []string, next http.Handler) http.Handler {
 	})
 }
 
-// drainRegistry lets the REST requests in progress finish, until ctx is done.
-func (b *service) drainRegistry(ctx context.Context) {
-	if b.registryServer != nil && b.registryServer.Shutdown(ctx) != nil {
-		b.registryServer.Close() // the clients retry on another broker
-	}
-}
-
-// drainClients finishes the requests on all client listeners.
+// drainClients finishes the requests on all client listeners, until ctx is done.
 func (b *service) drainClients(ctx context.Context) error {
-	drained := make(chan struct{})
-	go func() {
-		defer close(drained)
-		b.drainRegistry(ctx)
-	}()
+	var draining sync.WaitGroup
+	for _, server := range []*http.Server{b.registryServer, b.restServer} {
+		draining.Go(func() {
+			if server != nil && server.Shutdown(ctx) != nil {
+				server.Close() // the clients retry on another broker
+			}
+		})
+	}
 	err := b.server.Close(ctx)
-	<-drained
+	draining.Wait()
 	b.registry.Close()
 	return err
 }

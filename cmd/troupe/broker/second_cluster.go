@@ -126,8 +126,8 @@ func (b *service) fenceFor(m membership.MissingBroker) {
 	}
 }
 
-// fence rejects writes, and closes the Kafka and registry listeners. Their clients cannot tell clusters
-// apart, and would take this one's lack of users, topics and schemas as final.
+// fence rejects writes, and closes the Kafka, registry and REST listeners. Their clients cannot tell
+// clusters apart, and would take this one's lack of users, topics and schemas as final.
 func (b *service) fence(node *actors.Node, reason string) {
 	const problem = "this broker started a second cluster on an empty data directory and rejects writes"
 	next := fmt.Sprintf("its Kafka and schema registry ports are closed. Save any records that it has "+

@@ -32,6 +32,7 @@ type Addresses struct {
 	Registry string `json:"registry"`
 	Gateway  string `json:"gateway"`
 	HTTP     string `json:"http"`
+	REST     string `json:"rest,omitempty"`
 }
 
 // ServeAndNotify is like Serve, and calls ready once the broker serves clients. An error from it stops
@@ -90,9 +91,9 @@ func serveOnce(ctx context.Context, c *config.Effective, problems io.Writer, rea
 }
 
 // clientAddresses returns the listeners' addresses, with the advertised host in place of a wildcard.
-func (b *service) clientAddresses(registry string) Addresses {
-	a := Addresses{Registry: registry, Gateway: b.listener.Addr().String(), HTTP: b.http.address}
-	for _, address := range []*string{&a.Registry, &a.Gateway, &a.HTTP} {
+func (b *service) clientAddresses(registry, rest string) Addresses {
+	a := Addresses{Registry: registry, Gateway: b.listener.Addr().String(), HTTP: b.http.address, REST: rest}
+	for _, address := range []*string{&a.Registry, &a.Gateway, &a.HTTP, &a.REST} {
 		if host, port, err := net.SplitHostPort(*address); err == nil && isWildcard(host) {
 			*address = net.JoinHostPort(cmp.Or(b.config.Cluster.Advertise, hostOf(b.cluster.Gossip())), port)
 		}

@@ -69,6 +69,8 @@ type service struct {
 
 	registryListener net.Listener       // nil if there is none
 	registry         *registry.Registry // set with node
+	restListener     net.Listener       // nil if there is none
+	restServer       *http.Server       // nil unless restListener is being served
 	registryServer   *http.Server       // nil unless registryListener is being served
 
 	linked           atomic.Bool                        // another broker has accepted this instance
@@ -107,6 +109,9 @@ func (b *service) open(ctx context.Context) (err error) {
 		return err
 	}
 	if err := b.listenRegistry(ctx); err != nil {
+		return err
+	}
+	if err := b.listenREST(ctx); err != nil {
 		return err
 	}
 	if b.http, err = openHTTP(ctx, b.config.HTTP, b.named, b.consoleOptions(), b.clients.certificates.shared().Listen, b.log); err != nil {
@@ -236,22 +241,22 @@ func (b *service) run(ctx context.Context) error {
 	if err := b.exportSpans(); err != nil {
 		return err
 	}
-	served := make(chan error, 2+len(b.kafka))
+	served := make(chan error, 3+len(b.kafka))
 	b.connections.server.Store(b.server)
 	b.node.WatchLimits(b.server.LimitUsage)
 	native := b.gatewayListener(b.listener, b.config.Gateway.Address)
 	native.Spare = operatorConnections
 	go func() { served <- b.server.ServeAt(native) }()
 	b.serveKafka(served)
-	registryAddress := b.serveRegistry(ctx, served)
+	registryAddress, restAddress := b.serveRegistry(ctx, served), b.serveREST(served)
 	defer b.reportCatchUp(ctx)()
 	defer b.reportProbes(ctx)()
 	kafka, _ := b.kafkaAdvertised()
 	console := b.http.consoleURL(cmp.Or(b.config.Cluster.Advertise, hostOf(b.cluster.Gossip())), b.config.Gateway.Insecure)
 	b.log.Info(terminal.ReadyMessage, "gateway", b.listener.Addr().String(), "kafka", b.kafka.defaultAddress(), "kafka_told", kafka.String(), "peer", b.advertisedAddress(b.links.address()), "gossip", b.cluster.Gossip(),
-		"http", b.http.address, "console", console, "registry", registryAddress, "data", b.config.Data.Directory, "cluster", b.cluster.ID().String(),
+		"http", b.http.address, "console", console, "registry", registryAddress, "rest", restAddress, "data", b.config.Data.Directory, "cluster", b.cluster.ID().String(),
 		"node", b.directory.Identity().Node.String(), "version", terminal.Version(), "commit", terminal.ThisBuild().Source(), "pid", os.Getpid(), "memory_limit", b.memory, "after", time.Since(b.began).String())
-	if err := b.onReady(b.clientAddresses(registryAddress)); err != nil {
+	if err := b.onReady(b.clientAddresses(registryAddress, restAddress)); err != nil {
 		return err
 	}
 	for _, problem := range b.node.Problems() {
@@ -264,7 +269,7 @@ func (b *service) run(ctx context.Context) error {
 	select {
 	case <-ctx.Done():
 		b.log.Info("shutting down gracefully; send another signal to exit immediately",
-			"at_most", (2 * b.config.Serve.DrainTime).String())
+			"at_most", (b.config.Serve.DrainTime + b.closeTime()).String())
 		return nil
 	case err := <-served:
 		return fmt.Errorf("a client listener stopped accepting connections: %w", err)
@@ -273,7 +278,7 @@ func (b *service) run(ctx context.Context) error {
 
 // close shuts the broker down gracefully. It transfers leadership, finishes client requests, lets
 // partitions save checkpoints and close their logs, and announces its departure. Clients and
-// partitions get DrainTime each, so that slow clients cannot prevent the logs from closing cleanly.
+// partitions have separate time limits, so that slow clients cannot prevent the logs from closing cleanly.
 // silent omits the announcement: the others would attribute a duplicate's to the original, and do not
 // receive one if they stop too.
 func (b *service) close(silent bool) error {
@@ -287,14 +292,16 @@ func (b *service) close(silent bool) error {
 	if b.restarting.Load() {
 		b.notifier.restarting()
 	} else if b.notifier != nil {
-		b.notifier.stopping(actors.HandOverTime + 2*b.config.Serve.DrainTime + leaveTimeout)
+		b.notifier.stopping(b.stopTime())
 	}
 	if b.listener != nil {
 		defer b.listener.Close()
 	}
 	defer b.kafka.close()
-	if b.registryListener != nil {
-		defer b.registryListener.Close()
+	for _, l := range []net.Listener{b.registryListener, b.restListener} {
+		if l != nil {
+			defer l.Close()
+		}
 	}
 	if b.node != nil && b.server != nil {
 		b.handOver()
@@ -307,9 +314,10 @@ func (b *service) close(silent bool) error {
 			"were closed; increase --drain-time to wait longer", b.config.Serve.DrainTime))
 	}
 	b.spans.close()
-	if b.node != nil && withTimeout(b.config.Serve.DrainTime, b.node.Shutdown) != nil {
+	closeTime := b.closeTime()
+	if b.node != nil && withTimeout(closeTime, b.node.Shutdown) != nil {
 		problems = append(problems, fmt.Errorf("the logs did not close within %v; no acknowledged write is lost, and "+
-			"the next start will recover the logs; increase --drain-time to wait longer", b.config.Serve.DrainTime))
+			"the next start will recover the logs; increase --drain-time to wait longer", closeTime))
 	}
 	if b.stopReserving != nil {
 		b.stopReserving()
@@ -349,12 +357,29 @@ func (b *service) close(silent bool) error {
 // this broker, whose address is about to vanish, Java's client waits 10 seconds for a connection. So
 // where addresses change, the broker stays until the elections are over and all brokers know the results.
 func (b *service) handOver() {
-	if withTimeout(actors.HandOverTime, b.node.HandOver) != nil {
+	if !b.node.HandOverAll(func() { b.notifier.send(extend(b.stopTime())) }) {
 		b.log.Info("leadership transfer incomplete at shutdown; the remaining partitions will elect new leaders")
 	}
 	if !b.alone() {
 		time.Sleep(min(b.config.Cluster.LeaderDelay, handOverLinger))
 	}
+}
+
+// replicasPerDrainTime is how many replicas have to close within one DrainTime.
+const replicasPerDrainTime = 4000
+
+// closeTime returns how long the partitions may take to close.
+func (b *service) closeTime() time.Duration {
+	if b.node == nil {
+		return b.config.Serve.DrainTime
+	}
+	_, replicas := b.node.Opening()
+	return b.config.Serve.DrainTime * time.Duration(1+max(replicas-1, 0)/replicasPerDrainTime)
+}
+
+// stopTime returns how long the rest of a shutdown may take, unless the transfers of leadership go on.
+func (b *service) stopTime() time.Duration {
+	return actors.HandOverTime + b.config.Serve.DrainTime + b.closeTime() + leaveTimeout
 }
 
 // handOverLinger is ample time for a new leader to become known.
@@ -375,7 +400,7 @@ func (b *service) actorLimits() actors.Limits {
 		ScrubBytes: int64(b.config.Data.ScrubBytes), ScrubEvery: b.config.Data.ScrubEvery,
 		CatchUpBytes: int64(b.config.Cluster.CatchUpBytes), CompactionBytes: int64(b.config.Data.CompactionBytes),
 		AbandonedRetention: b.config.Data.AbandonedRetention, AbandonedBytes: int64(b.config.Data.AbandonedBytes),
-		LeaderDelay: b.config.Cluster.LeaderDelay,
+		LeaderDelay: b.config.Cluster.LeaderDelay, NoSleep: b.config.Cluster.DisableSleep,
 	}.WithSizes(b.sizes)
 }
 

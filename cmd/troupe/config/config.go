@@ -27,6 +27,7 @@ type Config struct {
 	Serve    Serve
 
 	Maintenance Maintenance
+	REST        REST
 }
 
 // Data configures where and how a broker stores its logs.
@@ -114,6 +115,12 @@ type Registry struct {
 	IsDefault bool
 }
 
+// REST configures the listener for records and queues over HTTP.
+type REST struct {
+	Address        string // host:port; "" for none
+	AllowedOrigins string // comma-separated
+}
+
 // OIDC configures the connection to the OpenID provider, which is a cluster setting.
 type OIDC struct {
 	CAFile  string // empty for the system's CAs
@@ -150,6 +157,8 @@ type Cluster struct {
 	HoldFeatureLevel bool
 	// New confirms that a cluster that this broker has started is intended.
 	New bool
+	// DisableSleep keeps idle partitions awake; see actors.Limits.
+	DisableSleep bool
 }
 
 // Seeds returns the addresses to join.

@@ -128,5 +128,6 @@ func (f *file) add(name, value string, line int) error {
 // isList reports whether a setting takes a comma-separated list.
 func isList(name string) bool {
 	s, ok := find(name)
-	return ok && (s.Kind == Hosts || s.Kind == Networks || s.Kind == Seeds || s.Kind == Listeners || s.Kind == listenerPaths)
+	return ok && (s.Kind == Hosts || s.Kind == Networks || s.Kind == Seeds || s.Kind == Listeners || s.Kind == listenerPaths ||
+		s.Kind == origins)
 }

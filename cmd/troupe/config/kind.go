@@ -30,6 +30,7 @@ const (
 	Networks        Kind = "IP[/BITS],..."
 	Seeds           Kind = "HOST[:PORT],..."
 	Listeners       Kind = "NAME=HOST:PORT,..."
+	origins         Kind = "ORIGIN,..."
 	Name            Kind = "NAME"
 	Bytes           Kind = "BYTES" // 1048576, 1MiB
 	Reserve         Kind = "auto|BYTES"
@@ -97,6 +98,10 @@ func (k Kind) readText(text string, into *string) error {
 		}
 	case Networks:
 		if _, err := parseNetworks(text); err != nil {
+			return err
+		}
+	case origins:
+		if _, err := parseOrigins(text); err != nil {
 			return err
 		}
 	case OptionalPath, Name:

@@ -195,6 +195,14 @@ var table = []Setting{
 			"feature level 12 listens only if this is set",
 		"127.0.0.1:8081", func(c *Config) any { return &c.Registry.Address }},
 
+	{"rest.address", "rest", OptionalAddress,
+		"listen address for producing, reading and working queues over HTTP, by convention with port 8082; empty " +
+			"disables the listener",
+		"", func(c *Config) any { return &c.REST.Address }},
+	{"rest.allowed_origins", "", origins,
+		"origins of the web pages that may use the REST listener, such as https://app.example.com; * allows all",
+		"", func(c *Config) any { return &c.REST.AllowedOrigins }},
+
 	{"oidc.ca_file", "", OptionalPath,
 		"CA certificates (PEM) that verify the OpenID provider in the cluster setting oidc.issuer; if empty, the " +
 			"system's CAs are used",
@@ -255,6 +263,9 @@ var table = []Setting{
 	{"cluster.hold_feature_level", "", Switch,
 		"keep the cluster's feature level from rising, so that brokers can be rolled back to the older version",
 		"false", func(c *Config) any { return &c.Cluster.HoldFeatureLevel }},
+	{"cluster.disable_sleep", "", Switch,
+		"keep idle partitions with a replica on this broker exchanging heartbeats, which costs traffic and CPU time for each",
+		"false", func(c *Config) any { return &c.Cluster.DisableSleep }},
 	{"cluster.rack", "rack", Name, "rack or availability zone; a partition's replicas are spread across racks", "",
 		func(c *Config) any { return &c.Cluster.Rack }},
 
@@ -292,7 +303,7 @@ var table = []Setting{
 		"", func(c *Config) any { return &c.Trace.Endpoint }},
 
 	{"serve.drain_time", "drain-time", Duration,
-		"timeout for each of the two steps of a graceful shutdown: finishing client requests, then closing partitions",
+		"timeout for each of the two steps of a graceful shutdown: finishing client requests, then closing partitions (per 4,000 replicas)",
 		"10s", func(c *Config) any { return &c.Serve.DrainTime }},
 	{"serve.sizing_memory", "", Reserve,
 		"derive default budgets, caches and worker counts from at most this much memory; auto means all that the " +

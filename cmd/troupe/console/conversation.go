@@ -2,70 +2,25 @@ package console
 
 import (
 	"context"
-	"fmt"
-	"sync"
 
-	"troupe/gateway"
+	"troupe/cmd/troupe/internal/inprocess"
 	"troupe/gateway/exchange"
 	"troupe/gateway/protocol"
 )
 
-// conversation is an in-process client connection to the broker. It sends one request at a time.
-type conversation struct {
-	session *gateway.Session
-	last    uint64              // the last correlation ID
-	replies chan exchange.Reply // capacity 1, as there is one request at a time
+// conversation is the console's connection to the broker.
+type conversation struct{ conn *inprocess.Conn }
 
-	mu     sync.Mutex
-	closed bool // replies are no longer awaited
-}
-
-// openConversation starts a session and performs the handshake.
 func openConversation(ctx context.Context, t exchange.ConnConfig) (*conversation, error) {
-	c := &conversation{replies: make(chan exchange.Reply, 1)}
-	t.Send, t.Run = c.deliver, func(f func()) { go f() }
-	c.session = gateway.Begin(t)
-	if err := c.request(ctx, &protocol.HelloRequest{Client: "console"}, new(protocol.HelloResponse)); err != nil {
-		c.close()
+	conn, err := inprocess.Open(ctx, t, &protocol.HelloRequest{Client: "console"})
+	if err != nil {
 		return nil, err
 	}
-	return c, nil
+	return &conversation{conn}, nil
 }
 
-// deliver passes a reply to the waiting request, or releases it if the conversation is closed.
-func (c *conversation) deliver(r exchange.Reply) {
-	c.mu.Lock()
-	defer c.mu.Unlock()
-	if c.closed {
-		r.Done()
-		return
-	}
-	c.replies <- r
-}
-
-// request sends req and decodes the response into resp. An error from the broker is a
-// *protocol.Error. After any other error, such as a canceled context, the conversation is unusable.
 func (c *conversation) request(ctx context.Context, req, resp protocol.Message) error {
-	c.last++
-	if _, err := c.session.Receive(protocol.EncodeRequest(c.last, req).Payload()); err != nil {
-		c.close() // discards the rejection, which would block the next reply
-		return fmt.Errorf("cannot send request to the broker: %w", err)
-	}
-	select {
-	case r := <-c.replies:
-		defer r.Done()
-		header, body, err := protocol.ParseResponse(r.Frame().Payload())
-		switch {
-		case err != nil:
-			return fmt.Errorf("cannot read the broker's response: %w", err)
-		case header.Err != nil:
-			return header.Err
-		}
-		return body.Decode(resp)
-	case <-ctx.Done():
-		c.close()
-		return ctx.Err()
-	}
+	return c.conn.Request(ctx, req, resp)
 }
 
 // maxFetchTries limits the attempts to fetch from a partition that is not ready. One that has to
@@ -87,15 +42,4 @@ func (c *conversation) fetch(ctx context.Context, wanted protocol.FetchPartition
 	}
 }
 
-// close ends the session and discards any pending reply. It may be called repeatedly.
-func (c *conversation) close() {
-	c.session.Close()
-	c.mu.Lock()
-	c.closed = true
-	c.mu.Unlock()
-	select {
-	case r := <-c.replies:
-		r.Done()
-	default:
-	}
-}
+func (c *conversation) close() { c.conn.Close() }

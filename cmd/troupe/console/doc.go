@@ -13,5 +13,6 @@
 // conversation.go (requests to the broker) and search.go (how records are found without slowing
 // producers). decoder.go converts records with their schemas, form.go protects forms against other
 // sites, sso.go logs browsers in through an OpenID provider, proxy.go identifies clients behind a
-// reverse proxy, and sampler.go fills the bounded history that charts show.
+// reverse proxy, and sampler.go fills the bounded history that charts show. It asks only the
+// partitions that have changed (sampler_cache.go).
 package console

@@ -9,6 +9,8 @@ import (
 	"fmt"
 	"net/http"
 	"net/url"
+
+	"troupe/cmd/troupe/internal/hostcheck"
 )
 
 // Max sizes of a form, after URL encoding. The larger one applies only to authenticated requests.
@@ -59,7 +61,7 @@ func (v *visit) checkOrigin() string {
 	}
 	// Without a login, a page that reaches the proxy by DNS rebinding can read the token.
 	from, err := url.Parse(v.r.Header.Get("Origin"))
-	if v.anonymous(v.broker, v.r) && (err != nil || from.Host == "" || !allowedHost(from.Host, v.options.Hosts)) {
+	if v.anonymous(v.broker, v.r) && (err != nil || from.Host == "" || !hostcheck.Allowed(from.Host, v.options.Hosts)) {
 		return "Origin " + oneLine(v.r.Header.Get("Origin"), nameCharacters) +
 			" is not allowed: add its host name to the setting gateway.names."
 	}

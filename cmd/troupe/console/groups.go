@@ -8,6 +8,7 @@ import (
 	"strings"
 	"time"
 
+	"troupe/cmd/troupe/internal/clienttext"
 	"troupe/cmd/troupe/internal/position"
 	"troupe/gateway/protocol"
 	"troupe/partitions/catalog"
@@ -93,6 +94,7 @@ type groupPage struct {
 	Topics      []string
 	DryRun      bool // Rows show the result of a dry run
 	MemberTexts []memberRow
+	Processes   []*clienttext.Process
 	May         rights
 	groupReset
 }
@@ -101,6 +103,10 @@ type memberRow struct {
 	protocol.GroupMember
 	Reads int
 }
+
+// Active and Standby list the tasks of a streams group's member.
+func (r memberRow) Active() string  { return clienttext.TasksOf(r.Streams.Active).String() }
+func (r memberRow) Standby() string { return clienttext.TasksOf(r.Streams.Standby).String() }
 
 // group shows a group. A topic and a partition in the URL preselect them in the reset form.
 func (v *visit) group() error {
@@ -125,7 +131,7 @@ func (v *visit) describeGroup(name string, reset groupReset) error {
 	p := &groupPage{DescribeGroupResponse: g, Name: name, Rows: rows, Total: total, groupReset: reset,
 		Sign: groupSign(g.State), Charts: []*chart{v.lagChart(name, "")},
 		Reset: pathWithName("/group/reset", name), Delete: pathWithName("/group/delete", name),
-		May: v.rightsOn(catalog.ResourceGroup, name)}
+		May: v.rightsOn(catalog.ResourceGroup, name), Processes: clienttext.Processes(g.Members)}
 	for _, r := range rows {
 		p.Max = max(p.Max, r.Lag())
 		if !slices.Contains(p.Topics, r.Topic) {

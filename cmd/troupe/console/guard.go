@@ -1,11 +1,9 @@
 package console
 
 import (
-	"net"
 	"net/http"
-	"net/netip"
-	"slices"
-	"strings"
+
+	"troupe/cmd/troupe/internal/hostcheck"
 )
 
 // headers are set on every response. They keep a page from executing record contents, sending them
@@ -33,17 +31,13 @@ func (c *Console) guard(next http.Handler) http.Handler {
 }
 
 // Guard rejects requests for host names that may not belong to this broker, and sets the security
-// headers on every response.
-//
-// This prevents DNS rebinding: the owner of a name can point it at 127.0.0.1 after a page from
-// there has loaded, and browsers still treat it as the same site. IP addresses and names that
-// cannot be registered cannot be rebound.
+// headers on every response. The first prevents DNS rebinding.
 func Guard(hosts []string, next http.Handler) http.Handler {
 	return http.HandlerFunc(func(w http.ResponseWriter, r *http.Request) {
 		for name, value := range headers {
 			w.Header().Set(name, value)
 		}
-		if !allowedHost(r.Host, hosts) {
+		if !hostcheck.Allowed(r.Host, hosts) {
 			http.Error(w, "403: host name "+visible(r.Host)+" is not allowed: "+
 				"use the broker's IP address, or add the name to the setting gateway.names",
 				http.StatusForbidden)
@@ -51,25 +45,4 @@ func Guard(hosts []string, next http.Handler) http.Handler {
 		}
 		next.ServeHTTP(w, r)
 	})
-}
-
-// reserved lists the suffixes of names that cannot be registered: those of RFC 2606, RFC 6762 and
-// RFC 8375, and Kubernetes services.
-var reserved = []string{".localhost", ".local", ".internal", ".test", ".home.arpa", ".svc"}
-
-// allowedHost reports whether a Host header is one of hosts or cannot be controlled by an attacker.
-func allowedHost(host string, hosts []string) bool {
-	name := host
-	if bare, _, err := net.SplitHostPort(host); err == nil {
-		name = bare
-	}
-	name = strings.ToLower(strings.TrimSuffix(strings.Trim(name, "[]"), "."))
-	if _, err := netip.ParseAddr(name); err == nil {
-		return true
-	}
-	if name == "" || !strings.Contains(name, ".") { // HTTP/1.0, or a single-label local name
-		return true
-	}
-	return slices.ContainsFunc(reserved, func(end string) bool { return strings.HasSuffix(name, end) }) ||
-		slices.ContainsFunc(hosts, func(own string) bool { return strings.EqualFold(own, name) })
 }

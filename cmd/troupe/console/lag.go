@@ -73,6 +73,8 @@ type groupTable struct {
 	More    int        // groups that are not listed
 	Max     int64      // highest lag
 	Missing string     // why groups may be missing, or ""
+	// Applications are the groups that have the listed topic as a changelog or repartition topic.
+	Applications []string
 }
 
 type groupRow struct {
@@ -88,7 +90,7 @@ func (r groupRow) Path() string { return groupPath(r.Group) }
 func (r groupRow) Sign() string { return groupSign(r.State) }
 
 func groupSign(state string) string {
-	return cmp.Or(map[string]string{"stable": "good", "empty": "off"}[state], "busy")
+	return cmp.Or(map[string]string{"stable": "good", "empty": "off", "not ready": "warn"}[state], "busy")
 }
 
 // topicGroups lists the groups that read a topic, highest lag first.
@@ -101,6 +103,7 @@ func (v *visit) topicGroups(topic string) (groupTable, error) {
 	if resp.Err != nil {
 		table.Missing = resp.Err.Message
 	}
+	table.Applications = resp.Applications[:min(len(resp.Applications), groupsShown)]
 	slices.SortStableFunc(resp.Groups, func(a, b protocol.GroupLag) int { return cmp.Compare(b.Lag, a.Lag) })
 	table.More = max(0, len(resp.Groups)-groupsShown)
 	for _, g := range resp.Groups[:min(len(resp.Groups), groupsShown)] {

@@ -58,9 +58,25 @@ func sumQueue(partitions []protocol.QueuePartition, topic string) (s queueSum) {
 		s.Accepted, s.Released, s.Expired = s.Accepted+p.Accepted, s.Released+p.Released, s.Expired+p.Expired
 		s.Rejected, s.Exhausted = s.Rejected+p.Rejected, s.Exhausted+p.Exhausted
 		s.DeadLettered, s.Redriven, s.Trimmed = s.DeadLettered+p.DeadLettered, s.Redriven+p.Redriven, s.Trimmed+p.Trimmed
+		if p.Schedule != nil {
+			s.addSchedule(p.Schedule)
+		}
 	}
 	return s
 }
+
+func (s *queueSum) addSchedule(p *protocol.QueueSchedule) {
+	s.Schedule = cmp.Or(s.Schedule, new(protocol.QueueSchedule))
+	sum := s.Schedule
+	sum.Scheduled, sum.HeldBytes = sum.Scheduled+p.Scheduled, sum.HeldBytes+p.HeldBytes
+	sum.OverdueMillis, sum.Blocked = max(sum.OverdueMillis, p.OverdueMillis), cmp.Or(sum.Blocked, p.Blocked)
+	if p.NextDue != 0 && (sum.NextDue == 0 || p.NextDue < sum.NextDue) {
+		sum.NextDue = p.NextDue
+	}
+}
+
+// overdueAfter is how late a scheduled record must be for the state of its queue to show that.
+const overdueAfter = time.Minute
 
 // Failed returns how many records have failed permanently, as `troupe queue list` does.
 func (s queueSum) Failed() int64 { return s.Rejected + s.Exhausted }
@@ -74,10 +90,16 @@ func (s queueSum) State() state {
 		return state{Sign: "bad", Word: "dead letters blocked", rank: 4}
 	case s.Limit != "":
 		return state{Sign: "warn", Word: "at a limit", rank: 3}
+	case s.Schedule != nil && s.Schedule.Blocked != "":
+		return state{Sign: "bad", Word: "schedule blocked", rank: 4}
+	case s.Schedule != nil && s.Schedule.OverdueMillis >= overdueAfter.Milliseconds():
+		return state{Sign: "warn", Word: "overdue", rank: 3}
 	case s.Locked > 0:
 		return state{Sign: "busy", Word: "working", rank: 2}
 	case s.Waiting+s.Delayed+s.Dead > 0:
 		return state{Sign: "off", Word: "waiting", rank: 2}
+	case s.Schedule != nil && s.Schedule.Scheduled > 0:
+		return state{Sign: "good", Word: "scheduled", rank: 1}
 	case !s.Started:
 		return state{Sign: "off", Word: "not started"}
 	}

@@ -42,6 +42,21 @@ func fillQueue(t testing.TB, c *client.Client, name, topic string) (finish func(
 	return func() { acknowledge(client.Ack{Delivery: taken[3], Type: client.AckAccept}) }
 }
 
+func TestScheduledQueue(t *testing.T) {
+	t.Parallel()
+	b := troupetest.Start(t, troupetest.WithTopic("jobs", 1))
+	c, due := b.Client(t), time.Now().Add(50*time.Minute)
+	_, s := serveWith(t, b, Options{Local: true})
+	_, err := c.CreateQueue(t.Context(), "mail", []string{"jobs"}, map[string]string{catalog.QueueSchedule: "timestamp"})
+	must(t, err)
+	must(t, c.ProduceSync(t.Context(), &client.Record{Topic: "jobs", Timestamp: due}))
+	awaitPage(t, s+"/queue?name=mail", nil, "<dt>Next due</dt><dd>"+due.UTC().Format(time.DateTime))
+	expectPage(t, s+"/queues", nil, 200, "and 1 scheduled")
+	must(t, c.ProduceSync(t.Context(), &client.Record{Topic: "jobs", Timestamp: time.Now().Add(-time.Hour)}))
+	awaitPage(t, s+"/queue?name=mail", nil, "<dt>Overdue since</dt>")
+	expectPage(t, s+"/queues", nil, 200, "overdue")
+}
+
 func TestQueues(t *testing.T) {
 	t.Parallel()
 	b := troupetest.Start(t, troupetest.WithTopic("jobs", 2))

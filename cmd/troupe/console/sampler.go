@@ -42,6 +42,7 @@ type sampler struct {
 	began, previous time.Time
 	// A metric is not sampled before these times: see overLimitPause.
 	nextThroughput, nextLag time.Time
+	cache                   sampleCache
 }
 
 type endOffset struct {
@@ -55,7 +56,9 @@ func (s *sampler) sample(ctx context.Context, clock func() time.Time) {
 	if b == nil {
 		return
 	}
-	if now := clock(); !now.Before(s.nextThroughput) && !s.sampleThroughput(ctx, b, now) {
+	now := clock()
+	b = s.cache.brokerFor(ctx, b)
+	if !now.Before(s.nextThroughput) && !s.sampleThroughput(ctx, b, now) {
 		s.nextThroughput = now.Add(overLimitPause)
 	}
 	if now := clock(); !now.Before(s.nextLag) && !s.sampleLag(ctx, b, now) {
@@ -82,11 +85,7 @@ func (s *sampler) sampleThroughput(ctx context.Context, b exchange.Broker, now t
 		s.throughput.overflow()
 		return false
 	}
-	var offsets []protocol.ListedOffset
-	err := s.measure(ctx, b, func(ctx context.Context, c *conversation) (err error) {
-		offsets, err = allOffsets(ctx, c)
-		return err
-	})
+	offsets, err := s.offsets(ctx, b)
 	if err != nil {
 		return s.throughput.add(now, nil, false)
 	}
@@ -114,6 +113,21 @@ func (s *sampler) sampleThroughput(ctx context.Context, b exchange.Broker, now t
 	}
 	s.ends, s.previous = ends, now
 	return s.throughput.add(now, rates, true)
+}
+
+// offsets returns what allOffsets does. It needs no session if the bounds of all partitions are
+// known.
+func (s *sampler) offsets(ctx context.Context, b exchange.Broker) (all []protocol.ListedOffset, err error) {
+	if sampled, ok := b.(*sampledBroker); ok {
+		if all, ok = sampled.allOffsets(); ok {
+			return all, nil
+		}
+	}
+	err = s.measure(ctx, b, func(ctx context.Context, c *conversation) (err error) {
+		all, err = allOffsets(ctx, c)
+		return err
+	})
+	return all, err
 }
 
 // isNew reports whether a partition that the previous sample lacks was created since. An old topic can

@@ -82,6 +82,19 @@ func NewCluster(directory string, n, port int) (*Cluster, error) {
 // below the ephemeral range, where an outgoing connection could take one before a broker does.
 func FreeAddresses(n int) ([]string, error) { return launch.FreeAddresses(n, 0) }
 
+// SpareAddress returns a free address that no broker of the cluster is going to use.
+func (c *Cluster) SpareAddress() (string, error) {
+	for {
+		free, err := FreeAddresses(1)
+		if err != nil {
+			return "", err
+		}
+		if !slices.ContainsFunc(c.Brokers, func(b *Broker) bool { return strings.Contains(b.Command(), free[0]) }) {
+			return free[0], nil
+		}
+	}
+}
+
 // Start starts the broker, for the first time or again, and returns when it is ready.
 func (b *Broker) Start(ctx context.Context) (err error) {
 	b.Process, err = start(ctx, b.cluster(), b.index, filepath.Join(b.Directory, "broker.log"), b.Flags)

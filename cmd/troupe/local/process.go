@@ -30,6 +30,7 @@ type ReadyEvent struct {
 	Msg                               string
 	Gateway, Peer, Gossip, HTTP, Data string
 	Kafka, Registry, Node             string
+	REST                              string
 }
 
 // StartTimeout limits a broker's startup, including recovery, if the context has no deadline.

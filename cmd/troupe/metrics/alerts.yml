@@ -140,6 +140,15 @@ groups:
           summary: "Group {{ $labels.group }} is {{ $value | humanize }} records behind in topic {{ $labels.topic }}, and its lag keeps growing"
           next: "Run `troupe group describe` to find the partitions. Restart or add consumers. If the group is no longer used, run `troupe group delete`. For the group (other), run `troupe group list`."
 
+      # A group whose source topics are missing has no lag.
+      - alert: TroupeStreamsGroupNotReady
+        expr: sum by (job, group) (troupe_partitions_group_not_ready) > 0
+        for: 5m
+        labels: {severity: warning}
+        annotations:
+          summary: "The Kafka Streams application {{ $labels.group }} cannot run with the topics that exist"
+          next: "Run `troupe group describe` for the reason. For the group (other), run `troupe group list`."
+
       - alert: TroupeMemberDown
         expr: troupe_membership_members{state="down"} > 0
         for: 2m
@@ -213,6 +222,15 @@ groups:
         annotations:
           summary: "Queue {{ $labels.queue }} has too many unfinished records in topic {{ $labels.topic }}, and admits no new ones"
           next: "Run `troupe queue describe` for the limit. Look for records that keep failing, a key that blocks its successors, or stuck dead letters."
+
+      # Records that are not due yet do not count.
+      - alert: TroupeQueueOverdue
+        expr: max by (job, queue, topic) (max_over_time(troupe_partitions_queue_overdue_seconds[2m])) > 300
+        for: 3m
+        labels: {severity: warning}
+        annotations:
+          summary: "A scheduled record of topic {{ $labels.topic }} was due {{ $value | humanizeDuration }} ago, and queue {{ $labels.queue }} has not delivered it"
+          next: "Start or add workers. If they are idle, run `troupe queue describe` for the reason."
 
       # Queues have their own alert. Idle producers and transactional ids are evicted at their limits.
       - alert: TroupeLimitNear

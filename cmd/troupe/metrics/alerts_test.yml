@@ -287,6 +287,17 @@ tests:
         eval_time: 60m
         exp_samples: []
 
+  - name: a streams group that stays not ready across a change of coordinators, but not one that starts
+    interval: 1m
+    input_series:
+      - {series: 'troupe_partitions_group_not_ready{job="troupe", instance="a", group="stuck"}', values: '1x3 stale'}
+      - {series: 'troupe_partitions_group_not_ready{job="troupe", instance="b", group="stuck"}', values: '_x4 1x6'}
+      - {series: 'troupe_partitions_group_not_ready{job="troupe", instance="a", group="starting"}', values: '_x5 1 1 stale'}
+    promql_expr_test:
+      - expr: ALERTS{alertstate="firing"}
+        eval_time: 6m
+        exp_samples: [{labels: 'ALERTS{alertname="TroupeStreamsGroupNotReady", alertstate="firing", job="troupe", group="stuck", severity="warning"}', value: 1}]
+
   - name: compaction that waits or keeps failing, but not a short wait
     interval: 1m
     input_series:
@@ -351,6 +362,22 @@ tests:
         exp_samples: []
       - expr: ALERTS{alertstate="firing"}
         eval_time: 150m
+        exp_samples: []
+
+  - name: an overdue record, but not one that waits or is a little late
+    interval: 1m
+    input_series:
+      - {series: 'troupe_partitions_queue_overdue_seconds{job="troupe", instance="a", queue="bad", topic="jobs"}', values: '0+60x15'}
+      - {series: 'troupe_partitions_queue_overdue_seconds{job="troupe", instance="a", queue="good", topic="jobs"}', values: '0 60 120 0x12'}
+      - {series: 'troupe_partitions_queue_overdue_seconds{job="troupe", instance="a", queue="good and waiting", topic="jobs"}', values: '0x15'}
+      - {series: 'troupe_partitions_queue_scheduled_records{job="troupe", instance="a", queue="good and waiting", topic="jobs"}', values: '5000000x15'}
+    promql_expr_test:
+      - expr: ALERTS{alertstate="firing"}
+        eval_time: 10m
+        exp_samples:
+          - {labels: 'ALERTS{alertname="TroupeQueueOverdue", alertstate="firing", job="troupe", queue="bad", topic="jobs", severity="warning"}', value: 1}
+      - expr: count_over_time(ALERTS{alertstate="firing", queue=~"good.*"}[15m])
+        eval_time: 15m
         exp_samples: []
 
   - name: a queue that stays at a limit of size, but not a burst or the limit of locks

@@ -9,6 +9,7 @@ import (
 	"troupe/actors"
 	"troupe/gateway"
 	"troupe/gateway/protocol"
+	"troupe/partitions/groups"
 	"troupe/partitions/id"
 )
 
@@ -23,6 +24,9 @@ var (
 	unknownPartitionsDesc = gauge("troupe_partitions_group_unknown_partitions",
 		"Partitions of the topic that are not counted in the group's lag because their leader did not respond.",
 		"group", "topic")
+	notReadyDesc = gauge("troupe_partitions_group_not_ready",
+		"1 for each streams group that cannot run, because topics are missing or have the wrong number of partitions.",
+		"group")
 	lagCompleteDesc = gauge("troupe_partitions_group_lag_complete",
 		"1 if the lag metrics in this scrape cover all consumer groups that this broker coordinates, otherwise 0.")
 	omittedGroupsDesc = gauge("troupe_cmd_omitted_groups",
@@ -47,7 +51,7 @@ type lagCollector struct {
 // Describe implements prometheus.Collector.
 func (c *lagCollector) Describe(to chan<- *prometheus.Desc) {
 	for _, d := range []*prometheus.Desc{
-		lagDesc, uncommittedPartitionsDesc, unknownPartitionsDesc, lagCompleteDesc, omittedGroupsDesc,
+		lagDesc, uncommittedPartitionsDesc, unknownPartitionsDesc, notReadyDesc, lagCompleteDesc, omittedGroupsDesc,
 	} {
 		to <- d
 	}
@@ -72,7 +76,11 @@ func (c *lagCollector) Collect(to chan<- prometheus.Metric) {
 		send(uncommittedPartitionsDesc, int64(s.Uncommitted), group, topic)
 		send(unknownPartitionsDesc, int64(s.Unknown), group, topic)
 	}
-	shown, omitted := selectGroups(report.Response().Groups, report.IdleSince(), router.Now().Time, c.series)
+	all := report.Response().Groups
+	for group, n := range notReady(all, c.series) {
+		send(notReadyDesc, n, group)
+	}
+	shown, omitted := selectGroups(all, report.IdleSince(), router.Now().Time, c.series)
 	for _, g := range shown {
 		for _, t := range g.Topics {
 			sendSum(t.LagSum, g.Group, t.Topic)
@@ -91,6 +99,22 @@ func (c *lagCollector) Collect(to chan<- prometheus.Metric) {
 		complete = 1
 	}
 	send(lagCompleteDesc, complete)
+}
+
+// notReady counts the groups that are not ready by their names, and those beyond limit under
+// otherLabel. They may have no topics, so selectGroups does not bound them.
+func notReady(all []protocol.GroupLag, limit int) map[string]int64 {
+	counts := map[string]int64{}
+	for _, g := range all {
+		switch {
+		case g.State != groups.NotReady.String():
+		case len(counts) < limit:
+			counts[g.Group]++
+		default:
+			counts[otherLabel]++
+		}
+	}
+	return counts
 }
 
 // selectGroups chooses the groups that get their own series, for at most limit topics in total.

@@ -26,6 +26,41 @@ func commit(t *testing.T, node *actors.Node, group string, p id.Partition, offse
 	}
 }
 
+// joinStreams starts a streams group that reads one topic.
+func joinStreams(t *testing.T, node *actors.Node, group string, source id.Topic) {
+	t.Helper()
+	topology := &groups.Topology{Subtopologies: []groups.Subtopology{{ID: "0", Sources: []id.Topic{source}}}}
+	joined := make(chan error, 1)
+	node.Router().Coordinate(&groups.StreamsBeat{Group: group, Member: "m", Topology: topology},
+		func(a groups.Answer) { joined <- a.Refused() })
+	if err := <-joined; err != nil {
+		t.Fatal(err)
+	}
+}
+
+func TestGroupsThatAreNotReady(t *testing.T) {
+	t.Parallel()
+	m := New("test", 3)
+	m.ExportLag(1)
+	node := running(t, m)
+	m.Watch(node, membership.Single(membership.Member{Node: 1}))
+	create(t, node, "orders", 2)
+	for group, source := range map[string]id.Topic{"app": "orders", "b": "late", "c": "late", "d": "late"} {
+		joinStreams(t, node, group, source)
+	}
+	samples, _ := scrape(t, m)
+	for name, want := range map[string]string{
+		`troupe_partitions_group_lag_records{group="app",topic="orders"}`: "0",
+		`troupe_partitions_group_not_ready{group="app"}`:                  "",
+		`troupe_partitions_group_not_ready{group="b"}`:                    "1",
+		`troupe_partitions_group_not_ready{group="(other)"}`:              "2",
+	} {
+		if samples[name] != want {
+			t.Errorf("%s is %q, want %q", name, samples[name], want)
+		}
+	}
+}
+
 // Groups beyond the limit are summed and counted, so the total stays right.
 func TestLagSeriesLimit(t *testing.T) {
 	t.Parallel()

@@ -258,7 +258,9 @@ func rows(t *testing.T) []row {
 	m.WatchQuotas(func() []gateway.QuotaUsage { return []gateway.QuotaUsage{{Rate: 1}} })
 	orders := id.Partition{Topic: create(t, node, "orders", 1).ID}
 	commit(t, node, "billing", orders, 0)
+	joinStreams(t, node, "app", "missing")
 	startQueue(t, node, "mail", orders)
+	scheduleRecord(t, node, id.Partition{Topic: create(t, node, "later", 1).ID})
 	produceTiered(t, node)
 	families, err := m.registry.Gather()
 	if err != nil {

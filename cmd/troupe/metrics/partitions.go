@@ -32,7 +32,9 @@ func gauge(name, help string, labels ...string) *prometheus.Desc {
 }
 
 var (
-	replicasDesc    = gauge("troupe_partitions_replicas", "Replicas on this broker, by role.", "role")
+	replicasDesc = gauge("troupe_partitions_replicas", "Replicas on this broker, by role.", "role")
+	sleepingDesc = gauge("troupe_partitions_sleeping",
+		"Partitions led by this broker that exchange no heartbeats, because they are idle.")
 	parkedDesc      = gauge("troupe_partitions_parked_fetches", "Fetches that are waiting for new records.")
 	uncommittedDesc = gauge("troupe_partitions_uncommitted_bytes",
 		"Bytes of record batches that the leader has accepted but not yet committed.")
@@ -89,7 +91,7 @@ var roles = []partitions.Role{
 func (c *partitionsCollector) Describe(to chan<- *prometheus.Desc) {
 	for _, d := range []*prometheus.Desc{replicasDesc, followersDesc, lackedDesc, parkedDesc, uncommittedDesc, producersDesc, groupsDesc, groupMembersDesc, logBytesDesc, segmentsDesc,
 		silentDesc, problemsDesc, freeDesc, totalDesc, reserveDesc, levelDesc, omittedDesc, watermarkDesc, logStartDesc, sizeDesc,
-		abandonedDesc, scrubCompletedDesc, scrubOverdueDesc} {
+		abandonedDesc, scrubCompletedDesc, scrubOverdueDesc, sleepingDesc} {
 		to <- d
 	}
 	for _, d := range slices.Concat(compactionDescs, tieringDescs, transactionDescs, queueDescs) {
@@ -108,7 +110,7 @@ func (c *partitionsCollector) Collect(to chan<- prometheus.Metric) {
 	}
 	seen := Observe(node)
 	byRole := make(map[partitions.Role]int, len(roles))
-	var parked, uncommitted, producers, groups, members, segments int
+	var parked, uncommitted, producers, groups, members, segments, sleeping int
 	var bytes int64
 	for _, s := range seen.Partitions {
 		byRole[s.Role]++
@@ -119,6 +121,9 @@ func (c *partitionsCollector) Collect(to chan<- prometheus.Metric) {
 		members += s.Members
 		bytes += s.Log.Bytes
 		segments += s.Log.Segments
+		if s.Asleep {
+			sleeping++
+		}
 	}
 	for _, role := range roles {
 		send(replicasDesc, float64(byRole[role]), role.String())
@@ -128,6 +133,7 @@ func (c *partitionsCollector) Collect(to chan<- prometheus.Metric) {
 	send(followersDesc, float64(f.behind), "behind")
 	send(followersDesc, float64(f.unreachable), "away")
 	send(lackedDesc, float64(f.lag))
+	send(sleepingDesc, float64(sleeping))
 	send(parkedDesc, float64(parked))
 	send(uncommittedDesc, float64(uncommitted))
 	send(producersDesc, float64(producers))

@@ -14,6 +14,18 @@ import (
 type position struct {
 	partition id.Partition
 	offset    id.Offset
+	// In a scheduled queue, a record's age counts from delay after its timestamp.
+	scheduled bool
+	delay     time.Duration
+}
+
+// status returns that of a queue whose oldest record is at the position.
+func (p position) status() *queues.Status {
+	s := &queues.Status{Start: p.offset, Waiting: 1}
+	if p.scheduled {
+		s.Schedule = &queues.ScheduleStatus{Head: p.offset, Delay: p.delay}
+	}
+	return s
 }
 
 // oldestFunc is exchange.Queues.Oldest.
@@ -59,7 +71,7 @@ func readStamps(positions []position, oldest oldestFunc, stamps map[position]id.
 	for started, ended := 0, 0; ended < len(positions); ended++ {
 		for ; started < min(len(positions), ended+maxStampReads); started++ {
 			p := positions[started]
-			oldest(p.partition, &queues.Status{Start: p.offset, Waiting: 1}, func(t id.Timestamp) { results <- result{p, t} })
+			oldest(p.partition, p.status(), func(t id.Timestamp) { results <- result{p, t} })
 		}
 		select {
 		case r := <-results:

@@ -21,7 +21,7 @@ var (
 		"Unfinished records of the queue, by state. Covers the partitions that this broker leads.",
 		"queue", "topic", "state")
 	queueAgeDesc = gauge("troupe_partitions_queue_oldest_record_age_seconds",
-		"Age of the queue's oldest unfinished record, measured from its timestamp, or 0 if there is none. "+
+		"Age of the queue's oldest unfinished record, measured from its timestamp or due time, or 0 if there is none. "+
 			"Covers the partitions that this broker leads.", "queue", "topic")
 	queueLimitedDesc = gauge("troupe_partitions_queue_limited_partitions",
 		"Partitions in which the queue has reached a limit and cannot deliver more records. "+
@@ -35,12 +35,24 @@ var (
 		[]string{"queue", "topic", "event"}, nil)
 	queueLostDesc = prometheus.NewDesc("troupe_partitions_queue_lost_records_total",
 		"Records that retention or a trim deleted before the queue had finished them.", []string{"queue", "topic"}, nil)
+	queueScheduledDesc = gauge("troupe_partitions_queue_scheduled_records",
+		"Records of a scheduled queue that are not due yet. Covers the partitions that this broker leads.", "queue", "topic")
+	queueNextDueDesc = gauge("troupe_partitions_queue_next_due_timestamp_seconds",
+		"Earliest due time among the records that a scheduled queue holds back; absent if there is none. "+
+			"Covers the partitions that this broker leads.", "queue", "topic")
+	queueOverdueDesc = gauge("troupe_partitions_queue_overdue_seconds",
+		"How long ago the first undelivered record of a scheduled queue was due, or 0. "+
+			"Covers the partitions that this broker leads.", "queue", "topic")
+	queueHeldDesc = gauge("troupe_partitions_queue_held_bytes",
+		"Estimated size of the log that cannot expire, because a scheduled record in front of it waits. "+
+			"Covers the partitions that this broker leads.", "queue", "topic")
 	omittedQueuesDesc = gauge("troupe_cmd_omitted_queues",
 		"Number of (queue, topic) pairs beyond the http.group_series limit. "+
 			`Their metrics are exported under the label value "(other)".`)
 
 	queueDescs = []*prometheus.Desc{
 		queueRecordsDesc, queueAgeDesc, queueLimitedDesc, queueStuckDesc, queueEventsDesc, queueLostDesc, omittedQueuesDesc,
+		queueScheduledDesc, queueNextDueDesc, queueOverdueDesc, queueHeldDesc,
 	}
 )
 
@@ -91,6 +103,10 @@ type queueSeries struct {
 	lockLimited, sizeLimited       int
 	stuck                          int
 	starts                         []position // of the oldest unfinished record in each partition
+
+	schedules       bool // the remaining fields are valid
+	scheduled, held int64
+	nextDue         id.Timestamp
 }
 
 func (s *queueSeries) add(p id.Partition, q *queues.Status) {
@@ -104,9 +120,30 @@ func (s *queueSeries) add(p id.Partition, q *queues.Status) {
 	if q.Problem != "" {
 		s.stuck++
 	}
-	if q.Lag() > 0 {
-		s.starts = append(s.starts, position{p, max(q.Start, q.LogStart)})
+	if q.Schedule != nil {
+		s.addSchedule(p, q)
+	} else if q.Lag() > 0 {
+		s.starts = append(s.starts, position{partition: p, offset: max(q.Start, q.LogStart)})
 	}
+}
+
+func (s *queueSeries) addSchedule(p id.Partition, q *queues.Status) {
+	d := q.Schedule
+	s.schedules, s.scheduled, s.held = true, s.scheduled+d.Scheduled, s.held+d.HeldBytes
+	if d.NextDue != 0 && (s.nextDue == 0 || d.NextDue < s.nextDue) {
+		s.nextDue = d.NextDue
+	}
+	if q.Lag() > 0 && d.Head < q.HighWatermark {
+		s.starts = append(s.starts, position{p, max(d.Head, q.LogStart), true, d.Delay})
+	}
+}
+
+// overdue returns how long ago the first record that the queue holds back was due.
+func (s *queueSeries) overdue(now time.Time) time.Duration {
+	if s.nextDue == 0 {
+		return 0
+	}
+	return max(now.Sub(time.UnixMilli(int64(s.nextDue))), 0)
 }
 
 // collect sends the metrics of the queues in the given replicas.
@@ -138,7 +175,15 @@ func (c *queueCollector) collect(to chan<- prometheus.Metric, all []partitions.S
 		send(queueLimitedDesc, prometheus.GaugeValue, float64(s.sizeLimited), "size")
 		send(queueStuckDesc, prometheus.GaugeValue, float64(s.stuck))
 		if age, ok := oldestAge(s.starts, stamps, now); ok {
-			send(queueAgeDesc, prometheus.GaugeValue, age.Seconds())
+			send(queueAgeDesc, prometheus.GaugeValue, max(age, s.overdue(now)).Seconds())
+		}
+		if s.schedules {
+			send(queueScheduledDesc, prometheus.GaugeValue, float64(s.scheduled))
+			send(queueOverdueDesc, prometheus.GaugeValue, s.overdue(now).Seconds())
+			send(queueHeldDesc, prometheus.GaugeValue, float64(s.held))
+		}
+		if s.nextDue != 0 {
+			send(queueNextDueDesc, prometheus.GaugeValue, float64(s.nextDue)/1000)
 		}
 	}
 }

@@ -9,6 +9,7 @@ import (
 
 	"troupe/actors"
 	"troupe/partitions"
+	"troupe/partitions/batch"
 	"troupe/partitions/catalog"
 	"troupe/partitions/id"
 	"troupe/partitions/queues"
@@ -55,6 +56,32 @@ func startQueue(t *testing.T, node *actors.Node, name string, p id.Partition) {
 	if err := <-done; err != nil {
 		t.Fatal(err)
 	}
+}
+
+// scheduleRecord gives a partition a scheduled queue that holds a record back.
+func scheduleRecord(t *testing.T, node *actors.Node, p id.Partition) {
+	t.Helper()
+	router, done := node.Router(), make(chan error, 1)
+	wait := func() {
+		t.Helper()
+		if err := <-done; err != nil {
+			t.Fatal(err)
+		}
+	}
+	router.AlterSettings(catalog.AlterSettings{
+		Scope: catalog.ScopeGroup, Name: "later", Set: map[string]string{catalog.QueueDelay: "1h"},
+	}, func(err error) { done <- err })
+	wait()
+	startQueue(t, node, "later", p)
+	builder := batch.NewBuilder(batch.None)
+	builder.Append(router.Now().Time, nil, nil, nil)
+	built, _ := builder.Build(batch.NoProducer, batch.NoEpoch, batch.NoSequence)
+	router.Produce(p, partitions.Produce{Batch: built, Acks: partitions.AcksQuorum, ExpectEnd: partitions.NoExpectation},
+		func(a partitions.ProduceAnswer) { done <- a.Err })
+	wait()
+	acquire := queues.Request{Op: queues.OpAcquire, Queue: router.Catalog().QueueID("later", p.Topic), MaxRecords: 1}
+	router.Queue(p, acquire, func(a queues.Answer) { done <- a.Err }) // it examines the record
+	wait()
 }
 
 func TestQueueMetrics(t *testing.T) {
@@ -118,4 +145,16 @@ func TestQueueMetrics(t *testing.T) {
 	if s.fetches != 2 {
 		t.Errorf("read %d batches for 2 positions", s.fetches)
 	}
+
+	scheduled := func(number int32, due id.Timestamp) partitions.Status {
+		return replica(number, queues.Status{Queue: mail, Started: true, Start: 1, HighWatermark: 9,
+			Schedule: &queues.ScheduleStatus{Scheduled: 4, NextDue: due, Head: 9, HeldBytes: 100}})
+	}
+	nextDue, overdue := name("next_due_timestamp_seconds", pair), name("overdue_seconds", pair)
+	s.all = []partitions.Status{scheduled(0, 500_000), scheduled(1, 300_000)}
+	expect("with records that wait", map[string]string{
+		name("scheduled_records", pair): "8", name("held_bytes", pair): "200", nextDue: "300", overdue: "0", age: "0",
+	})
+	s.all[1] = scheduled(1, 80_000)
+	expect("with an overdue record", map[string]string{nextDue: "80", overdue: "20", age: "20"})
 }

@@ -44,6 +44,7 @@ var unrecorded = []string{
 	"troupe_backup_prune_failing", "troupe_partitions_tier_failing_partitions", "troupe_wal_abandoned_bytes",
 	"troupe_actors_demoted_since_timestamp_seconds", "troupe_actors_demotion_latency_seconds",
 	"troupe_actors_broken_links", "troupe_cmd_certificate_end_timestamp_seconds", "troupe_wal_scrub_overdue_seconds",
+	"troupe_partitions_queue_overdue_seconds", "troupe_partitions_group_not_ready",
 }
 
 const (

@@ -12,7 +12,6 @@ import (
 
 	"troupe/cmd/troupe/config"
 	"troupe/cmd/troupe/internal/position"
-	"troupe/cmd/troupe/internal/schemaclient"
 	"troupe/cmd/troupe/terminal"
 	"troupe/partitions/catalog"
 	"troupe/partitions/id"
@@ -136,25 +135,6 @@ func ParsePosition(flag, text string, now time.Time) (position.Position, error) 
 			"a time such as 2015-05-17 or 2015-05-17T10:05:03Z, or a relative time such as -1h or -7d", text, flag)
 	}
 	return p, nil
-}
-
-// ParseVersion parses a version number, or "latest".
-func ParseVersion(text string) (version int, ok bool) {
-	if text == "latest" {
-		return schemaclient.Latest, true
-	}
-	n, err := strconv.ParseInt(text, 10, 32)
-	return int(n), err == nil && n > 0
-}
-
-// SplitVersion parses SUBJECT[@VERSION]. A subject can itself contain an @.
-func SplitVersion(text string) (subject string, version int) {
-	if i := strings.LastIndexByte(text, '@'); i > 0 {
-		if version, ok := ParseVersion(text[i+1:]); ok {
-			return text[:i], version
-		}
-	}
-	return text, schemaclient.Latest
 }
 
 // DescribeSettings lists settings for a help text: the common ones, and then the names of the others.

@@ -59,15 +59,11 @@ func (p *planner) planGroups(ctx context.Context) error {
 			conflicts = append(conflicts, g.name)
 		}
 	}
-	if len(streams) > 0 {
-		p.addWarning("the offsets of the streams groups %s are copied, but Troupe lacks their protocol; start these "+
-			"applications with group.protocol=classic", someNames(streams))
-	}
 	if len(conflicts) > 0 {
 		p.addWarning("the groups %s have members in the target; no offsets can be copied for the topics that those "+
 			"read", someNames(conflicts))
 	}
-	return nil
+	return p.planStreamsGroups(ctx, streams)
 }
 
 func (p *planner) planAccess(ctx context.Context) error {

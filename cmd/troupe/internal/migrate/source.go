@@ -3,8 +3,6 @@ package migrate
 import (
 	"cmp"
 	"context"
-	"crypto/sha256"
-	"encoding/binary"
 	"errors"
 	"fmt"
 	"slices"
@@ -12,6 +10,8 @@ import (
 	"github.com/twmb/franz-go/pkg/kerr"
 	"github.com/twmb/franz-go/pkg/kgo"
 	"github.com/twmb/franz-go/pkg/kmsg"
+
+	"troupe/cmd/troupe/internal/origin"
 )
 
 // maxResponseBytes limits a response of the source. It leaves room for the largest batch that the
@@ -102,8 +102,7 @@ func (s *Source) Describe(ctx context.Context, selection Selection) (*Cluster, e
 
 func newTopic(cluster string, described kmsg.MetadataResponseTopic) Topic {
 	t := Topic{Name: *described.Topic, ID: described.TopicID, Err: kerr.ErrorForCode(described.ErrorCode)}
-	sum := sha256.Sum256(fmt.Appendf(nil, "%s\x00%x\x00%s", cluster, t.ID, t.Name))
-	t.Origin = max(binary.BigEndian.Uint64(sum[:]), 1)
+	t.Origin = origin.Of(cluster, t.ID, t.Name)
 	t.Partitions = slices.Repeat([]Partition{{Leader: -1, Epoch: -1}}, len(described.Partitions))
 	for _, p := range described.Partitions {
 		if p.Partition < 0 || int(p.Partition) >= len(t.Partitions) {

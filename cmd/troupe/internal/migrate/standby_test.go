@@ -87,6 +87,31 @@ func TestStandbyFollowsQueues(t *testing.T) {
 	f.expectError(err, "has been cut over")
 }
 
+func TestStandbyFollowsScheduledRecords(t *testing.T) {
+	f, source := newStandby(t)
+	f.ok(source.CreateQueue(f.ctx, "mail", []string{"orders"},
+		map[string]string{catalog.QueueSchedule: "timestamp", catalog.QueueOffsetReset: "latest"}))
+	due := time.Now().Add(50 * time.Minute)
+	f.must(source.ProduceSync(f.ctx, (&client.Record{Topic: "orders", Timestamp: due}).ToPartition(0)))
+	nextJob := func(c *client.Client) string {
+		f.must(c.ProduceSync(f.ctx, (&client.Record{Topic: "orders", Value: []byte("plain")}).ToPartition(0)))
+		q, err := c.Queue(f.ctx, "mail", []string{"orders"})
+		f.must(err)
+		got, err := q.Acquire(f.ctx, 10, 30*time.Second)
+		f.must(err)
+		f.must(q.Acknowledge(f.ctx, client.Ack{Delivery: got[0], Type: client.AckAccept})[0])
+		described, err := c.DescribeQueue(f.ctx, "mail")
+		f.must(err)
+		s := described.Partitions[0].Schedule
+		return fmt.Sprintf("%d %s, %d due at %d", len(got), got[0].Value, s.Scheduled, s.NextDue)
+	}
+	want := fmt.Sprint("1 plain, 1 due at ", due.UnixMilli())
+	f.expect(nextJob(source), want)
+	f.must(f.copyOnce(RunOptions{}))
+	f.must(f.cutOverWith(CutoverOptions{}))
+	f.expect(nextJob(f.Target), want)
+}
+
 func TestStandbyGetsCredentialsOnlyWithTheSecret(t *testing.T) {
 	testenv.Long(t)
 	admin := troupetest.WithUser("root", "a long password", "all")

@@ -50,6 +50,20 @@ func Parse(text string, now time.Time) (Position, bool) {
 	return Position{}, false
 }
 
+// ParseUpcoming parses a date, or a time of day, which means its next occurrence.
+func ParseUpcoming(text string, now time.Time) (time.Time, bool) {
+	clock, ok := parseTimeOfDay(text, now.UTC()) // UTC has every time of day
+	if !ok {
+		return parseDate(text, now)
+	}
+	year, month, day := now.Date()
+	hour, minute, second := clock.Clock()
+	if t := time.Date(year, month, day, hour, minute, second, 0, now.Location()); t.After(now) {
+		return t, true
+	}
+	return time.Date(year, month, day+1, hour, minute, second, 0, now.Location()), true
+}
+
 // parseAgo parses a negative duration. It also accepts U+2212, the minus sign of typeset text.
 func parseAgo(text string, now time.Time) (time.Time, bool) {
 	ago, ok := strings.CutPrefix(strings.Replace(text, "−", "-", 1), "-")

@@ -103,3 +103,14 @@ func TestResetsStayInRange(t *testing.T) {
 		t.Errorf("a deleted offset shifted by 1 is %d, want the log start", got)
 	}
 }
+
+func TestParseUpcoming(t *testing.T) {
+	now := time.Date(2030, 5, 17, 10, 0, 0, 0, time.FixedZone("", 2*3600))
+	for text, want := range map[string]time.Duration{
+		"10:30": 30 * time.Minute, "09:00": 23 * time.Hour, "2030-05-18 10:00": 24 * time.Hour, "2030-05-17T10:00Z": 2 * time.Hour,
+	} {
+		if got, ok := ParseUpcoming(text, now); !ok || got.Sub(now) != want {
+			t.Errorf("%s is in %v (valid: %v), want %v", text, got.Sub(now), ok, want)
+		}
+	}
+}

@@ -40,7 +40,7 @@ type rpkLine struct {
 
 // decodeForeign decodes a line that kcat or rpk has printed. For any other, it returns otherwise.
 func decodeForeign(line []byte, otherwise error) (input, error) {
-	if k := new(kcatLine); decodeLine(line, k) == nil && k.complete() && k.Payload != nil {
+	if k := new(kcatLine); decodeLine(line, k, "") == nil && k.complete() && k.Payload != nil {
 		j := input{Partition: *k.Partition, Time: k.Time, Key: k.Key, Value: k.Payload}
 		for pair := range slices.Chunk(k.Headers, 2) {
 			var name *string
@@ -52,7 +52,7 @@ func decodeForeign(line []byte, otherwise error) (input, error) {
 		return j, nil
 	}
 	r := new(rpkLine)
-	if decodeLine(line, r) != nil || !r.complete() {
+	if decodeLine(line, r, "") != nil || !r.complete() {
 		return input{}, otherwise
 	}
 	// rpk prints this escape for an invalid byte, and jq turns it into the character.

@@ -49,9 +49,13 @@ type inputHeader struct {
 }
 
 // Parse parses one line. The result does not refer to it.
-func Parse(line []byte) (p Parsed, err error) {
+func Parse(line []byte) (p Parsed, err error) { return ParseWithAdvice(line, "omit --format json") }
+
+// ParseWithAdvice is like Parse. If the line is not meant as a record, the error ends with advice, which
+// says how to send each line as a value.
+func ParseWithAdvice(line []byte, advice string) (p Parsed, err error) {
 	j := input{Partition: -1}
-	if err := decodeLine(line, &j); err != nil {
+	if err := decodeLine(line, &j, advice); err != nil {
 		if j, err = decodeForeign(line, err); err != nil {
 			return p, err
 		}
@@ -77,7 +81,7 @@ func Parse(line []byte) (p Parsed, err error) {
 	return p, err
 }
 
-func decodeLine(line []byte, j any) error {
+func decodeLine(line []byte, j any, advice string) error {
 	if !utf8.Valid(line) { // encoding/json would replace the bytes
 		return errors.New("the line is not valid UTF-8; convert the file, or put binary data in value_base64")
 	}
@@ -89,7 +93,7 @@ func decodeLine(line []byte, j any) error {
 	case bytes.HasPrefix(text, []byte("[")):
 		return errors.New("expected one JSON object per line, got an array; convert it with `jq -c '.[]'`")
 	case !bytes.HasPrefix(text, []byte("{")):
-		return errors.New(`expected a JSON object such as {"key":"k","value":"v"}; for plain lines, omit --format json`)
+		return errors.New(`expected a JSON object such as {"key":"k","value":"v"}; for plain lines, ` + advice)
 	case errors.Is(err, io.ErrUnexpectedEOF):
 		return errors.New("the JSON object is incomplete; if objects span several lines, convert them with `jq -c .`")
 	case errors.As(err, &mismatch) && strings.HasPrefix(mismatch.Field, "headers"):
@@ -97,8 +101,8 @@ func decodeLine(line []byte, j any) error {
 	case errors.As(err, &mismatch):
 		return fmt.Errorf("%q cannot be a JSON %s", mismatch.Field, mismatch.Value)
 	case err != nil && strings.HasPrefix(err.Error(), "json: unknown field"):
-		return fmt.Errorf("%s; a record has key, value, headers and time. To send each line as a value, omit "+
-			"--format json", strings.TrimPrefix(err.Error(), "json: "))
+		return fmt.Errorf("%s; a record has key, value, headers and time. To send each line as a value, %s",
+			strings.TrimPrefix(err.Error(), "json: "), advice)
 	case err != nil:
 		return fmt.Errorf("invalid JSON: %w", err)
 	case len(bytes.TrimSpace(line[decoder.InputOffset():])) > 0:

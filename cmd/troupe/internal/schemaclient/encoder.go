@@ -2,6 +2,7 @@ package schemaclient
 
 import (
 	"context"
+	"encoding/json"
 	"fmt"
 	"slices"
 	"strings"
@@ -50,4 +51,16 @@ func (e *Encoder) EncodeAs(json []byte, message string) ([]byte, error) {
 		message = e.message
 	}
 	return e.schema.Encode(wire.AppendPrefix(make([]byte, 0, wire.PrefixBytes+len(json)), int32(e.Version.ID)), json, message)
+}
+
+// EncodeKey is like EncodeAs, but also accepts a string without its quotes.
+func (e *Encoder) EncodeKey(text []byte, message string) ([]byte, error) {
+	encoded, err := e.EncodeAs(text, message)
+	if err != nil {
+		quoted, _ := json.Marshal(string(text)) // cannot fail
+		if encoded, textErr := e.Encode(quoted); textErr == nil {
+			return encoded, nil
+		}
+	}
+	return encoded, err
 }

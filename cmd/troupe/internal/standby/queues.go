@@ -56,7 +56,7 @@ func (p *Pass) CopyQueues(ctx context.Context, mirrors func() (map[string]bool, 
 	if err != nil {
 		return err
 	}
-	c := queueCopier{p, mirrored}
+	c := queueCopier{p, mirrored, cluster.Level >= int64(catalog.Scheduling)}
 	for name, q := range targets {
 		if !slices.Contains(p.ExcludeGroups, name) {
 			err = cmp.Or(err, c.followDeletion(ctx, q, sources[name].Topics))
@@ -68,6 +68,9 @@ func (p *Pass) CopyQueues(ctx context.Context, mirrors func() (map[string]bool, 
 		case cluster.Level < int64(catalog.Interoperability):
 			mirror.Addf(&p.Losses, "queue %q is not copied, because the target is below feature level %d; upgrade it, or "+
 				"pass --exclude-group", name, catalog.Interoperability)
+		case cluster.Level < int64(catalog.Scheduling) && catalog.Scheduled(q.Settings):
+			mirror.Addf(&p.Losses, "scheduled queue %q is not copied, because the target is below feature level %d; "+
+				"upgrade it, or pass --exclude-group", name, catalog.Scheduling)
 		default:
 			settings := maps.Clone(overrides)
 			maps.Copy(settings, q.Settings)
@@ -105,6 +108,7 @@ func clusterSettings(ctx context.Context, c *client.Client) (map[string]string, 
 type queueCopier struct {
 	*Pass
 	mirrored map[string]bool
+	zones    bool // the target can restore scheduled records
 }
 
 func (c queueCopier) mirrorsAmong(topics []string) []string {
@@ -157,6 +161,10 @@ func (c queueCopier) copySettings(ctx context.Context, want, have client.QueueIn
 	if maps.Equal(want.Settings, have.Settings) {
 		return nil
 	} else if len(c.mirrorsAmong(have.Topics)) < len(have.Topics) {
+		if catalog.DeliversSooner(want.Settings, have.Settings) {
+			mirror.Addf(&c.Losses, "queue %q would deliver records before they are due, because it also reads other "+
+				"topics in the target; give it the source's %s and %s", want.Queue, catalog.QueueSchedule, catalog.QueueDelay)
+		}
 		mirror.Addf(&c.Notes, "the settings of queue %q: it also reads other topics in the target, and keeps its own", want.Queue)
 		return nil
 	}
@@ -184,7 +192,11 @@ func (c queueCopier) copySettings(ctx context.Context, want, have client.QueueIn
 
 // export returns a queue's state in the mirrored topics. It is empty if there is no such queue.
 func (c queueCopier) export(ctx context.Context, from *client.Client, name string) ([]protocol.QueuePartition, error) {
-	q, err := from.ExportQueue(ctx, name)
+	export := from.ExportQueue // it has an error where there are zones
+	if c.zones {
+		export = from.ExportQueueWithZones
+	}
+	q, err := export(ctx, name)
 	if errors.Is(err, protocol.CodeUnknownQueue) {
 		return nil, nil
 	} else if err != nil {
@@ -226,20 +238,36 @@ func (c queueCopier) copyPosition(ctx context.Context, name string, want, have p
 	}
 	start := max(want.LogStart, have.LogStart)
 	next, unfinished := positionFrom(start, want)
-	if n, u := positionFrom(start, have); have.Started && n == next && slices.Equal(u, unfinished) {
+	zones := zonesFrom(start, want)
+	if n, u := positionFrom(start, have); have.Started && n == next && slices.Equal(u, unfinished) &&
+		slices.Equal(zonesFrom(start, have), zones) {
 		return nil
 	}
 	return c.apply(func() error {
 		// The broker limits the position to the records that are copied. A later pass raises it.
 		results, err := c.Target.ResetQueue(ctx, client.ResetQueueRequest{
 			Queue: name, Topic: want.Topic, Partitions: []int32{want.Partition}, To: protocol.ResetOffset, Offset: next,
-			Unfinished: unfinished, MirrorOnly: true,
+			Unfinished: unfinished, Zones: zones, MirrorOnly: true,
 		})
 		if err == nil && len(results) > 0 && results[0].Err != nil {
 			return results[0].Err
 		}
 		return err
 	}, "the position %d of queue %q in %s/%d", next, name, want.Topic, want.Partition)
+}
+
+// zonesFrom returns a queue's zones without the offsets below start.
+func zonesFrom(start id.Offset, p protocol.QueuePartition) (zones []protocol.QueueZone) {
+	if p.Schedule == nil {
+		return nil
+	}
+	for _, z := range p.Schedule.Zones {
+		if z.First = max(z.First, start); z.First < z.Next {
+			z.Count = min(z.Count, int64(z.Next-z.First))
+			zones = append(zones, z)
+		}
+	}
+	return zones
 }
 
 // positionFrom returns a queue's position without the offsets below start. As in a backup, a queue that

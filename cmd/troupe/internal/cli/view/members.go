@@ -8,6 +8,7 @@ import (
 	"strings"
 
 	"troupe/cmd/troupe/internal/cli"
+	"troupe/cmd/troupe/internal/clienttext"
 	"troupe/gateway/protocol"
 	"troupe/partitions/id"
 )
@@ -19,6 +20,15 @@ type MemberRow struct {
 	Client     string             `json:"client"`
 	Host       string             `json:"host"`
 	Partitions map[string][]int32 `json:"partitions"`
+	Streams    *streamThread      `json:"streams,omitempty"`
+}
+
+// streamThread is the part of a MemberRow that only a streams group has.
+type streamThread struct {
+	Process  string           `json:"process"`
+	Endpoint string           `json:"endpoint,omitempty"`
+	Active   clienttext.Tasks `json:"active_tasks"`
+	Standby  clienttext.Tasks `json:"standby_tasks"`
 }
 
 // GroupMembers prints the members of a group or queue.
@@ -31,14 +41,20 @@ func GroupMembers(s *cli.Session, group string, d *protocol.DescribeGroupRespons
 			count += len(p.Partitions)
 		}
 		for _, topic := range slices.Sorted(maps.Keys(reads)) {
-			texts = append(texts, topic+" "+ranges(reads[topic]))
+			texts = append(texts, topic+" "+clienttext.Ranges(reads[topic]))
 		}
-		all = append(all, MemberRow{Member: m.Member, Instance: m.Instance, Client: m.Client, Host: m.Host, Partitions: reads})
+		member := MemberRow{Member: m.Member, Instance: m.Instance, Client: m.Client, Host: m.Host, Partitions: reads}
 		name := m.Member
 		if m.Instance != "" {
 			name = m.Instance
 		}
-		rows = append(rows, []string{Printable(name), Printable(m.Client), m.Host, strconv.Itoa(count), strings.Join(texts, ", ")})
+		row := []string{Printable(name), Printable(m.Client), m.Host}
+		if t := m.Streams; t != nil {
+			active, standby := clienttext.TasksOf(t.Active), clienttext.TasksOf(t.Standby)
+			member.Streams = &streamThread{t.Process, t.Endpoint, active, standby}
+			row = append(row, Printable(t.Process), Printable(active.String()), Printable(standby.String()))
+		}
+		all, rows = append(all, member), append(rows, append(row, strconv.Itoa(count), strings.Join(texts, ", ")))
 	}
 	if s.Output == "json" {
 		return s.JSON(map[string]any{"group": group, "state": d.State, "members": all})
@@ -47,26 +63,11 @@ func GroupMembers(s *cli.Session, group string, d *protocol.DescribeGroupRespons
 		fmt.Fprintf(s.Out, "group %s has no members\n", Printable(group))
 		return nil
 	}
-	return s.Table([]string{"MEMBER", "CLIENT", "HOST", "PARTITIONS", "ASSIGNMENT"}, rows)
-}
-
-// ranges formats numbers as ranges: 0-3,7.
-func ranges(numbers []int32) string {
-	numbers = slices.Sorted(slices.Values(numbers))
-	var parts []string
-	for i := 0; i < len(numbers); {
-		last := i
-		for last+1 < len(numbers) && numbers[last+1] == numbers[last]+1 {
-			last++
-		}
-		part := strconv.Itoa(int(numbers[i]))
-		if last > i {
-			part += "-" + strconv.Itoa(int(numbers[last]))
-		}
-		parts = append(parts, part)
-		i = last + 1
+	titles := []string{"MEMBER", "CLIENT", "HOST"}
+	if d.Streams != nil {
+		titles = append(titles, "PROCESS", "ACTIVE TASKS", "STANDBY TASKS")
 	}
-	return strings.Join(parts, ",")
+	return s.Table(append(titles, "PARTITIONS", "ASSIGNMENT"), rows)
 }
 
 // ResetRow is the old and new offset of one partition.

@@ -133,11 +133,11 @@ func (p *Preview) text() string {
 	return b.String() + p.Groups.text()
 }
 
-// usesOf describes a topic's recent clients, and the groups and queues that have a position in it.
+// usesOf describes a topic's recent clients, and the groups and queues that depend on it.
 func usesOf(ctx context.Context, broker *client.Client, topic string) []string {
 	ctx, cancel := context.WithTimeout(ctx, lookupTimeout)
 	defer cancel()
-	var uses, groups, queues []string
+	var uses, groups, applications, queues []string
 	lookups := []func(){
 		func() { uses = loss.Uses(broker.ListClients(ctx, client.ClientFilter{Topic: topic})) },
 		func() {
@@ -145,13 +145,16 @@ func usesOf(ctx context.Context, broker *client.Client, topic string) []string {
 				for _, g := range resp.Groups {
 					groups = append(groups, fmt.Sprintf("%s (lag %s)", Printable(g.Group), LagText(g.Lag)))
 				}
+				for _, name := range resp.Applications {
+					applications = append(applications, Printable(name))
+				}
 			}
 		},
 		func() {
 			all, _ := broker.ListQueues(ctx)
 			for _, q := range all {
 				if slices.Contains(q.Topics, topic) {
-					queues = append(queues, Printable(q.Queue))
+					queues = append(queues, Printable(q.Queue)+scheduledIn(ctx, broker, q, topic))
 				}
 			}
 		},
@@ -164,10 +167,25 @@ func usesOf(ctx context.Context, broker *client.Client, topic string) []string {
 	if len(groups) > 0 {
 		uses = append(uses, "groups: "+FirstNames(groups, previewItems))
 	}
+	if len(applications) > 0 {
+		uses = append(uses, "changelog or repartition topic of Kafka Streams: "+FirstNames(applications, previewItems))
+	}
 	if len(queues) > 0 {
 		uses = append(uses, "queues: "+FirstNames(queues, previewItems))
 	}
 	return uses
+}
+
+// scheduledIn returns a suffix for the name of a queue with scheduled records in a topic, or "".
+func scheduledIn(ctx context.Context, broker *client.Client, q client.QueueInfo, topic string) string {
+	if !catalog.Scheduled(q.Settings) {
+		return ""
+	}
+	described, err := broker.DescribeQueue(ctx, q.Queue)
+	if err != nil {
+		return " (scheduled)"
+	}
+	return " (" + terminal.Plural(CountQueue(described.Partitions, topic).Scheduled, "scheduled record") + ")"
 }
 
 // LossCounter returns a counter that looks up offsets through broker.

@@ -15,6 +15,7 @@ import (
 	"troupe/cmd/troupe/internal/cli"
 	"troupe/cmd/troupe/terminal"
 	"troupe/gateway/client"
+	"troupe/partitions/id"
 )
 
 // QueueCounts are the records of a queue in some partitions, as --output json shows them.
@@ -26,7 +27,7 @@ type QueueCounts struct {
 	// counts those whose dead letter is not written yet.
 	Dead        int64 `json:"dead"`
 	DeadPending int64 `json:"dead_pending"`
-	Lag         int64 `json:"lag"`           // the unfinished records
+	Lag         int64 `json:"lag"`           // the unfinished records that are due
 	OldestAge   int64 `json:"oldest_age_ms"` // of the oldest unfinished record; -1 without one
 
 	Delivered    int64 `json:"delivered"`
@@ -40,6 +41,14 @@ type QueueCounts struct {
 	Trimmed      int64 `json:"trimmed"`
 
 	Unknown int `json:"unknown_partitions"` // not counted, because their leaders did not respond
+
+	// These describe the records that a scheduled queue holds back; see protocol.QueueSchedule.
+	Scheduled int64        `json:"scheduled"`
+	NextDue   id.Timestamp `json:"next_due,omitempty"`
+	Overdue   int64        `json:"overdue_ms,omitempty"`
+	HeldBytes int64        `json:"held_bytes,omitempty"`
+	// Schedules is set if the queue is scheduled.
+	Schedules bool `json:"-"`
 }
 
 // CountQueue sums the partitions of a topic, or of all topics if topic is empty.
@@ -68,6 +77,13 @@ func CountQueue(partitions []client.QueuePartition, topic string) QueueCounts {
 		c.DeadLettered += p.DeadLettered
 		c.Redriven += p.Redriven
 		c.Trimmed += p.Trimmed
+		if s := p.Schedule; s != nil {
+			c.Schedules, c.Scheduled, c.HeldBytes = true, c.Scheduled+s.Scheduled, c.HeldBytes+s.HeldBytes
+			c.Overdue = max(c.Overdue, s.OverdueMillis)
+			if s.NextDue != 0 && (c.NextDue == 0 || s.NextDue < c.NextDue) {
+				c.NextDue = s.NextDue
+			}
+		}
 	}
 	c.Dead, c.Lag = c.Rejected+c.Exhausted, c.Waiting+c.InFlight+c.Delayed+c.DeadPending
 	return c
@@ -81,7 +97,23 @@ const QueueCountsHelp = `  WAITING    records that are waiting to be delivered
   IN FLIGHT  records that are locked by a worker
   DELAYED    records that will be retried after a back-off
   DEAD       records that were rejected or reached the delivery limit, since the queue was created
-  OLDEST     age of the oldest unfinished record`
+  OLDEST     age of the oldest unfinished record; in a scheduled queue, the time since it was due
+  SCHEDULED  records that are not due yet; shown only for scheduled queues
+  NEXT DUE   when the first of them is due, or was due if the queue is behind`
+
+// ScheduleTitles are the titles of QueueCounts.ScheduleCells.
+var ScheduleTitles = []string{"SCHEDULED", "NEXT DUE"}
+
+// ScheduleCells returns a value for each of ScheduleTitles.
+func (c QueueCounts) ScheduleCells() []string {
+	switch {
+	case !c.Schedules:
+		return []string{"-", "-"}
+	case c.NextDue == 0:
+		return []string{humanize.Comma(c.Scheduled), "-"}
+	}
+	return []string{humanize.Comma(c.Scheduled), terminal.TimeText(c.NextDue)}
+}
 
 // Cells returns a value for each of QueueCountTitles.
 func (c QueueCounts) Cells() []string {
@@ -116,6 +148,9 @@ type QueueRow struct {
 	QueueCounts
 }
 
+// overdueAfter is how late a scheduled record must be for the state of its queue to show that.
+const overdueAfter = time.Minute
+
 // SummarizeQueue summarizes a queue in one topic, or in all if topic is empty.
 func SummarizeQueue(q *client.DescribeQueueResponse, topic string) QueueRow {
 	row := QueueRow{q.Queue, append([]string{}, q.Topics...), "ok", CountQueue(q.Partitions, topic)}
@@ -131,6 +166,10 @@ func SummarizeQueue(q *client.DescribeQueueResponse, topic string) QueueRow {
 		row.State = "dead letters blocked"
 	case some(func(p client.QueuePartition) bool { return p.Limit != "" }):
 		row.State = "at a limit"
+	case some(func(p client.QueuePartition) bool { return p.Schedule != nil && p.Schedule.Blocked != "" }):
+		row.State = "schedule blocked"
+	case row.Overdue >= overdueAfter.Milliseconds():
+		row.State = "overdue"
 	}
 	return row
 }
@@ -188,10 +227,14 @@ func QueuesBelow(s *cli.Session, queues []QueueRow) error {
 // QueueTable prints a row for each queue.
 func QueueTable(s *cli.Session, queues []QueueRow) error {
 	var rows [][]string
+	var scheduleTitles []string
+	if slices.ContainsFunc(queues, func(q QueueRow) bool { return q.Schedules }) {
+		scheduleTitles = ScheduleTitles
+	}
 	for _, q := range queues {
 		rows = append(rows, slices.Concat([]string{Printable(q.Queue), Printable(strings.Join(q.Topics, ","))},
-			q.Cells(), []string{q.State}))
+			q.Cells(), q.ScheduleCells()[:len(scheduleTitles)], []string{q.State}))
 	}
-	titles := slices.Concat([]string{"QUEUE", "TOPICS"}, QueueCountTitles, []string{"STATE"})
+	titles := slices.Concat([]string{"QUEUE", "TOPICS"}, QueueCountTitles, scheduleTitles, []string{"STATE"})
 	return terminal.WriteList(s.Out, titles, rows, s.Rows(), "queue")
 }

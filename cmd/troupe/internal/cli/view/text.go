@@ -29,6 +29,14 @@ func Printable(text string) string {
 	return text
 }
 
+// PrintableSentence is Printable for a text that may have quotes of its own.
+func PrintableSentence(text string) string {
+	if bare := strings.ReplaceAll(text, `"`, ""); Printable(bare) == bare {
+		return text
+	}
+	return Printable(text)
+}
+
 // LagText formats a lag in records, or returns "-" if it is unknown.
 func LagText(n int64) string {
 	if n < 0 {

@@ -35,7 +35,10 @@ offset, all records count as lag. Records that retention has deleted do not coun
 "-" if the partition's leader does not respond.
 
 As in Kafka, LAG counts offsets. In a compacted topic, it includes the offsets of records that
-compaction has removed, so the group may have fewer records left to read than LAG shows.`,
+compaction has removed, so the group may have fewer records left to read than LAG shows.
+
+For a streams group, the output also says why it does not run, and lists the tasks of each process:
+"1:[0-2]" stands for the tasks 1_0, 1_1 and 1_2.`,
 		Args:              oneGroup,
 		ValidArgsFunction: groupNames(s),
 		RunE: func(c *cobra.Command, arguments []string) error {
@@ -77,6 +80,7 @@ func describeGroup(ctx context.Context, s *cli.Session, broker *client.Client, g
 	if err := measureTimeLag(ctx, broker, rows); err != nil {
 		return err
 	}
+	app := applicationOf(described)
 	if s.Output == "json" {
 		return s.JSON(struct {
 			Group      string    `json:"group"`
@@ -85,7 +89,8 @@ func describeGroup(ctx context.Context, s *cli.Session, broker *client.Client, g
 			Partitions []*lagRow `json:"partitions"`
 			State      string    `json:"state"`
 			view.JSONLag
-		}{group, described.Kind, len(described.Members), rows, described.State, total})
+			Streams *application `json:"streams,omitempty"`
+		}{group, described.Kind, len(described.Members), rows, described.State, total, app})
 	}
 	offset := func(o id.Offset) string {
 		if o == cli.NoOffset {
@@ -105,6 +110,11 @@ func describeGroup(ctx context.Context, s *cli.Session, broker *client.Client, g
 	fmt.Fprintf(s.Hints(s.Out), "group %s is %s, with %s; total lag is %s%s\n%s", view.Printable(group), described.State,
 		terminal.Plural(int64(len(described.Members)), "member"), total.Bound(), terminal.Plural(lag.Lag, "record"),
 		total.Notes())
+	if app != nil {
+		if err := app.print(s); err != nil {
+			return err
+		}
+	}
 	if len(rows) == 0 {
 		return nil
 	}

@@ -21,18 +21,20 @@ func checkUnused(ctx context.Context, broker *client.Client, group string, topic
 	} else if err != nil {
 		return err
 	}
-	return checkMembers(group, g.Members, topics)
+	return checkMembers(group, g, topics)
 }
 
-func checkMembers(group string, members []protocol.GroupMember, topics []string) error {
+func checkMembers(group string, g *protocol.DescribeGroupResponse, topics []string) error {
+	members := g.Members
 	if len(topics) == 0 && len(members) > 0 {
 		return explainGroupInUse(protocol.NewError(protocol.CodeGroupInUse, "group %q has %s; stop its consumers first",
 			group, terminal.Plural(int64(len(members)), "member")))
 	}
 	for _, topic := range topics {
 		assigned := func(p protocol.GroupPartitions) bool { return p.Topic == topic }
+		input := g.Streams != nil && slices.Contains(g.Streams.Inputs, topic)
 		for _, m := range members {
-			if slices.Contains(m.Topics, topic) || slices.ContainsFunc(m.Partitions, assigned) {
+			if input || slices.Contains(m.Topics, topic) || slices.ContainsFunc(m.Partitions, assigned) {
 				return explainGroupInUse(protocol.NewError(protocol.CodeTopicSubscribed,
 					"a member of group %q subscribes to topic %q", group, topic))
 			}
@@ -59,7 +61,7 @@ func previewDeletion(ctx context.Context, s *cli.Session, broker *client.Client,
 	if err != nil {
 		return err
 	}
-	if err := checkMembers(group, g.Members, topics); err != nil {
+	if err := checkMembers(group, g, topics); err != nil {
 		return err
 	}
 	committed, err := broker.GroupOffsetsNoWait(ctx, group)

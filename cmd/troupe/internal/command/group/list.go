@@ -12,6 +12,7 @@ import (
 	"troupe/cmd/troupe/internal/cli/view"
 	"troupe/gateway/client"
 	"troupe/gateway/protocol"
+	"troupe/partitions/groups"
 )
 
 func groupListCommand(s *cli.Session) *cobra.Command {
@@ -90,6 +91,9 @@ func printGroups(s *cli.Session, listed []protocol.ListedGroup, lags map[string]
 	}
 	if err := s.Table([]string{"GROUP", "STATE", "MEMBERS", "KIND", "LAG", "NO COMMIT"}, rows); err != nil {
 		return err
+	}
+	if slices.ContainsFunc(listed, func(g protocol.ListedGroup) bool { return g.State == groups.NotReady.String() }) {
+		fmt.Fprintln(s.Hints(s.Problems), "`troupe group describe GROUP` says why a group is not ready")
 	}
 	return view.QueuesBelow(s, queues)
 }

@@ -5,6 +5,7 @@ import (
 	"fmt"
 	"maps"
 	"slices"
+	"time"
 
 	"github.com/spf13/cobra"
 
@@ -23,7 +24,7 @@ func queueAlterCommand(s *cli.Session) *cobra.Command {
 		Long: `Change a queue's settings or add topics to it. Changes apply to running workers. Other settings keep their
 values. To remove a topic, use "troupe queue delete QUEUE --topic TOPIC".
 
-` + queueSettingsHelp,
+` + scheduleHelp + "\n\n" + queueSettingsHelp,
 		Example: `  troupe queue alter mail --max-deliveries 10 --backoff 5s
   troupe queue alter mail --add-topic reminders
   troupe queue alter mail --unset share.retry.backoff.ms`,
@@ -42,11 +43,17 @@ values. To remove a topic, use "troupe queue delete QUEUE --topic TOPIC".
 					return terminal.Usagef("setting %s is both set and unset", name)
 				}
 			}
-			if len(req.Settings)+len(req.Unset)+len(req.AddTopics) == 0 {
+			maxDelay, err := maxDelayOf(c)
+			if err != nil {
+				return err
+			}
+			if len(req.Settings)+len(req.Unset)+len(req.AddTopics) == 0 && maxDelay == 0 {
 				return terminal.Usagef("no change specified; use a flag such as --backoff, --set name=value, " +
 					"--unset name or --add-topic TOPIC")
 			}
-			return s.WithClient(c.Context(), func(broker *client.Client) error { return alterQueue(c.Context(), s, broker, req) })
+			return s.WithClient(c.Context(), func(broker *client.Client) error {
+				return alterQueue(c.Context(), s, broker, req, maxDelay)
+			})
 		},
 	}
 	command.Flags().StringSliceVar(&req.AddTopics, "add-topic", nil, "`TOPIC` to add to the queue (repeatable)")
@@ -56,12 +63,20 @@ values. To remove a topic, use "troupe queue delete QUEUE --topic TOPIC".
 	return command
 }
 
-func alterQueue(ctx context.Context, s *cli.Session, broker *client.Client, req client.AlterQueueRequest) error {
+func alterQueue(ctx context.Context, s *cli.Session, broker *client.Client, req client.AlterQueueRequest,
+	maxDelay time.Duration) error {
 	before, err := broker.DescribeQueue(ctx, req.Queue)
 	if err != nil {
 		return err
 	}
+	if maxDelay > 0 && !queueSettingsHidden(before) && !catalog.Scheduled(before.Settings) && !catalog.Scheduled(req.Settings) {
+		return errUnscheduled
+	}
 	after, err := broker.AlterQueue(ctx, req)
+	if err != nil {
+		return err
+	}
+	limits, err := raiseDelayLimits(ctx, broker, after, maxDelay)
 	if err != nil {
 		return err
 	}
@@ -79,20 +94,21 @@ func alterQueue(ctx context.Context, s *cli.Session, broker *client.Client, req 
 		}
 	}
 	if s.Output == "json" {
-		return s.JSON(map[string]any{"queue": req.Queue, "altered": len(added)+len(changes) > 0, "settings": changes,
-			"added_topics": added})
+		return s.JSON(withDelayLimits(map[string]any{"queue": req.Queue, "altered": len(added)+len(changes) > 0,
+			"settings": changes, "added_topics": added}, limits))
 	}
 	switch name := view.Printable(req.Queue); {
 	case len(added) > 0:
 		_, err = fmt.Fprintf(s.Out, "altered queue %s; it now also reads %s\n", name, view.TopicsText(added))
 	case len(changes) > 0:
 		_, err = fmt.Fprintf(s.Out, "altered queue %s\n", name)
+	case len(limits) > 0:
 	case req.Settings[catalog.QueueDeadLetterTopic] != "": // the broker may have created or enabled it
 		_, err = fmt.Fprintf(s.Out, "queue %s already has these settings; its dead-letter topic is ready\n", name)
 	default:
 		_, err = fmt.Fprintf(s.Out, "queue %s already has these settings and topics; nothing changed\n", name)
 	}
-	if len(changes) == 0 {
+	if printDelayLimits(s, limits); len(changes) == 0 {
 		return err
 	}
 	var rows [][]string

@@ -4,6 +4,7 @@ import (
 	"cmp"
 	"context"
 	"errors"
+	"time"
 
 	"github.com/spf13/cobra"
 
@@ -31,9 +32,10 @@ Without --dead-letters, a record that is rejected or reaches --max-deliveries is
 The queue delivers only committed records. To include those of open and aborted transactions, pass
 --set share.isolation.level=read_uncommitted.
 
-` + queueSettingsHelp,
+` + scheduleHelp + "\n\n" + queueSettingsHelp,
 		Example: `  troupe queue create mail --topic jobs --backoff 1s --dead-letters jobs.dead
-  troupe queue create ledger --topic payments --order key --from end`,
+  troupe queue create ledger --topic payments --order key --from end
+  troupe queue create reminders --topic later --scheduled --max-delay 30d`,
 		Args:              oneQueue,
 		ValidArgsFunction: cobra.NoFileCompletions,
 		RunE: func(c *cobra.Command, arguments []string) error {
@@ -55,8 +57,14 @@ The queue delivers only committed records. To include those of open and aborted 
 				}
 				settings[catalog.QueueOffsetReset] = policy
 			}
+			maxDelay, err := maxDelayOf(c)
+			if err != nil {
+				return err
+			} else if maxDelay > 0 && !catalog.Scheduled(settings) {
+				return errUnscheduled
+			}
 			return s.WithClient(c.Context(), func(broker *client.Client) error {
-				return createQueue(c.Context(), s, broker, arguments[0], topics, settings, ifNotExists)
+				return createQueue(c.Context(), s, broker, arguments[0], topics, settings, maxDelay, ifNotExists)
 			})
 		},
 	}
@@ -70,14 +78,18 @@ The queue delivers only committed records. To include those of open and aborted 
 }
 
 func createQueue(ctx context.Context, s *cli.Session, broker *client.Client, name string, topics []string,
-	settings map[string]string, ifNotExists bool) error {
+	settings map[string]string, maxDelay time.Duration, ifNotExists bool) error {
 	created, err := broker.CreateQueue(ctx, name, topics, settings)
 	existed := ifNotExists && errors.Is(err, client.CodeQueueExists)
+	var limits []delayLimit
+	if err == nil {
+		limits, err = raiseDelayLimits(ctx, broker, created, maxDelay)
+	}
 	switch {
 	case err != nil && !existed:
 		return err
 	case s.Output == "json":
-		return s.JSON(map[string]any{"queue": name, "created": !existed})
+		return s.JSON(withDelayLimits(map[string]any{"queue": name, "created": !existed}, limits))
 	case existed:
 		return s.Printf("queue %s already exists; nothing changed\n", view.Printable(name))
 	}
@@ -86,5 +98,7 @@ func createQueue(ctx context.Context, s *cli.Session, broker *client.Client, nam
 	if topic != "" {
 		dead = "dead letters go to " + topic
 	}
-	return s.Printf("created queue %s on %s; %s\n", view.Printable(name), view.TopicsText(topics), dead)
+	err = s.Printf("created queue %s on %s; %s\n", view.Printable(name), view.TopicsText(topics), dead)
+	printDelayLimits(s, limits)
+	return err
 }

@@ -12,6 +12,7 @@ import (
 	"troupe/cmd/troupe/internal/cli/view"
 	"troupe/cmd/troupe/terminal"
 	"troupe/gateway/client"
+	"troupe/partitions/catalog"
 )
 
 func queueDeleteCommand(s *cli.Session) *cobra.Command {
@@ -26,7 +27,7 @@ the queue. No records are deleted, and the dead-letter topic remains. A new queu
 scratch, so by default it delivers all records again.
 
 Stop the workers first. The command fails while the queue has members (Kafka share consumers). Unless you pass
---force, it also fails while records are in flight.`,
+--force, it also fails while records are in flight, or scheduled and not due yet.`,
 		Example: `  troupe queue delete mail --dry-run   # preview the deletion
   troupe queue delete mail --topic reminders`,
 		Args:              oneQueue,
@@ -43,7 +44,7 @@ Stop the workers first. The command fails while the queue has members (Kafka sha
 	}
 	f := command.Flags()
 	f.StringSliceVar(&req.Topics, "topic", nil, "only remove this `TOPIC` from the queue (repeatable)")
-	f.BoolVar(&req.Force, "force", false, "delete even if records are in flight or partitions are unavailable")
+	f.BoolVar(&req.Force, "force", false, "delete even if records are in flight or scheduled, or partitions are unavailable")
 	f.BoolVar(&ifExists, "if-exists", false, "succeed if the queue does not exist")
 	f.BoolVar(&dryRun, "dry-run", false, "show what would be deleted without deleting it")
 	s.CompleteTopicFlag(command, "topic")
@@ -85,6 +86,13 @@ func deleteQueue(ctx context.Context, s *cli.Session, broker *client.Client, req
 	if dryRun {
 		done = "would delete"
 	}
-	return s.Printf("%s %s with %s\n", done, what,
-		terminal.Plural(view.CountQueue(q.Partitions, "").Lag, "unfinished record"))
+	c := view.CountQueue(q.Partitions, "")
+	records := terminal.Plural(c.Lag, "unfinished record")
+	if c.Scheduled > 0 {
+		records += " and " + terminal.Plural(c.Scheduled, "scheduled record")
+		if dryRun && !req.Force && q.Settings[catalog.QueueScheduleProtection] != "false" {
+			records += ", but only with --force"
+		}
+	}
+	return s.Printf("%s %s with %s\n", done, what, records)
 }

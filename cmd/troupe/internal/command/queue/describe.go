@@ -64,11 +64,14 @@ func describeQueue(ctx context.Context, s *cli.Session, broker *client.Client, n
 		view.TopicsText(q.Topics), c.Cells()[0], n(c.InFlight), n(c.Delayed), n(c.Dead))
 	fmt.Fprintf(s.Out, "totals: %s accepted, %s released, %s expired, %s rejected, %s exhausted, %s redriven\n",
 		n(c.Accepted), n(c.Released), n(c.Expired), n(c.Rejected), n(c.Exhausted), n(c.Redriven))
+	if c.Schedules {
+		fmt.Fprintln(s.Out, scheduleLine(c))
+	}
 	for _, note := range queueNotes(q, c) {
 		fmt.Fprintln(s.Hints(s.Out), note)
 	}
 	fmt.Fprintln(s.Out)
-	if err := queuePartitionTable(s, q.Partitions); err != nil {
+	if err := queuePartitionTable(s, q.Partitions, c.Schedules); err != nil {
 		return err
 	}
 	fmt.Fprintln(s.Out)
@@ -94,6 +97,9 @@ func queueNotes(q *client.DescribeQueueResponse, c view.QueueCounts) []string {
 		}
 		add("limit reached", p.Limit)
 		add("problem", p.Problem)
+		if p.Schedule != nil {
+			add("scheduled records are blocked", p.Schedule.Blocked)
+		}
 	}
 	var notes []string
 	for _, key := range slices.Sorted(maps.Keys(affected)) {
@@ -132,10 +138,16 @@ func controlsEscaped(text string) string {
 	return text
 }
 
-func queuePartitionTable(s *cli.Session, partitions []client.QueuePartition) error {
+func queuePartitionTable(s *cli.Session, partitions []client.QueuePartition, schedules bool) error {
 	var rows [][]string
+	var scheduleTitles []string
+	if schedules {
+		scheduleTitles = view.ScheduleTitles
+	}
 	for i, p := range partitions {
-		cells := append(view.CountQueue(partitions[i:i+1], "").Cells(), view.Decimal(p.Start), view.Decimal(p.HighWatermark))
+		c := view.CountQueue(partitions[i:i+1], "")
+		cells := slices.Concat(c.Cells(), c.ScheduleCells()[:len(scheduleTitles)],
+			[]string{view.Decimal(p.Start), view.Decimal(p.HighWatermark)})
 		switch {
 		case p.Err != nil:
 			cells = slices.Repeat([]string{"-"}, len(cells))
@@ -144,7 +156,7 @@ func queuePartitionTable(s *cli.Session, partitions []client.QueuePartition) err
 		}
 		rows = append(rows, append([]string{p.Topic, view.Decimal(p.Partition)}, cells...))
 	}
-	titles := slices.Concat([]string{"TOPIC", "PARTITION"}, view.QueueCountTitles, []string{"START", "END"})
+	titles := slices.Concat([]string{"TOPIC", "PARTITION"}, view.QueueCountTitles, scheduleTitles, []string{"START", "END"})
 	return terminal.WriteList(s.Out, titles, rows, s.Rows(), "partition")
 }
 
@@ -205,6 +217,7 @@ type jsonQueuePartition struct {
 	view.QueueCounts
 	Limit   string `json:"limit,omitempty"`
 	Problem string `json:"dead_letter_problem,omitempty"`
+	Blocked string `json:"schedule_problem,omitempty"`
 	Error   string `json:"error,omitempty"`
 }
 
@@ -217,6 +230,9 @@ func jsonQueueOf(q *client.DescribeQueueResponse, members []protocol.GroupMember
 		}
 		if p.Err != nil {
 			row.Error = p.Err.Error()
+		}
+		if p.Schedule != nil {
+			row.Blocked = p.Schedule.Blocked
 		}
 		j.Partitions = append(j.Partitions, row)
 	}

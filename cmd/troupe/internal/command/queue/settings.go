@@ -27,6 +27,7 @@ var queueSettingFlags = []struct{ flag, setting, usage string }{
 		"`DURATION` after which the records of an unresponsive worker are delivered again (default 30s)"},
 	{"order", catalog.QueueOrder,
 		"delivery `ORDER`: none (default) or key (records with the same key are delivered in order, one at a time)"},
+	{"delay", catalog.QueueDelay, "deliver each record this `DURATION` after its timestamp (default 0s)"},
 }
 
 const queueSettingsHelp = `Common settings have their own flags, such as --backoff. Use --set for any other setting.
@@ -39,6 +40,7 @@ func addQueueSettingFlags(s *cli.Session, command *cobra.Command) {
 		command.Flags().String(f.flag, "", f.usage)
 	}
 	command.Flags().StringArray("set", nil, "queue setting as name=value (repeatable)")
+	addScheduleFlags(command)
 	s.CompleteTopicFlag(command, "dead-letters")
 	cli.CompleteWords(command, "order", "none", "key")
 }
@@ -73,7 +75,7 @@ func queueSettingsOf(c *cobra.Command) (map[string]string, error) {
 			return nil, err
 		}
 	}
-	return settings, nil
+	return settings, addScheduleSetting(c, settings)
 }
 
 // flagSetting returns the canonical value of the setting behind a flag.

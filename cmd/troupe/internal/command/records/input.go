@@ -37,6 +37,7 @@ type input struct {
 	headers                  []client.Header
 	partition                *int32
 	keyEncoder, valueEncoder partEncoder
+	due                      dueTime
 
 	remarks []string // warnings about files that may have been misinterpreted
 	check   inputCheck
@@ -157,6 +158,7 @@ func (i *input) passLine(at linePosition, line []byte, f func(*client.Record) er
 	if i.partition != nil {
 		r.ToPartition(*i.partition)
 	}
+	i.due.stamp(r)
 	return f(r)
 }
 

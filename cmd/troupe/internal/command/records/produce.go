@@ -36,6 +36,7 @@ type produceFlags struct {
 	transaction            string
 	transactionTimeout     time.Duration
 	key, value             partEncoder
+	due                    dueTime
 }
 
 const produceHelp = `Produce one record for each line of the given files, or of standard input.
@@ -64,6 +65,9 @@ With --schema, each value is a JSON document. It is encoded with a schema of the
 would, and blank lines are skipped. --key-schema does the same for keys, where a string needs no quotes. The command
 stops at the first line that does not match its schema.
 
+--in and --at set the records' timestamps, also those of JSON lines. A scheduled queue delivers a record no earlier
+than its timestamp; consumer groups and other queues get it at once.
+
 With --transaction, all lines are written in one transaction: consumers get all of them or none. The transaction is
 committed at the end of the input, and aborted by an error or an interrupt.`
 
@@ -74,6 +78,7 @@ const produceExamples = `  echo "a first record" | troupe produce hello
   troupe consume hello --until end --format json | troupe produce copy --format json
   echo '{"id": 1, "item": "lamp"}' | troupe produce orders --schema orders-value
   echo "conditional write" | troupe produce hello --partition 0 --expect-end 7
+  echo "call Ann" | troupe produce later --in 2h
   troupe produce orders --transaction nightly-import orders.txt`
 
 // ProduceCommand returns `troupe produce`.
@@ -102,7 +107,7 @@ func ProduceCommand(s *cli.Session) *cobra.Command {
 			if c.Flags().Changed("partitioner") && (flags.partition >= 0 || flags.keepPartition) {
 				return terminal.Usagef("--partitioner cannot be combined with --partition or --keep-partition")
 			}
-			if err := cmp.Or(flags.key.check(c), flags.value.check(c)); err != nil {
+			if err := cmp.Or(flags.key.check(c), flags.value.check(c), flags.due.parse(c, time.Now())); err != nil {
 				return err
 			}
 			return produce(c.Context(), s, arguments[0], arguments[1:], flags)
@@ -135,6 +140,7 @@ func ProduceCommand(s *cli.Session) *cobra.Command {
 		"write all lines in one transaction with this transactional id; fences any other producer that uses the id")
 	f.DurationVar(&flags.transactionTimeout, "transaction-timeout", time.Minute,
 		"abort the transaction if it is still open after this time; at most 1h")
+	flags.due.register(command)
 	flags.key.register(s, command, schemaclient.Key)
 	flags.value.register(s, command, schemaclient.Value)
 	return command
@@ -148,7 +154,7 @@ func newInput(s *cli.Session, topic string, files []string, flags produceFlags) 
 	i = &input{
 		files: files, in: s.In, raw: flags.raw, null: flags.null, topic: topic,
 		json: strings.EqualFold(flags.format, "json"), keepPartition: flags.keepPartition,
-		keyEncoder: flags.key, valueEncoder: flags.value,
+		keyEncoder: flags.key, valueEncoder: flags.value, due: flags.due,
 	}
 	if flags.partition >= 0 {
 		i.partition = &flags.partition
@@ -191,6 +197,9 @@ func produce(ctx context.Context, s *cli.Session, topic string, files []string, 
 	return s.WithClient(ctx, func(broker *client.Client) error {
 		waiting.Broker = s.Broker
 		if err := cmp.Or(lines.keyEncoder.load(ctx, broker), lines.valueEncoder.load(ctx, broker)); err != nil {
+			return err
+		}
+		if err := flags.due.checkQueues(ctx, s, broker, topic); err != nil {
 			return err
 		}
 		p := &production{progress: cli.NewProgress(s.Problems), retries: waiting}
@@ -400,6 +409,10 @@ func (p *production) end(ctx context.Context, s *cli.Session, broker *client.Cli
 func (p *production) explain(err error, topic string) error {
 	if p.input == nil {
 		return err
+	}
+	if e, ok := errors.AsType[*protocol.Error](err); ok && p.input.due.given && e.Details.LatestTime != 0 {
+		return fmt.Errorf("topic %s accepts due times only up to %s; to raise that limit, run "+
+			"`troupe queue alter QUEUE --max-delay DURATION` (%v)", topic, terminal.TimeText(e.Details.LatestTime), e.Code)
 	}
 	return p.input.check.explain(err, topic)
 }

@@ -2,7 +2,6 @@ package records
 
 import (
 	"context"
-	"encoding/json"
 	"fmt"
 	"slices"
 	"unicode/utf8"
@@ -54,7 +53,7 @@ func (e *partEncoder) check(c *cobra.Command) error {
 // load reads the schema from the registry.
 func (e *partEncoder) load(ctx context.Context, broker *client.Client) (err error) {
 	if e.subject != "" {
-		subject, version := cli.SplitVersion(e.subject)
+		subject, version := schemaclient.SplitVersion(e.subject)
 		e.encoder, err = schemaclient.NewEncoder(ctx, schemaclient.New(broker.CallRegistry), subject, version, e.message)
 	}
 	return cli.ExplainRegistry(err)
@@ -77,13 +76,11 @@ func (e *partEncoder) encode(r *client.Record, data *[]byte, from *recordjson.De
 	if from != nil {
 		message = from.Message
 	}
-	encoded, err := e.encoder.EncodeAs(*data, message)
-	if err != nil && e.part == schemaclient.Key && from == nil { // a string may be given without quotes
-		quoted, _ := json.Marshal(string(*data))
-		if text, textErr := e.encoder.Encode(quoted); textErr == nil {
-			encoded, err = text, nil
-		}
+	encode := e.encoder.EncodeAs
+	if e.part == schemaclient.Key && from == nil {
+		encode = e.encoder.EncodeKey
 	}
+	encoded, err := encode(*data, message)
 	if err != nil {
 		return fmt.Errorf("the %v does not match version %d of subject %s: %w", e.part, e.encoder.Version.Version,
 			view.Printable(e.encoder.Version.Subject), err)

@@ -59,7 +59,7 @@ func (f *schemaFlags) with(ctx context.Context, s *cli.Session, arguments []stri
 			return terminal.Usagef("invalid value %q for --reference: must be NAME=SUBJECT or NAME=SUBJECT@VERSION", text)
 		}
 		r := schemaclient.Reference{Name: name}
-		r.Subject, r.Version = cli.SplitVersion(target)
+		r.Subject, r.Version = schemaclient.SplitVersion(target)
 		file.References = slices.DeleteFunc(file.References, func(old schemaclient.Reference) bool { return old.Name == name })
 		file.References = append(file.References, r)
 	}

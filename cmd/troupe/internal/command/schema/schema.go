@@ -48,7 +48,7 @@ func subjectArguments(minCount, maxCount int) cobra.PositionalArgs {
 }
 
 func parseVersionFlag(text string) (int, error) {
-	version, ok := cli.ParseVersion(text)
+	version, ok := schemaclient.ParseVersion(text)
 	if !ok {
 		return 0, terminal.Usagef("invalid value %q for --version: must be a number from 1, or latest", text)
 	}

@@ -36,8 +36,9 @@ func DevCommand(s *cli.Session) *cobra.Command {
 		Short: "Run a local development cluster",
 		Long: `Start a cluster of broker processes on loopback and print commands to try. Press Ctrl-C to shut it down.
 
-Unless --port is changed, Kafka clients can also connect to localhost:9092, and find the schema registry at
-localhost:8081, if those ports are free. The brokers of a new cluster share one secret, whose path is printed.
+Unless --port is changed, Kafka clients can also connect to localhost:9092, the schema registry is at
+localhost:8081 and the REST API at localhost:8082, if those ports are free. The brokers of a new cluster share one
+secret, whose path is printed.
 
 Data is kept in --data and reused by the next run. Remove that directory to start with an empty cluster. Each
 broker writes its log messages to broker.log, next to its data directory.`,
@@ -77,6 +78,9 @@ func dev(ctx context.Context, s *cli.Session, flags devFlags) error {
 	}
 	secret, err := shareSecret(cluster, flags.data)
 	if err != nil {
+		return err
+	}
+	if err := addRESTPorts(cluster); err != nil {
 		return err
 	}
 	fmt.Fprintf(s.Problems, "starting %s in %s\n", terminal.Plural(int64(flags.nodes), "broker"), flags.data)
@@ -141,8 +145,20 @@ func shareSecret(cluster *local.Cluster, directory string) (string, error) {
 	return path, nil
 }
 
+// addRESTPorts gives each broker a free port for its REST listener, which it keeps across restarts.
+func addRESTPorts(cluster *local.Cluster) error {
+	for _, b := range cluster.Brokers {
+		address, err := cluster.SpareAddress()
+		if err != nil {
+			return err
+		}
+		b.Flags = append(b.Flags, "--rest", address)
+	}
+	return nil
+}
+
 // entryPoints are the addresses to give to clients.
-type entryPoints struct{ kafka, registry string }
+type entryPoints struct{ kafka, registry, rest string }
 
 // openStandardPorts serves the ports that clients use by default. A cluster with other ports than the
 // default ones leaves them alone.
@@ -157,11 +173,14 @@ func openStandardPorts(ctx context.Context, s *cli.Session, cluster *local.Clust
 		}
 		return "localhost:" + port
 	}
-	var registries []string
+	var registries, rests []string
 	for _, b := range cluster.Brokers {
-		registries = append(registries, b.Registry)
+		registries, rests = append(registries, b.Registry), append(rests, b.REST)
 	}
-	return entryPoints{open("Kafka", "9092", cluster.KafkaGateways()), open("schema registry", "8081", registries)}
+	return entryPoints{
+		open("Kafka", "9092", cluster.KafkaGateways()), open("schema registry", "8081", registries),
+		open("REST", "8082", rests),
+	}
 }
 
 // showLocal prints a local cluster's addresses, and commands to try.
@@ -172,6 +191,7 @@ func showLocal(s *cli.Session, cluster *local.Cluster, flags devFlags, entry ent
 		Kafka    string `json:"kafka"`
 		HTTP     string `json:"http"`
 		Registry string `json:"registry"`
+		REST     string `json:"rest"`
 		PID      int    `json:"pid"`
 		Data     string `json:"data"`
 		Secret   string `json:"secret_file"`
@@ -179,7 +199,7 @@ func showLocal(s *cli.Session, cluster *local.Cluster, flags devFlags, entry ent
 	var all []shown
 	var rows [][]string
 	for _, b := range cluster.Brokers {
-		one := shown{b.Node, b.Gateway, b.Kafka, b.HTTP, b.Registry, b.PID(), filepath.Join(b.Directory, "data"), secret}
+		one := shown{b.Node, b.Gateway, b.Kafka, b.HTTP, b.Registry, b.REST, b.PID(), filepath.Join(b.Directory, "data"), secret}
 		all = append(all, one)
 		rows = append(rows, []string{one.Node, one.Gateway, one.Kafka, "http://" + one.HTTP, strconv.Itoa(one.PID), one.Data})
 	}
@@ -193,6 +213,7 @@ func showLocal(s *cli.Session, cluster *local.Cluster, flags devFlags, entry ent
 	_, err := fmt.Fprintf(s.Out, `
 Kafka clients:   %s
 Schema registry: http://%s
+REST API:        http://%s
 Cluster secret:  %s
 
 In another terminal:
@@ -205,7 +226,7 @@ In another terminal:
   kill -9 %d                       # kill a broker; the command to restart it is printed here
 
 Press Ctrl-C to stop all brokers.
-`, entry.kafka, entry.registry, secret, nameBrokers(flags.port, cluster.Gateways()), entry.kafka, last.PID())
+`, entry.kafka, entry.registry, entry.rest, secret, nameBrokers(flags.port, cluster.Gateways()), entry.kafka, last.PID())
 	return err
 }
 

@@ -87,7 +87,7 @@ func checkTemporary(c *config.Config) error {
 		return terminal.Usagef("--temporary cannot be used with --join, because the cluster would lose this broker's " +
 			"replicas; for a local cluster, use `troupe dev`")
 	}
-	addresses := []string{c.Gateway.Address, c.Registry.Address, c.HTTP.Address}
+	addresses := []string{c.Gateway.Address, c.Registry.Address, c.HTTP.Address, c.REST.Address}
 	for _, l := range c.Kafka.All() {
 		addresses = append(addresses, l.Address)
 	}

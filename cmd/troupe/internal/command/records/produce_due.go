@@ -1,0 +1,97 @@
+package records
+
+import (
+	"context"
+	"fmt"
+	"slices"
+	"strings"
+	"time"
+
+	"github.com/spf13/cobra"
+
+	"troupe/cmd/troupe/internal/cli"
+	"troupe/cmd/troupe/internal/cli/view"
+	"troupe/cmd/troupe/internal/position"
+	"troupe/cmd/troupe/terminal"
+	"troupe/gateway/client"
+	"troupe/partitions/catalog"
+	"troupe/partitions/queues"
+)
+
+// dueTime holds the flags --in and --at of produce.
+type dueTime struct {
+	inText, atText string
+	// These are set by parse.
+	given bool
+	in    time.Duration
+	at    time.Time
+}
+
+func (d *dueTime) register(command *cobra.Command) {
+	command.Flags().StringVar(&d.inText, "in", "",
+		"make each record due this `DURATION` after it is read, such as 90s, 2h or 3d; for a scheduled queue")
+	command.Flags().StringVar(&d.atText, "at", "",
+		"make the records due at this `TIME`, such as 09:00 (the next one) or 2030-05-17T09:00Z; for a scheduled queue")
+}
+
+func (d *dueTime) parse(c *cobra.Command, now time.Time) (err error) {
+	in, at := c.Flags().Changed("in"), c.Flags().Changed("at")
+	switch d.given = in || at; {
+	case in && at:
+		return terminal.Usagef("--in and --at cannot be used together")
+	case in:
+		if d.in, err = position.ParseDuration(d.inText); err != nil || d.in < 0 || d.in > queues.MaxScheduleDelay {
+			return terminal.Usagef("invalid value %q for --in: must be a duration up to 366d, such as 90s, 2h or 3d", d.inText)
+		}
+	case at:
+		var ok bool
+		switch d.at, ok = position.ParseUpcoming(d.atText, now); {
+		case !ok:
+			return terminal.Usagef("invalid value %q for --at: must be a time such as 09:00, \"2030-05-17 09:00\" or "+
+				"2030-05-17T09:00:00Z", d.atText)
+		case now.Sub(d.at) > time.Minute:
+			return terminal.Usagef("invalid value %q for --at: that was %s ago; check the date and the time zone",
+				d.atText, view.ShortDuration(now.Sub(d.at)))
+		}
+	}
+	return nil
+}
+
+// stamp sets the timestamp of a record that has just been read.
+func (d *dueTime) stamp(r *client.Record) {
+	if !d.given {
+		return
+	}
+	if r.Timestamp = d.at; d.at.IsZero() {
+		r.Timestamp = time.Now().Add(d.in)
+	}
+}
+
+// checkQueues fails if the topic's queues would deliver the records at once. It only warns if it finds no
+// queue, because the user may not be allowed to see them.
+func (d *dueTime) checkQueues(ctx context.Context, s *cli.Session, broker *client.Client, topic string) error {
+	if !d.given {
+		return nil
+	}
+	listed, err := broker.ListQueues(ctx)
+	listed = slices.DeleteFunc(listed, func(q client.QueueInfo) bool { return !slices.Contains(q.Topics, topic) })
+	if err != nil || len(listed) == 0 {
+		fmt.Fprintf(s.Problems, "warning: topic %[1]s has no queue, or none that you may describe; only one that is "+
+			"created with `troupe queue create NAME --topic %[1]s --scheduled` waits for the due time\n", view.Printable(topic))
+		return nil
+	}
+	var names []string
+	for _, q := range listed {
+		if catalog.Scheduled(q.Settings) {
+			return nil
+		}
+		if len(q.Settings) == 0 {
+			if described, err := broker.DescribeQueue(ctx, q.Queue); err != nil || len(described.Defaults) == 0 {
+				return nil // the settings are hidden
+			}
+		}
+		names = append(names, view.Printable(q.Queue))
+	}
+	return fmt.Errorf("nothing was written, because no queue of topic %s is scheduled, and %s would deliver the "+
+		"records at once; run `troupe queue alter QUEUE --scheduled`", topic, strings.Join(names, ", "))
+}

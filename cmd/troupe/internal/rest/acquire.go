@@ -1,0 +1,217 @@
+package rest
+
+import (
+	"bytes"
+	"cmp"
+	"context"
+	"errors"
+	"fmt"
+	"maps"
+	"net/http"
+	"slices"
+	"time"
+
+	"troupe/cmd/troupe/internal/inprocess"
+	"troupe/cmd/troupe/internal/recordjson"
+	"troupe/gateway/access"
+	"troupe/gateway/client"
+	"troupe/gateway/protocol"
+	"troupe/partitions/batch"
+	"troupe/partitions/id"
+)
+
+// acquire serves POST /v1/queues/Q/acquire.
+func (c *call) acquire() error {
+	limit, wait, err := c.limitAndWait(1, maxAcquireRecords, maxWait)
+	if err != nil {
+		return err
+	}
+	// Until the body has been read, the server does not notice that the client has left.
+	if body, err := c.readBody(); err != nil {
+		return err
+	} else if text := string(bytes.TrimSpace(body)); text != "" && text != "{}" {
+		return invalidf("this route takes no body; put topic, limit and wait in the query")
+	}
+	// The request must complete even if the client leaves, so that its records can be returned.
+	defer c.endWaitsOnStop()()
+	defer context.AfterFunc(c.r.Context(), c.session.EndWaits)()
+	req := &protocol.AcquireRequest{
+		Queue: c.name, Topics: c.query["topic"], MaxRecords: int32(limit), MaxBytes: pageBytes,
+		Existing: true, // a mistyped topic must not send its records to the queue's other workers
+	}
+	existed := c.queueExists()
+	for until, b, first := time.Now().Add(wait), readBackoff(wait), true; ; {
+		if err := c.awaitQuota(); err != nil {
+			return err
+		}
+		req.WaitMillis = ceilMillis(time.Until(until))
+		deliveries, err := c.acquireOnce(req)
+		if !temporary(err) {
+			// A queue that is deleted during the wait must not come back.
+			missing := errors.Is(err, protocol.CodeUnknownQueue) && len(req.Topics) > 0
+			create := first && missing && !existed && !c.queueExists()
+			if req.Existing, first = !create, false; create {
+				continue
+			}
+			if missing && c.queueExists() {
+				f := failureOf(err)
+				f.Message += "; to add a topic, run `troupe queue alter QUEUE --add-topic TOPIC`. The queue then " +
+					"starts where its --from says. If it needs earlier records, first stop its workers, and also run " +
+					"`troupe queue reset QUEUE --topic TOPIC --to POSITION`"
+				return f
+			}
+		} else if c.queueExists() {
+			req.Existing = true // the name may stand for another topic by now
+		}
+		switch {
+		case len(deliveries) > 0:
+			return c.deliver(deliveries)
+		case err != nil && (!temporary(err) || !c.sleep(&b)):
+			return err
+		case err == nil && (!time.Now().Before(until) || !c.sleep(&b)):
+			return c.deliver(nil)
+		}
+	}
+}
+
+func (c *call) queueExists() bool {
+	q := c.Broker.Catalog().Queue(c.name)
+	return q != nil && q.Topics.Len() > 0
+}
+
+// acquireOnce returns the deliveries that have records, and the error of any other partition.
+func (c *call) acquireOnce(req *protocol.AcquireRequest) (deliveries []protocol.Delivery, err error) {
+	var resp protocol.AcquireResponse
+	if err := c.session.Request(context.WithoutCancel(c.r.Context()), req, &resp); err != nil {
+		return nil, err
+	}
+	failed := resp.Err
+	for _, d := range resp.Deliveries {
+		if t := c.Broker.Catalog().Topics.At(d.TopicID); t != nil && string(t.Name) != d.Topic {
+			// An undeletion has renamed the topic during the wait. The next attempt resolves the name again.
+			failed = protocol.NewError(protocol.CodeNotReady, "topic %q has been replaced", d.Topic)
+			d.Topic = string(t.Name)
+			c.giveBack(returns(&d))
+		} else if len(d.Acquired) > 0 {
+			deliveries = append(deliveries, d)
+		} else if failed == nil || d.Err != nil && !temporary(d.Err) {
+			failed = d.Err
+		}
+	}
+	if failed != nil && failed.Code == protocol.CodeOutcomeUnknown { // any lock that it took will expire
+		failed = protocol.NewError(protocol.CodeUnavailable, "%s", failed.Message)
+	}
+	return deliveries, orNil(failed)
+}
+
+// returns lists the acknowledgements that return all records of a delivery.
+func returns(d *protocol.Delivery) (acks []protocol.Ack) {
+	for _, a := range d.Acquired {
+		acks = append(acks, protocol.Ack{
+			Topic: d.Topic, Partition: d.Partition, QueueID: d.QueueID, Lock: d.Lock, Offset: a.Offset, Count: a.Count,
+			Type: protocol.AckReturn,
+		})
+	}
+	return acks
+}
+
+// handout builds the response to an acquire.
+type handout struct {
+	cluster id.Cluster
+	out     []byte
+	// sent and left are the records in out and the others, as acknowledgements that return them.
+	sent, left []protocol.Ack
+}
+
+// deliver responds with the records, and returns those to the queue that the client does not get.
+func (c *call) deliver(deliveries []protocol.Delivery) (err error) {
+	h := handout{cluster: c.Broker.Catalog().Cluster, out: []byte(`{"records":[`)}
+	for i := range deliveries {
+		c.session.config.Shared.Inflate.With(func(d *batch.Decompressor) {
+			err = cmp.Or(h.add(d, &deliveries[i], c.session.config.Limits.DecompressedBytes), err)
+		})
+	}
+	switch expired := c.checkToken(); {
+	case expired != nil:
+		err = expired
+	case len(h.sent) == 0 && err != nil:
+	case !c.response.resize(len(h.out)):
+		err = errBudget("responses")
+	case c.r.Context().Err() != nil:
+		err = c.r.Context().Err()
+	default:
+		c.giveBack(h.left) // first, because the client may ask for them at once
+		if h.left, err = nil, c.send(http.StatusOK, append(h.out, "\n]}\n"...)); err == nil {
+			err = http.NewResponseController(c.w).Flush()
+		}
+	}
+	if err != nil {
+		c.giveBack(append(h.left, h.sent...))
+	}
+	return err
+}
+
+// add appends a delivery's records, until the response has maxBodyBytes.
+func (h *handout) add(inflate *batch.Decompressor, d *protocol.Delivery, maxDecompressed int) (err error) {
+	deliveries := map[id.Offset]int32{}
+	for _, a := range d.Acquired {
+		for n := range a.Count {
+			deliveries[a.Offset+id.Offset(n)] = a.Deliveries
+		}
+	}
+	ack := protocol.Ack{
+		Topic: d.Topic, Partition: d.Partition, QueueID: d.QueueID, Lock: d.Lock, Count: 1, Type: protocol.AckReturn,
+	}
+	visit := func(r *batch.Record) bool {
+		if count, ok := deliveries[r.Offset]; ok && len(h.out) < maxBodyBytes {
+			delete(deliveries, r.Offset)
+			ack.Offset = r.Offset
+			h.append(d, ack, count, r)
+		}
+		return len(deliveries) > 0 && len(h.out) < maxBodyBytes
+	}
+	for _, b := range d.Batches {
+		if err = inflate.Walk(b, maxDecompressed, protocol.MaxHeaders, visit); err != nil {
+			err = protocol.NewError(protocol.CodeInternal, "topic %q partition %d: cannot decode a record: %v", d.Topic,
+				d.Partition, err)
+			break
+		}
+	}
+	for _, ack.Offset = range slices.Sorted(maps.Keys(deliveries)) {
+		h.left = append(h.left, ack)
+	}
+	return err
+}
+
+func (h *handout) append(d *protocol.Delivery, ack protocol.Ack, deliveries int32, r *batch.Record) {
+	if len(h.sent) > 0 {
+		h.out = append(h.out, ',')
+	}
+	h.sent = append(h.sent, ack)
+	h.out = fmt.Appendf(h.out, "\n{\"receipt\":%q,\"deliveries\":%d,\"lock_ms\":%d,\"suspect\":%t", receipt{ack, h.cluster},
+		deliveries, d.LockMillis, d.Suspect)
+	rec := client.Record{
+		Topic: d.Topic, Partition: d.Partition, Offset: r.Offset, Timestamp: time.UnixMilli(int64(r.Timestamp)),
+		Key: r.Key, Value: r.Value,
+	}
+	for _, header := range r.Headers {
+		rec.Headers = append(rec.Headers, client.Header(header))
+	}
+	brace := len(h.out)
+	h.out = recordjson.Append(h.out, &rec)
+	h.out[brace], h.out = ',', h.out[:len(h.out)-1] // the record's fields join those above
+}
+
+// giveBack returns records to the queue without counting their delivery. If that fails, their locks expire.
+func (c *call) giveBack(acks []protocol.Ack) {
+	if len(acks) == 0 {
+		return
+	}
+	// The broker acts for itself, because the client's login may have ended.
+	config, ctx := c.session.config, context.WithoutCancel(c.r.Context())
+	config.Identity, config.Quota, config.Activity = access.Anybody(), nil, nil
+	if conn, err := inprocess.Open(ctx, config, new(protocol.HelloRequest)); err == nil {
+		defer conn.Close()
+		_ = conn.Request(ctx, &protocol.AcknowledgeRequest{Queue: c.name, Acks: acks}, new(protocol.AcknowledgeResponse))
+	}
+}

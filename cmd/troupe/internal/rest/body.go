@@ -1,0 +1,177 @@
+package rest
+
+import (
+	"bytes"
+	"compress/gzip"
+	"encoding/json"
+	"errors"
+	"fmt"
+	"io"
+	"net/http"
+	"os"
+	"slices"
+	"strings"
+	"unicode/utf8"
+
+	"troupe/gateway/charset"
+)
+
+func errBodyTooLarge() *failure {
+	return tooLargef("the request body exceeds the limit of %d MiB; send fewer records at a time", maxBodyBytes>>20)
+}
+
+// mediaType returns the request's content type without its parameters.
+func (c *call) mediaType() string {
+	name, _, _ := strings.Cut(c.r.Header.Get("Content-Type"), ";")
+	return strings.ToLower(strings.TrimSpace(name))
+}
+
+// readBody returns the whole body, decompressed. It takes memory as the bytes arrive, so that merely
+// announcing a large body takes none from other clients.
+func (c *call) readBody() ([]byte, error) {
+	if c.r.ContentLength > maxBodyBytes {
+		return nil, errBodyTooLarge()
+	}
+	from, size := io.Reader(http.MaxBytesReader(c.w, c.r.Body, maxBodyBytes)), int(c.r.ContentLength)
+	switch encoding := strings.ToLower(c.r.Header.Get("Content-Encoding")); encoding {
+	case "", "identity":
+	case "gzip", "x-gzip":
+		unpacked, err := gzip.NewReader(from)
+		if err != nil {
+			return nil, readFailure(fmt.Errorf("it is not in the gzip format: %w", err))
+		}
+		from, size = unpacked, -1
+	default:
+		return nil, unsupportedf("unsupported Content-Encoding %.64q: use gzip, or none", encoding)
+	}
+	if size < 0 {
+		size = maxBodyBytes
+	}
+	var body []byte
+	for {
+		if len(body) == cap(body) {
+			next := min(max(2*len(body), 4<<10), size+1) // one more, to see the end
+			if !c.body.resize(next) {
+				return nil, errBudget("request bodies")
+			}
+			body = slices.Grow(body, next-len(body))
+		}
+		n, err := from.Read(body[len(body):cap(body)])
+		switch body = body[:len(body)+n]; {
+		case len(body) > maxBodyBytes:
+			return nil, errBodyTooLarge()
+		case err == io.EOF:
+			c.bodyEnded = true
+			return body, nil
+		case err != nil:
+			c.bodyEnded = errors.Is(err, os.ErrDeadlineExceeded)
+			return nil, readFailure(err)
+		}
+	}
+}
+
+func readFailure(err error) *failure {
+	switch {
+	case errors.As(err, new(*http.MaxBytesError)):
+		return errBodyTooLarge()
+	case errors.Is(err, os.ErrDeadlineExceeded):
+		return failf(http.StatusRequestTimeout, "TIMED_OUT", "the request did not arrive within 30 s")
+	}
+	return invalidf("cannot read the request body: %v", err)
+}
+
+// decodeText returns a body as UTF-8 without a byte-order mark.
+func decodeText(body []byte) ([]byte, error) {
+	const gzipMagic = "\x1f\x8b"
+	switch {
+	case len(body) > 1 && string(body[:2]) == gzipMagic:
+		return nil, invalidf("the body is compressed; add the header Content-Encoding: gzip")
+	case len(body) > 1 && body[0] == '{' && body[1] != 0:
+		return body, nil // the usual case needs no copy
+	}
+	text, err := charset.Decode(body)
+	if err != nil {
+		return nil, invalidf("cannot read the body as text: %v", err)
+	}
+	return text, nil
+}
+
+// decodeJSON parses a body that is one JSON object. shape is an example, for messages.
+func decodeJSON(body []byte, into any, shape string) error {
+	text, err := decodeText(body)
+	if err != nil {
+		return err
+	}
+	if !utf8.Valid(text) { // encoding/json would replace the bytes
+		return invalidf("the body is not valid UTF-8")
+	}
+	if err = strictJSON(text, into); err == nil || errors.As(err, new(*failure)) {
+		return err
+	}
+	if mismatch, ok := errors.AsType[*json.UnmarshalTypeError](err); ok {
+		what := "the body"
+		if mismatch.Field != "" {
+			what = fmt.Sprintf("%q", mismatch.Field)
+		}
+		return invalidf("%s cannot be a JSON %.64s; expected %s", what, mismatch.Value, shape)
+	}
+	if errors.As(err, new(*json.SyntaxError)) || errors.Is(err, io.ErrUnexpectedEOF) || errors.Is(err, errTrailing) {
+		return invalidf("the body is not valid JSON: %v; expected %s", err, shape)
+	}
+	if err == io.EOF {
+		return invalidf("the body is empty; expected %s", shape)
+	}
+	return failf(http.StatusUnprocessableEntity, "INVALID_REQUEST", "%.200v; expected %s", err, shape)
+}
+
+var errTrailing = errors.New("unexpected text after the object")
+
+// strictJSON is json.Unmarshal that refuses unknown fields.
+func strictJSON(text []byte, into any) error {
+	decoder := json.NewDecoder(bytes.NewReader(text))
+	decoder.DisallowUnknownFields()
+	if err := decoder.Decode(into); err != nil {
+		return err
+	}
+	if len(bytes.TrimSpace(text[decoder.InputOffset():])) > 0 {
+		return errTrailing
+	}
+	return nil
+}
+
+// arrayLength counts the elements of a JSON array without storing them.
+func arrayLength(array []byte) int {
+	var elements []struct{}
+	_ = json.Unmarshal(array, &elements) // it goes on after an element of another type
+	return len(elements)
+}
+
+// boundedList is a JSON array of up to maxRecords elements. Millions of empty objects would otherwise take
+// many times the memory of their text.
+type boundedList[T any] []T
+
+// UnmarshalJSON implements json.Unmarshaler.
+func (l *boundedList[T]) UnmarshalJSON(array []byte) error {
+	if len(array) > 2*maxRecords && arrayLength(array) > maxRecords {
+		return errTooManyRecords()
+	}
+	return strictJSON(array, (*[]T)(l))
+}
+
+func errTooManyRecords() *failure {
+	return tooLargef("the request exceeds the limit of %d records; send fewer at a time", maxRecords)
+}
+
+// parse calls f, which converts a body to records. If that is expensive, it waits for its turn, which
+// bounds the memory and leaves processors for other clients.
+func (c *call) parse(expensive bool, f func() error) error {
+	if expensive {
+		select {
+		case c.parsers <- struct{}{}:
+			defer func() { <-c.parsers }()
+		case <-c.r.Context().Done():
+			return c.r.Context().Err()
+		}
+	}
+	return f()
+}

@@ -1,0 +1,66 @@
+package rest
+
+import (
+	"sync/atomic"
+	"time"
+)
+
+// The bounds, as listed in docs/reference/REST.md.
+const (
+	maxBodyBytes        = 8 << 20 // of a request, also after decompression
+	maxRecords          = 10_000  // of a write or a page
+	maxAcquireRecords   = 1000
+	maxCursorPartitions = 256
+	maxConnections      = 4096
+	// maxRejecting bounds the connections beyond maxConnections that get a response before they are closed.
+	maxRejecting = 256
+
+	// maxBytesInAll bounds the request bodies, and separately the responses, that are above smallBytes.
+	maxBytesInAll = 128 << 20
+	smallBytes    = 32 << 10
+
+	maxWait = 20 * time.Second // of a long poll
+	// retryTimeout is how long a request waits for a partition that has no leader or is busy.
+	retryTimeout = 30 * time.Second
+	// stopRetryTimeout replaces it once the broker stops.
+	stopRetryTimeout = 3 * time.Second
+	// readRetryTimeout replaces it for reads, unless they ask for a longer wait.
+	readRetryTimeout = 10 * time.Second
+	// writeTimeout is how long a client may take to accept smallBytes of a response. shortWriteTimeout
+	// replaces it when the broker stops, or when other clients need the memory of the response.
+	writeTimeout      = 30 * time.Second
+	shortWriteTimeout = time.Second
+	// After an early error, the rest of a request is discarded within these bounds.
+	maxDiscardBytes = 64 << 20
+	discardTimeout  = 10 * time.Second
+	// maxQuotaPause is the longest that a request is delayed for a quota. Beyond it, it gets a 429.
+	maxQuotaPause = time.Second
+)
+
+// budget counts the bytes that requests hold, up to maxBytesInAll.
+type budget struct {
+	used     atomic.Int64
+	refusals atomic.Int64
+}
+
+// hold is one request's part of a budget.
+type hold struct {
+	of    *budget
+	bytes int
+}
+
+// resize changes the hold to n bytes, and reports whether the budget allows that. Small holds are free,
+// so that clients with large ones cannot stop the others.
+func (h *hold) resize(n int) bool {
+	if n <= smallBytes {
+		n = 0
+	}
+	more := int64(n - h.bytes)
+	if more != 0 && h.of.used.Add(more) > maxBytesInAll && more > 0 {
+		h.of.used.Add(-more)
+		h.of.refusals.Add(1)
+		return false
+	}
+	h.bytes = n
+	return true
+}

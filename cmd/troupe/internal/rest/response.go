@@ -1,0 +1,111 @@
+package rest
+
+import (
+	"encoding/json"
+	"io"
+	"net/http"
+	"slices"
+	"strconv"
+	"time"
+)
+
+// start writes the response's header.
+func (c *call) start(status int) {
+	c.w.Header()["Content-Type"], c.started = []string{c.contentType}, true
+	c.w.WriteHeader(status)
+}
+
+// write sends a part of the response's body. It fails if the client stops reading.
+func (c *call) write(data []byte) error {
+	for part := range slices.Chunk(data, smallBytes) {
+		c.extendDeadline()
+		stop := c.evictIfStalled()
+		_, err := c.w.Write(part)
+		if stop(); err != nil {
+			return err
+		}
+	}
+	return nil
+}
+
+func (c *call) extendDeadline() {
+	timeout := writeTimeout
+	if c.stopping.Err() != nil {
+		timeout = shortWriteTimeout
+	}
+	c.setWriteDeadline(time.Now().Add(timeout))
+}
+
+func (c *call) setWriteDeadline(t time.Time) {
+	_ = http.NewResponseController(c.w).SetWriteDeadline(t) // if it fails, so does the write
+}
+
+// evictIfStalled fails a blocked write of a large response once other clients lack memory, until stop is called.
+func (c *call) evictIfStalled() (stop func()) {
+	if c.response.bytes == 0 {
+		return func() {}
+	}
+	done, ended, refusals := make(chan struct{}), make(chan struct{}), c.responses.refusals.Load()
+	timer := time.AfterFunc(shortWriteTimeout, func() {
+		defer close(ended)
+		for c.responses.refusals.Load() == refusals {
+			select {
+			case <-done:
+				return
+			case <-time.After(shortWriteTimeout / 4):
+			}
+		}
+		c.setWriteDeadline(time.Now())
+	})
+	return func() {
+		if !timer.Stop() {
+			close(done)
+			<-ended
+		}
+	}
+}
+
+// send writes a whole response.
+func (c *call) send(status int, body []byte) error {
+	c.w.Header()["Content-Length"] = []string{strconv.Itoa(len(body))}
+	c.start(status)
+	return c.write(body)
+}
+
+// reply sends a value as JSON.
+func (c *call) reply(status int, value any) error {
+	body, err := json.Marshal(value)
+	if err != nil {
+		return err
+	}
+	return c.send(status, append(body, '\n'))
+}
+
+// fail sends an error, unless another response has begun.
+func (c *call) fail(f *failure) {
+	if c.contentType == eventsType && (c.started || f.retriable()) {
+		c.failStream(f)
+		return
+	}
+	if c.started {
+		return
+	}
+	if c.contentType == eventsType {
+		c.contentType = jsonType
+	}
+	if f.retriable() {
+		c.w.Header().Set("Retry-After", strconv.Itoa(max(1, int((f.retryAfter+time.Second-1)/time.Second))))
+	}
+	// net/http would close the connection with a large body unread. Many clients read only after they have
+	// sent all of it, and would see a reset instead of the error.
+	discard := !c.bodyEnded && (c.r.ContentLength < 0 || c.r.ContentLength > smallBytes)
+	if discard {
+		c.w.Header().Set("Connection", "close")
+		c.body.resize(0)
+	}
+	control := http.NewResponseController(c.w)
+	if c.reply(f.status, f) == nil && discard && control.Flush() == nil &&
+		control.SetReadDeadline(time.Now().Add(discardTimeout)) == nil {
+		_, _ = io.CopyN(io.Discard, c.r.Body, maxDiscardBytes)
+	}
+}

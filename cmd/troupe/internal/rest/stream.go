@@ -1,0 +1,108 @@
+package rest
+
+import (
+	"encoding/json"
+	"math"
+	"net/http"
+	"strings"
+	"time"
+
+	"troupe/cmd/troupe/internal/recordjson"
+	"troupe/gateway/client"
+)
+
+// commentInterval is the longest that a stream is silent, so that proxies keep it open.
+const commentInterval = 15 * time.Second
+
+// retryField makes a client reconnect after a second.
+const retryField = "retry: 1000\n"
+
+// stream sends records as server-sent events until the client leaves or the server stops. It fetches only
+// after the last write has drained, so a slow client skips nothing and holds one group.
+func (r *reader) stream() error {
+	// The first fetch comes before the status, so that a cursor whose records are gone ends the reconnects.
+	g, err := r.fetch(0)
+	if err != nil {
+		return err
+	}
+	r.w.Header().Set("X-Accel-Buffering", "no") // for nginx
+	r.start(http.StatusOK)
+	r.out = append(r.out, retryField...)
+	r.appendCursor()
+	for b, flushed := (backoff{}), time.Now(); ; {
+		if err := r.appendGroup(g); err != nil {
+			return err
+		}
+		if len(r.out) == 0 && time.Since(flushed) >= commentInterval {
+			r.appendComment(g.stalled)
+		}
+		if len(r.out) > 0 {
+			if err := r.flush(); err != nil {
+				return err
+			}
+			flushed = time.Now()
+		}
+		if g.stalled == nil || g.records > 0 {
+			b.delay = 0
+		} else if b.deadline = time.Now().Add(retryTimeout); !r.sleep(&b) {
+			return nil
+		}
+		if r.session.Ended() {
+			return nil
+		}
+		if g, err = r.fetch(commentInterval - time.Since(flushed)); err != nil {
+			return err
+		}
+	}
+}
+
+func (r *reader) flush() error {
+	if err := r.spill(0); err != nil {
+		return err
+	}
+	return http.NewResponseController(r.w).Flush()
+}
+
+// appendGroup adds an event for each record. The last one has the cursor as its ID.
+func (r *reader) appendGroup(g group) error {
+	if g.records == 0 {
+		if r.advance(g) {
+			r.appendCursor()
+		}
+		return nil
+	}
+	separator := "data: "
+	err := r.each(g, math.MaxInt, func(rec *client.Record) error {
+		r.out, separator = recordjson.Append(append(r.out, separator...), rec), "\ndata: " // JSON escapes line breaks
+		return r.spill(smallBytes)
+	})
+	if err == nil {
+		r.out = append(append(append(r.out, "id: "...), r.at.String()...), "\n\n"...)
+	}
+	return err
+}
+
+// appendCursor adds an event that has only the cursor. It has data, because some clients ignore the ID of
+// an event without any.
+func (r *reader) appendCursor() {
+	at := r.at.String()
+	r.out = append(r.out, "event: cursor\ndata: {\"cursor\":\""+at+"\"}\nid: "+at+"\n\n"...)
+}
+
+func (r *reader) appendComment(stalled error) {
+	comment := ":"
+	if stalled != nil {
+		comment = ": waiting: " + strings.Join(strings.Fields(stalled.Error()), " ")
+	}
+	r.out = append(r.out, comment+"\n"...)
+}
+
+// failStream ends a stream with an error event. A temporary error has the status 200 even at the start,
+// because EventSource never reconnects after another.
+func (c *call) failStream(f *failure) {
+	if !c.started {
+		c.start(http.StatusOK)
+	}
+	data, _ := json.Marshal(f)                                                       // cannot fail
+	_ = c.write([]byte(retryField + "event: error\ndata: " + string(data) + "\n\n")) // fails only if the client has gone
+}

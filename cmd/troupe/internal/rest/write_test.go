@@ -1,0 +1,296 @@
+package rest
+
+import (
+	"errors"
+	"fmt"
+	"net/http/httptest"
+	"strings"
+	"sync/atomic"
+	"testing"
+	"time"
+
+	"github.com/google/go-cmp/cmp"
+
+	"troupe/gateway/client"
+	"troupe/gateway/exchange"
+	"troupe/gateway/troupetest"
+	"troupe/partitions"
+	"troupe/partitions/batch"
+	"troupe/partitions/id"
+)
+
+func TestBodies(t *testing.T) {
+	p, native := start(t, 1)
+	var want []string
+	for _, c := range []struct {
+		request, body string
+		headers       []string
+		want          []string
+	}{
+		{post, "hello", []string{curl}, []string{"<null>=hello"}},
+		{post + "?key=&header=a:b&header=a:", `{"a": 1}`, []string{curl}, []string{`={"a": 1} a:b a:`}},
+		{post, "\ufeff\x00\xff\r\n", nil, []string{"<null>=\ufeff\x00\xff\r\n"}},
+		{post + "?format=raw", "", nil, []string{"<null>="}},
+		{post + "?format=lines&key=k", "\ufeffa\r\n\r\n b \n", []string{curl}, []string{"k=a", "k= b "}},
+		{post + "?format=lines", "\xff\xfea\x00\r\x00\n\x00b\x00", nil, []string{"<null>=a", "<null>=b"}},
+		{post + "?header=c:d", "\ufeff" + `{"key":"k","value":{"a":1},"headers":[{"key":"a","value":null}]}` + "\r\n\r\n" +
+			`{"key_base64":"/w==","value":null}`, []string{jsonLines + "; charset=utf-8"},
+			[]string{`k={"a":1} a:<null> c:d`, "\xff=<null> c:d"}},
+		{post, zipped(`{"value":"z"}`), []string{jsonLines, "Content-Encoding: gzip"}, []string{"<null>=z"}},
+		{"POST /topics/t", "\ufeff" + `{"records":[{"key":"k","value":{ "a" : 1.10 }},{"key":1,"value":null}],"value_schema":null}` + "\r\n",
+			[]string{v2JSON}, []string{`"k"={"a":1.10}`, "1=<null>"}},
+		{"POST /topics/t", `{"records":[{"value":"Zm9v"}]}`, []string{"Content-Type: application/json"}, []string{"<null>=foo"}},
+		{"POST /topics/t/partitions/0", `{"records":[{"key":"","value":"Zm9vCg=="},{"value":"Zm8"}]}`, []string{v2Binary},
+			[]string{"=foo\n", "<null>=fo"}},
+	} {
+		p.want(200, fmt.Sprintf(`"offset":%d`, len(want)+len(c.want)-1), c.request, c.body, c.headers...)
+		want = append(want, c.want...)
+	}
+	if diff := cmp.Diff(want, stored(t, native, "t")); diff != "" {
+		t.Error(diff)
+	}
+}
+
+// Each body begins with a valid record, which a client's retry would repeat.
+func TestRefusedRequestsWriteNothing(t *testing.T) {
+	p, native := start(t, 2, troupetest.WithCompactedTopic("compacted", 2))
+	const good, v2Good = `{"key":"a","value":"good"}` + "\n", `{"records":[{"value":"Zm9v","partition":0},`
+	deep := strings.Repeat("[", 100_000) + strings.Repeat("]", 100_000)
+	for _, c := range []struct {
+		status                      int
+		part, request, body, header string
+	}{
+		{415, "--data-binary", post, good + good, curl},
+		{415, "format=json", post, `{"a":1}{"a":2}`, curl},
+		{415, "format=json", post, `{"value":1}`, curl},
+		{415, "multipart/form-data", post, "--b\r\n", "Content-Type: multipart/form-data; boundary=b"},
+		{415, "POST /topics/TOPIC", post, v2Good + "{}]}", v2JSON},
+		{415, "use gzip", post, good, "Content-Encoding: br"},
+		{400, "Content-Encoding: gzip", post, zipped(good), jsonLines},
+		{400, "format=raw", post, "", curl},
+		{400, "no records", post, "\r\n\n", jsonLines},
+		{400, "give each line", post + "?key=k", good, jsonLines},
+		{422, "line 3: unknown field", post, good + "\n" + `{"level":"info"}`, jsonLines},
+		{422, "format=lines", post, good + "text", jsonLines},
+		{422, "line 2: the line is not valid UTF-8", post, good + "{\"value\":\"\xe9\"}", jsonLines},
+		{422, "max depth", post, good + `{"value":` + deep + "}", jsonLines},
+		{422, "at most 1024 headers", post, good + `{"value":1,"headers":[{}` + strings.Repeat(",{}", 50_000) + "]}", jsonLines},
+		{422, "line 2: its time 2200-01-01", post, good + `{"key":"b","value":1,"time":"2200-01-01T00:00:00Z"}`, jsonLines},
+		{422, "line 2: the topic is compacted", "POST /v1/topics/compacted/records", good + `{"value":1}`, jsonLines},
+		{413, "line 2: batch is", post, good + `{"key":"a","value":"` + strings.Repeat("x", 2<<20) + `"}`, jsonLines},
+		{413, "10000 records", post + "?format=lines", strings.Repeat("x\n", maxRecords+1), curl},
+		{413, "16 MiB", post + "?format=lines&key=" + strings.Repeat("k", 20_000), strings.Repeat("x\n", 1000), curl},
+		{413, "one batch", post + "?format=lines&partition=0&expect_end=0", strings.Repeat(strings.Repeat("x", 600<<10)+"\n", 2), curl},
+		{400, "requires the parameter partition", post + "?expect_end=0", good, jsonLines},
+		{404, "40402", post + "?partition=2", good, jsonLines},
+		{404, "40401", "POST /v1/topics/other/records", good, jsonLines},
+		{400, "read-only", "POST /v1/topics/__catalog/records", good, jsonLines},
+		{409, "--scheduled", post + "?in=1m", good, jsonLines},
+		{400, "with a zone", post + "?at=09:00", good, jsonLines},
+		{422, "cannot load the schema", post + "?schema=none", good, jsonLines},
+		{415, "application/vnd.kafka.json.v2+json", "POST /topics/t", v2Good + "{}]}", curl},
+		{415, "?schema=SUBJECT", "POST /topics/t", v2Good + "{}]}", "Content-Type: application/vnd.kafka.avro.v2+json"},
+		{400, "record 2: the binary format", "POST /topics/t", v2Good + `{"value":"not base64"}]}`, v2Binary},
+		{400, "record 2 is null", "POST /topics/t", v2Good + `null]}`, v2JSON},
+		{422, `unknown field \"valur\"`, "POST /topics/t", v2Good + `{"valur":1}]}`, v2JSON},
+		{404, "40402", "POST /topics/t", v2Good + `{"partition":7}]}`, v2JSON},
+		{400, "after the object", "POST /topics/t", v2Good + `{}]}{}`, v2JSON},
+		{400, "max depth", "POST /topics/t", v2Good + `{"value":` + deep + "}]}", v2JSON},
+		{413, "10000 records", "POST /topics/t", v2Good + strings.Repeat("{},", maxRecords) + "{}]}", v2JSON},
+		{422, "no records", "POST /topics/t", `{"records":[]}`, v2JSON},
+		{404, "40401", "POST /topics/other", v2Good + "{}]}", v2JSON},
+	} {
+		p.want(c.status, c.part, c.request, c.body, c.header)
+	}
+	if got := append(stored(t, native, "t"), stored(t, native, "compacted")...); len(got) > 0 {
+		t.Errorf("written: %.40q", got)
+	}
+}
+
+func TestLargeWriteIsSplitInOrder(t *testing.T) {
+	p, native := start(t, 1)
+	check(t, second(native.AlterTopic(t.Context(), "t", map[string]string{"max.message.bytes": "2000"}, nil)))
+	var body string
+	var want []string
+	for i := range 100 {
+		body, want = body+fmt.Sprintf("%0300d\n", i), append(want, fmt.Sprintf("<null>=%0300d", i))
+	}
+	p.want(200, `"offset":98},{"partition":0,"offset":99}]`, post+"?format=lines", body)
+	if diff := cmp.Diff(want, stored(t, native, "t")); diff != "" {
+		t.Error(diff)
+	}
+}
+
+// The second count is redpanda#15033: a proxy did not notice added partitions.
+func TestKeysUseJavasPartitioner(t *testing.T) {
+	p, native := start(t, 3)
+	for _, count := range []int32{3, 7} {
+		for _, key := range []string{"a", "b", "c", "d", "e"} {
+			p.want(200, fmt.Sprintf(`"partition":%d`, batch.PartitionFor([]byte(key), count)), post+"?key="+key, "x")
+			p.want(200, fmt.Sprintf(`"partition":%d`, batch.PartitionFor([]byte(`"`+key+`"`), count)), "POST /topics/t",
+				`{"records":[{"key":"`+key+`"}]}`, v2JSON)
+		}
+		check(t, second(native.AddPartitions(t.Context(), "t", count+4)))
+	}
+}
+
+func TestV2CreatesTopics(t *testing.T) {
+	t.Parallel()
+	b := troupetest.Start(t)
+	check(t, second(b.Client(t).ClusterSettings(t.Context(), map[string]string{"num.partitions": "4"}, nil)))
+	p := listen(t, b.Inside(), func(o *Options) { o.CreateTopics = true })
+	p.want(400, "", "POST /topics/new", `{"records":`, v2JSON)
+	p.want(404, "", "POST /v1/topics/new/records", "x")
+	p.want(200, "[]", "GET /topics", "")
+	p.want(200, `"partition":3`, "POST /topics/new/partitions/3", `{"records":[{"value":1}]}`, v2JSON)
+}
+
+func TestConditionalWrite(t *testing.T) {
+	p, native := start(t, 1)
+	const request = post + "?format=lines&partition=0&expect_end="
+	p.want(200, `"offset":1`, request+"0", "a\nb")
+	p.want(412, `"end_offset":2`, request+"0", "a\nb")
+	p.want(412, `"end_offset":2`, request+"3", "c")
+	p.want(200, `"offset":2`, request+"2", "c")
+	if got := stored(t, native, "t"); len(got) != 3 {
+		t.Errorf("written: %q", got)
+	}
+}
+
+// This covers kafka-rest#387: the status was 200 although the brokers were down.
+func TestFailedWrites(t *testing.T) {
+	t.Parallel()
+	b := troupetest.Start(t, troupetest.WithTopic("t", 2))
+	var attempts atomic.Int32
+	var fault atomic.Pointer[error] // of partition 1
+	p := listen(t, &hookedBroker{FullBroker: b.Inside().(exchange.FullBroker), produce: func(at id.Partition, proceed func(error)) error {
+		switch err := *fault.Load(); {
+		case at.Number == 0 || attempts.Add(1) > 3:
+			proceed(nil)
+		case errors.Is(err, partitions.ErrOutcomeUnknown):
+			proceed(err)
+		default:
+			return err
+		}
+		return nil
+	}})
+	const both, one = `{"records":[{"value":0,"partition":0},{"value":1,"partition":1}]}`, `{"records":[{"value":1,"partition":1}]}`
+	written := 0
+	for _, c := range []struct {
+		fault             error
+		body, part        string
+		status            int
+		attempts, written int
+	}{
+		{partitions.ErrNotReady, both, `{"partition":1,"offset":0,`, 200, 4, 2},
+		{partitions.ErrOutcomeUnknown, both, `1 were written and 1 may have been`, 503, 1, 2},
+		{partitions.ErrDiskFull, both, `"offsets":[{"partition":0,"offset":2,"error_code":null,"error":null},{"partition":null,"offset":null,"error_code":2,`, 503, 1, 1},
+		{partitions.ErrInvalidBatch, both, `PARTLY_WRITTEN`, 503, 1, 1},
+		{partitions.ErrDiskFull, one, `DISK_FULL`, 503, 1, 0},
+	} {
+		attempts.Store(0)
+		fault.Store(&c.fault)
+		p.want(c.status, c.part, "POST /topics/t", c.body, v2JSON)
+		written += c.written
+		if got := stored(t, b.Client(t), "t"); len(got) != written || int(attempts.Load()) != c.attempts {
+			t.Errorf("%v: %d attempts and records %q, want %d and %d records", c.fault, attempts.Load(), got, c.attempts, written)
+		}
+	}
+}
+
+// A stopping broker hands over its partitions, which makes attempts fail for a moment.
+func TestWriteFinishesDuringShutdown(t *testing.T) {
+	t.Parallel()
+	b := troupetest.Start(t, troupetest.WithTopic("t", 1))
+	var p atomic.Pointer[port]
+	p.Store(listen(t, &hookedBroker{FullBroker: b.Inside().(exchange.FullBroker), produce: func(_ id.Partition, proceed func(error)) error {
+		server := p.Load().server
+		if stopping := server.Handler.(*handler).stopping; stopping.Err() == nil {
+			go server.Shutdown(t.Context())
+			<-stopping.Done()
+			return partitions.ErrNotReady
+		}
+		proceed(nil)
+		return nil
+	}}))
+	p.Load().want(200, "", post, "x")
+}
+
+func TestDueTime(t *testing.T) {
+	p, native := start(t, 1)
+	check(t, second(native.CreateQueue(t.Context(), "q", []string{"t"}, map[string]string{"share.schedule": "timestamp"})))
+	at := time.Now().Add(30 * time.Minute).Truncate(time.Second)
+	p.want(200, "", post+"?at="+at.Add(time.Microsecond).In(time.FixedZone("", 3600)).Format(time.RFC3339Nano), "later")
+	p.want(200, "", post+"?in=30m", `{"value":"later","time":0}`, jsonLines)
+	p.want(422, "--max-delay", post+"?in=2h", "too late")
+	p.want(200, "", post+"?in=1s", "soon")
+	p.want(200, at.UTC().Format("2006-01-02T15:04:05")+".001Z", get+"?limit=1", "")
+	if got := p.acquire("limit=10"); len(got) != 1 || got[0].Value != "soon" {
+		t.Errorf("acquired %+v", got)
+	}
+}
+
+func TestSchemas(t *testing.T) {
+	p, native := start(t, 1)
+	register := func(subject, schema string) {
+		status, body, err := native.CallRegistry(t.Context(), "POST", "/subjects/"+subject+"/versions", fmt.Appendf(nil, `{"schema":%q}`, schema))
+		if err != nil || status != 200 {
+			t.Fatalf("%d %s %v", status, body, err)
+		}
+	}
+	register("t-value", `"int"`)
+	register("t-key", `"string"`)
+	check(t, second(native.AlterTopic(t.Context(), "t", map[string]string{"confluent.value.schema.validation": "true"}, nil)))
+	p.want(200, "", post+"?schema=t-value&key_schema=t-key&key=k", "\ufeff1\r\n")
+	p.want(422, "line 2: the value does not match version 1", post+"?schema=t-value&format=lines", "2\n5000000000")
+	p.want(422, "line 2", post, `{"value_base64":"AAAAAAEC"}`+"\n"+`{"value_base64":"AAAAAAIA"}`, jsonLines) // the key's schema
+	register("t-value", `"long"`)
+	p.want(200, "", post+"?schema=t-value", "3")
+	p.want(200, "", post+"?schema=t-value@1", "4")
+	want := []string{"\x00\x00\x00\x00\x02\x02k=\x00\x00\x00\x00\x01\x02", "<null>=\x00\x00\x00\x00\x03\x06", "<null>=\x00\x00\x00\x00\x01\x08"}
+	if diff := cmp.Diff(want, stored(t, native, "t")); diff != "" {
+		t.Error(diff)
+	}
+}
+
+func TestQuota(t *testing.T) {
+	p, native := start(t, 1)
+	check(t, native.AlterQuotas(t.Context(), client.QuotaChange{
+		Entity: client.QuotaEntity{ClientID: "shipper"}, Set: map[string]float64{client.ProducerByteRate: 1000},
+	}))
+	const shipper = clientIDHeader + ": shipper"
+	p.want(200, "", post, strings.Repeat("x", 100_000), shipper)
+	if resp := p.open(post, "refused", shipper); resp.StatusCode != 429 || len(resp.Header.Get("Retry-After")) < 2 {
+		t.Errorf("got %s with %v", resp.Status, resp.Header)
+	}
+	p.want(200, `"offset":1`, post, "of another client")
+	p.client.CloseIdleConnections()
+	p.want(429, "quota", post, "on a new connection", shipper)
+	p.client.CloseIdleConnections()
+	p.want(200, "", get, "", shipper)
+
+	check(t, native.AlterQuotas(t.Context(), client.QuotaChange{
+		Entity: client.QuotaEntity{ClientID: "eager"}, Set: map[string]float64{client.RequestPercentage: 0.0001},
+	}))
+	p.want(200, "", post, "x", clientIDHeader+": eager")
+	p.client.CloseIdleConnections()
+	p.want(429, "quota", post, "x", clientIDHeader+": eager")
+}
+
+func FuzzBody(f *testing.F) {
+	f.Add([]byte(`{"records":[{"key":"YQ==","value":null,"partition":1}]}`))
+	f.Add([]byte(`{"acks":[{"receipt":"t:0:1:2:3:c1","type":"release","delay_ms":1}]}`))
+	f.Add([]byte("\ufeff{\"key\":1,\"value\":\"v\",\"headers\":[{\"key\":\"a\"}]}\r\n"))
+	f.Fuzz(func(t *testing.T, body []byte) {
+		in := &input{call: &call{r: httptest.NewRequest("POST", "/", nil), body: hold{of: new(budget)}}}
+		in.r.Header.Set("Content-Type", jsonLinesTypes[0])
+		for _, err := range []error{
+			second(parseV2(body, true, anyPartition, 0)), second(parseV2(body, false, 0, 0)), second(parseAcks(body)),
+			second(in.records(body)),
+		} {
+			if err != nil && failureOf(err).status >= 500 {
+				t.Errorf("a server error: %v", err)
+			}
+		}
+	})
+}
