@@ -26,7 +26,8 @@ type Drift struct {
 	pace  int           // scales timer durations, in percent
 	burst int           // the number of upcoming short timers that fire immediately
 	// panics, if set, decides whether the next call of Now in a partition's tick panics.
-	panics func() bool
+	panics       func() bool
+	panicsAsleep bool // see Broker.mayPanicAsleep
 }
 
 // errInjected is the value of an injected panic.

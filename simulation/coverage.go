@@ -55,6 +55,7 @@ func (m Mark) expectedOf(r *Report) bool {
 		m.mirrored() && !o.Mirrors,
 		m >= MarkUndeleted && m <= MarkTopicReplaced && o.KeepDeleted == 0,
 		m.ofSchemas() && o.Schemas.Clients == 0,
+		m.ofStreams() && o.Streams.Processes == 0,
 		m.tiered() && !o.Tiering.enabled(),
 		m.journaled() && o.Journal.Bytes == 0,
 		m >= MarkDemotedSlow && m <= MarkLinkBroken && o.DegradeEvery == 0,

@@ -18,6 +18,14 @@ func (d *logRecorder) Abandon(p id.Partition, r id.Replica, now id.Timestamp) (s
 	return "", d.Remove(p, r)
 }
 
+// RemoveUnregistered deletes what a failed creation has left, if the disk has real files.
+func (d *logRecorder) RemoveUnregistered(p id.Partition, r id.Replica) error {
+	if disk, ok := d.Logs.(*RealDisk); ok {
+		return disk.RemoveUnregistered(p, r)
+	}
+	return nil
+}
+
 // HasAbandoned reports whether a log may have been set aside. Only then are the next two methods called.
 func (d *logRecorder) HasAbandoned() bool {
 	disk, ok := d.Logs.(*RealDisk)

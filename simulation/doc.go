@@ -57,7 +57,7 @@
 // like TCP (host_conn.go). The scheduler lets the clients run whenever it is idle. The checks of the
 // replicas still apply, but not those that need to know what the clients sent.
 //
-// Each of the next seven features is an entry of the table in workloads.go.
+// Each of the next eight features is an entry of the table in workloads.go.
 //
 // # Compaction
 //
@@ -106,6 +106,12 @@
 //
 // Some seeds keep deleted topics, and delete and undelete topics that are in use (undelete_workload.go).
 // Every purge needs a reason (undelete_checker.go). Until then, all other checks apply to the topic.
+//
+// # Streams groups
+//
+// Some seeds run a Kafka Streams application (streams_workload.go). Its processes restart, crash and
+// pause (streams_process.go), and their threads are the group's members (streams_member.go). No task may
+// have two owners (streams_history.go). After the faults, all tasks must be placed (streams_rest.go).
 //
 // # Several brokers
 //

@@ -19,13 +19,20 @@ const (
 	EndingKilled  Ending = iota // the process dies, and its links break immediately
 	EndingPower                 // the machine dies, and its links go silent until they time out
 	EndingStopped               // it hands over leadership and shuts down gracefully
+	endingOneWay                // it still receives frames, but those that it sends are lost
+	// The partition sleeps until the fault, and the producer starts then.
+	endingKilledIdle
+	endingPowerIdle
+	endingOneWayIdle
 	endings
 )
 
 // Endings lists all endings.
-func Endings() []Ending { return []Ending{EndingKilled, EndingPower, EndingStopped} }
+func Endings() []Ending {
+	return []Ending{EndingKilled, EndingPower, EndingStopped, endingOneWay, endingKilledIdle, endingPowerIdle, endingOneWayIdle}
+}
 
-var endingNames = [endings]string{"killed", "power loss", "stopped"}
+var endingNames = [endings]string{"killed", "power loss", "stopped", "one-way", "idle kill", "idle power", "idle cut"}
 
 // String returns the ending's name.
 func (e Ending) String() string { return endingNames[e] }
@@ -99,6 +106,10 @@ func (s *study) run() {
 	s.producer.client.home = s.otherBroker(s.leader())
 	s.producer.Start()
 	s.pass(studyLoad + time.Duration(s.random.Int64N(int64(studyLoad))))
+	if s.result.Ending >= endingKilledIdle {
+		w.load = false
+		s.pass(studyLoad)
+	}
 	leader := s.leader()
 	if w.over() || leader == nil || leader == s.producer.client.home {
 		w.violate(oracle.NewViolation("study", "the leader, replica %d, is not on the expected broker",
@@ -133,15 +144,26 @@ func (s *study) otherBroker(b *Broker) *Broker {
 	return others[s.random.IntN(len(others))]
 }
 
-// kill kills the leader and waits until writes succeed again.
+// kill kills the leader or cuts it off, and waits until writes succeed again.
 func (s *study) kill(leader *Broker) {
 	w := s.world
 	died, made := w.scheduler.Now(), len(w.history.Sends)
-	if s.result.Ending == EndingPower {
+	switch s.result.Ending {
+	case EndingPower, endingPowerIdle:
 		leader.losePower("for the failover study")
-	} else {
+	case endingOneWay, endingOneWayIdle:
+		for _, other := range w.cluster.brokers {
+			if other != leader {
+				w.cluster.network.Block([][2]int{{leader.number, other.number}})
+			}
+		}
+	default:
 		w.trace.Event(leader.name, "killed", "for the failover study")
 		leader.end(false)
+	}
+	if !w.load {
+		w.load = true
+		s.producer.Start()
 	}
 	resumed := func() bool {
 		return slices.ContainsFunc(w.history.Sends[made:], func(b *oracle.Send) bool { return b.Outcome == oracle.OutcomeAcknowledged })
@@ -181,6 +203,9 @@ type Bar struct{ Median, P99, Most time.Duration }
 func (e Ending) Bar() Bar {
 	if e == EndingStopped {
 		return Bar{Median: 500 * time.Millisecond, P99: 500 * time.Millisecond, Most: 500 * time.Millisecond}
+	}
+	if e == EndingKilled || e == endingKilledIdle {
+		return Bar{Median: 500 * time.Millisecond, P99: time.Second, Most: 3 * time.Second}
 	}
 	return Bar{Median: 2 * time.Second, P99: 3 * time.Second, Most: 6 * time.Second}
 }

@@ -54,6 +54,7 @@ func (d *logRecorder) watch(r *partitions.Replica) {
 		l.led = s.Term
 		checker.leads(l, s.Term)
 	}
+	d.broker.mayPanicAsleep(r)
 }
 
 // leaderless describes the replicas that know of no leader.
@@ -177,7 +178,8 @@ type recordedLog struct {
 	// raft is its replica's status after its last turn.
 	raft             partitions.RaftStatus
 	owner            *partitions.Replica // its replica in the current or last instance
-	membersCheckedAt time.Duration       // when settle last queried the replica's members
+	closed           bool
+	membersCheckedAt time.Duration // when settle last queried the replica's members
 }
 
 // term returns the term of an entry, or 0 if the log does not hold it.
@@ -259,6 +261,18 @@ func (l *recordedLog) Sync() error {
 		l.madeDurable()
 	}
 	return err
+}
+
+// Close implements partitions.Log.
+func (l *recordedLog) Close() error {
+	l.closed = true
+	return l.Log.Close()
+}
+
+// Discard implements partitions.Log.
+func (l *recordedLog) Discard() error {
+	l.closed = true
+	return l.Log.Discard()
 }
 
 // madeDurable records that everything appended so far must survive any crash.

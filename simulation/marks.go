@@ -179,6 +179,18 @@ const (
 	MarkDisasterSurvived // a partition with a damaged replica has served after a disaster
 	MarkDisasterOffline  // one without an intact majority has not, and status said why
 	MarkDisasterFull     // a small disk has kept one from accepting writes
+
+	MarkAsleep        // a replica was found asleep
+	MarkAsleepWithout // a leader was, without one of its followers
+
+	MarkQueueScheduled // a scheduled queue delivered a record
+
+	// The marks of runs with a streams group.
+	MarkStreamsTopicCreated // a broker created an internal topic
+	MarkStreamsPromoted     // a standby became active on its member
+	MarkStreamsFenced       // a member found itself removed, and joined again
+	MarkStreamsCommitted    // a commit for a task was acknowledged
+	MarkStreamsCommitFenced // a commit was refused after another member had taken over its task
 	markKinds
 
 	firstMarkOfSeveral = MarkInstalled
@@ -217,6 +229,9 @@ var markNames = [markKinds]string{
 	"moved-for-space",
 	"undeleted", "purged-expired", "purged-sooner", "topic-renamed", "topic-replaced",
 	"disaster-survived", "disaster-offline", "disaster-full",
+	"asleep", "asleep-without",
+	"queue-scheduled",
+	"streams-topic-created", "streams-promoted", "streams-fenced", "streams-committed", "streams-commit-fenced",
 }
 
 // String returns the mark's name.
@@ -235,6 +250,9 @@ func (m Mark) mirrored() bool { return strings.HasPrefix(m.String(), "mirror-") 
 
 // ofSchemas reports whether the mark needs the schema registry.
 func (m Mark) ofSchemas() bool { return strings.HasPrefix(m.String(), "schema-") }
+
+// ofStreams reports whether the mark needs a streams group.
+func (m Mark) ofStreams() bool { return strings.HasPrefix(m.String(), "streams-") }
 
 // tiered reports whether the mark needs tiered topics.
 func (m Mark) tiered() bool { return strings.HasPrefix(m.String(), "tier-") }

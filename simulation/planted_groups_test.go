@@ -12,7 +12,7 @@ var plantedInGroups = []bug{
 	},
 	{
 		name:    "a consumer has to give up partitions that it never heard of",
-		changes: []change{{"partitions/groups/report.go", "m.Since[i] > q.Epoch", "m.Since[i] < 0"}},
+		changes: []change{{"partitions/groups/holding.go", "granted > q.Epoch", "granted < 0"}},
 		found:   []string{"partition-unread"},
 		nodes:   "1",
 		length:  "60s",

@@ -69,6 +69,16 @@ var plantedInQueues = []bug{
 		found: []string{"queue-key-order"}, workloads: "queues", nodes: "1", faults: "crash",
 	},
 	{
+		name:    "a scheduled record is released once it is loaded",
+		changes: []change{{"partitions/queues/schedule_release.go", "z.records[0].Time <= cutoff &&", "cutoff != 0 &&"}},
+		found:   []string{"queue-not-due"}, workloads: "queues", nodes: "1", length: "5s", faults: "none",
+	},
+	{
+		name:    "a load skips the record at the cursor",
+		changes: []change{{"partitions/queues/schedule_load.go", "|| at.less(l.from) {", "|| !l.from.less(at) {"}},
+		found:   []string{"queue-unfinished"}, workloads: "queues", nodes: "1", length: "10s", faults: "crash",
+	},
+	{
 		name:    "a checkpoint omits the last lock number",
 		changes: []change{{"partitions/queues/table.go", "Lock: s.LastLock, Totals: s.Totals", "Totals: s.Totals"}},
 		found:   []string{"queue-state-differs"}, workloads: "queues", nodes: "3", length: "10s", faults: "crash",

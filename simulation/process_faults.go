@@ -125,14 +125,28 @@ func (b *Broker) aheadForAMoment() {
 	}
 }
 
-// panicSoon makes the next partition that handles a tick panic.
+// panicSoon makes the next partition that handles a tick panic. In a run with idle spells, so does the
+// next one that takes a turn in its sleep.
 func (b *Broker) panicSoon() {
+	b.drift.panicsAsleep = b.world.idle != nil
 	b.drift.panics = func() bool {
 		if !b.world.plan.Strike(FaultActorPanic, b.name) {
 			return false
 		}
 		b.world.trace.Event(b.name, "panics", "while a partition handles a timer tick")
 		return true
+	}
+}
+
+// mayPanicAsleep is called at the end of a replica's turn.
+func (b *Broker) mayPanicAsleep(r *partitions.Replica) {
+	if !b.drift.panicsAsleep || !r.SleepStatus().Asleep {
+		return
+	}
+	if b.drift.panicsAsleep = false; b.world.plan.Strike(FaultActorPanic, b.name) {
+		b.world.trace.Event(b.name, "panics", "while a partition sleeps")
+		b.instance.NotePanic()
+		panic(errInjected)
 	}
 }
 

@@ -151,6 +151,10 @@ func (p *Producer) produce() {
 	if !p.world.load {
 		return
 	}
+	if p.world.idle.left() > 0 {
+		p.later(p.produce)
+		return
+	}
 	topics := p.client.topics()
 	t := topics[p.random.IntN(len(topics))]
 	s := p.stream(t, p.random.Int32N(t.Partitions))

@@ -52,7 +52,7 @@ func (a *queueAdmin) done() {
 		case q.role == rewoundQueue && draw < 85 && q.requested.DeadLetters:
 			a.redrive(&protocol.RedriveQueueRequest{Queue: q.name, Missing: protocol.Missing(x.random.IntN(3))})
 		case draw%2 == 0:
-			if engine.Chance(x.random, 15) {
+			if engine.Chance(x.random, 15) && !q.requested.schedule.known {
 				q.requested.KeyOrder = !q.requested.KeyOrder
 			}
 			x.world.marks.count(MarkQueueAltered)

@@ -35,7 +35,7 @@ func (l *queueLog) lag() int64 {
 	if !l.status.Started {
 		return 1 << 30
 	}
-	return l.status.Lag()
+	return unfinished(&l.status)
 }
 
 // log returns the history of a queue ID in a partition, and creates it if necessary.

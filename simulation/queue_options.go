@@ -86,6 +86,7 @@ type queueSettings struct {
 	oracle.QueueSettings
 	maxLocks      int
 	readCommitted bool
+	schedule      scheduleSettings
 }
 
 // defaultQueueSettings returns the settings of a queue that a worker's request has created.
@@ -133,5 +134,6 @@ func (s queueSettings) named() map[string]string {
 		named["errors.deadletterqueue.topic.name"] = deadLetterTopic
 		named["errors.deadletterqueue.copy.record.enable"] = "true"
 	}
+	s.schedule.addTo(named)
 	return named
 }

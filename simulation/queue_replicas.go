@@ -52,13 +52,14 @@ func copyTable(table queues.Table) queueTableCopy {
 	for i, s := range table.States {
 		states[i] = *s
 		states[i].Ranges = slices.Clone(s.Ranges)
+		states[i].Zones = slices.Clone(s.Zones)
 	}
 	return queueTableCopy{states, slices.Clone(table.Dropped)}
 }
 
 func sameState(a *queues.State, b queues.State) bool {
 	return a.Queue == b.Queue && a.Next == b.Next && a.LastLock == b.LastLock && a.Totals == b.Totals &&
-		slices.Equal(a.Ranges, b.Ranges)
+		slices.Equal(a.Ranges, b.Ranges) && slices.Equal(a.Zones, b.Zones)
 }
 
 // leftover describes the state of a deleted queue that a partition's leader still has, or returns "".

@@ -63,6 +63,7 @@ func (k *queueWorker) receive(log *queueLog, template oracle.Delivery, span queu
 				d.Offset = r.Offset
 				d.Value, _ = w.identify(r) // the oracle compares it with the log
 				log.Deliveries, k.held = append(log.Deliveries, &d), append(k.held, heldRecord{&d, log})
+				k.workload.checkDue(log, r.Offset, r.Timestamp)
 				found++
 			}
 		}

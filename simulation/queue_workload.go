@@ -24,6 +24,8 @@ type queueWorkload struct {
 	random *rand.Rand
 	admin  *Admin
 
+	schedule queueSchedule
+
 	topics []*Topic
 	jobs   *Topic
 	dead   *Topic // nil while there is no dead-letter topic
@@ -60,6 +62,7 @@ type simulatedQueue struct {
 	releases  []*oracle.QueueRelease
 	ids       map[id.TopicID]queues.ID // in the last request of any gateway
 	paused    bool                     // workers take no records
+	admin     *queueAdmin
 }
 
 func (q *simulatedQueue) topicNames() (names []string) {
@@ -70,7 +73,10 @@ func (q *simulatedQueue) topicNames() (names []string) {
 }
 
 func newQueueWorkload(w *World) *queueWorkload {
-	return &queueWorkload{world: w, random: w.streams.Named("queue workload"), states: map[appliedEntry]queueTableCopy{}}
+	return &queueWorkload{
+		world: w, random: w.streams.Named("queue workload"), schedule: newQueueSchedule(w),
+		states: map[appliedEntry]queueTableCopy{},
+	}
 }
 
 func (x *queueWorkload) enabled() bool { return x.world.options.Queues.Workers > 0 }
@@ -118,6 +124,7 @@ func (x *queueWorkload) awaitLevel(waited bool) {
 		})
 		return
 	}
+	x.schedule.enabled = x.schedule.enabled && s.Level >= catalog.Scheduling
 	x.started = true
 	if waited && w.load && w.several() {
 		w.marks.count(MarkQueueUpgraded)
@@ -144,16 +151,17 @@ func (x *queueWorkload) startQueue(name string, role queueRole) {
 		q.settings = append(q.settings, defaultQueueSettings()) // a late request creates it again
 	}
 	x.queues = append(x.queues, q)
-	admin := x.newQueueAdmin(q)
+	x.schedule.configure(q)
+	q.admin = x.newQueueAdmin(q)
 	x.busy++
-	admin.configure(func() {
+	q.admin.configure(func() {
 		for i := range w.options.Queues.Workers {
 			x.newNativeWorker(q, name+"-worker-"+strconv.Itoa(i)).work()
 		}
 		for i := 0; role == steadyQueue && i < w.options.Queues.Members; i++ {
 			x.startMember(q, i, 0)
 		}
-		admin.done()
+		q.admin.done()
 	})
 }
 
@@ -172,7 +180,7 @@ func (x *queueWorkload) produce(c *Client) {
 		for range engine.Between(x.random, 1, 6) {
 			v := w.newValue()
 			r := x.newJob(v)
-			builder.Append(w.scheduler.Time()-v.Lag(), r.Key, r.Value, r.Headers)
+			builder.Append(w.scheduler.Time()-v.Lag()+x.schedule.lead(), r.Key, r.Value, r.Headers)
 		}
 		built, err := builder.Build(batch.NoProducer, batch.NoEpoch, batch.NoSequence)
 		panicOnError(err)
@@ -240,6 +248,7 @@ func (x *queueWorkload) finish() bool {
 		if lag < lowest {
 			lowest, deadline = lag, w.scheduler.Now()+queueTimeout
 		}
+		x.unschedule(w.scheduler.Now() + queueTimeout - deadline)
 		if w.scheduler.Now() >= deadline {
 			w.violate(x.check())
 			w.violate(oracle.NewViolation("queue-unfinished", "after %v without faults or progress, %s: %s",
@@ -315,7 +324,7 @@ func (x *queueWorkload) describe(log *queueLog) {
 			return
 		}
 		log.status = *a.Status
-		if a.Status.Started && a.Status.Lag() == 0 {
+		if a.Status.Started && unfinished(a.Status) == 0 {
 			log.End = &oracle.QueueEnd{Totals: &log.status.Totals}
 			x.world.violate(x.checkLog(log))
 			x.countTotals(log)

@@ -92,6 +92,7 @@ func (x *rollback) setUp() bool {
 		x.powerOff(b)
 	}
 	w.cluster.network.Heal()
+	w.sleep.start()
 	for _, b := range x.brokers {
 		x.startWithin(b, time.Millisecond)
 	}

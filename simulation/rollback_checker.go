@@ -194,6 +194,7 @@ func (d *forkDisk) SaveQuarantine(p id.Partition, r id.Replica, q partitions.Sto
 	if q.Diverged && (!c.afterLoss() || c.phase.together && !c.moved[p]) || !q.Diverged && !c.lossy[d.broker] {
 		c.world.violate(falseQuarantine(p, r, q))
 	}
+	delete(d.status, r) // it has left Raft, even if its last status looks caught up
 	err, known := d.Logs.SaveQuarantine(p, r, q), c.replicas[r]
 	if known.reached = true; q.Diverged {
 		c.world.marks.count(MarkDiverged)

@@ -216,7 +216,7 @@ func (l *rollbackLoad) produce(t *rollbackTopic) {
 			if engine.Chance(random, 3) {
 				t.producer = 0
 			}
-			l.later(pollInterval, func() {
+			l.later(max(pollInterval, w.idle.left()), func() {
 				if t.trims && engine.Chance(random, 10) {
 					l.trim(t, a.Base)
 				}

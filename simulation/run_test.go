@@ -57,7 +57,9 @@ func TestCompactionAfterABrokerIsLostDuringAnUpgrade(t *testing.T) {
 	if !apart(t) {
 		return
 	}
-	if r := Run(Config{Seed: 37200853, Nodes: 4, Mirrors: MirrorsNever, Tiering: TieringNever}); r.Violation != nil {
+	c := Config{Seed: 37200853, Nodes: 4, Mirrors: MirrorsNever, Tiering: TieringNever}
+	must(t, streamsEntry.SetMode(&c, "never"))
+	if r := Run(c); r.Violation != nil {
 		t.Errorf("%v\nreplay: %s", r.Violation, r.Replay())
 	}
 }

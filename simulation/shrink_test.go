@@ -85,7 +85,8 @@ func TestShrinkFindsThePlantedBug(t *testing.T) {
 	testenv.Long(t)
 	binary := plant(t)
 	t.Setenv(plantedBug, "a vote that is not synced")
-	out, _ := exec.Command(binary, "--seeds", "50", "--nodes", "3", "--fail-fast", "--json", "--shrink", "100").Output()
+	out, _ := exec.Command(binary, "--seed", "51", "--seeds", "50", "--nodes", "3", "--fail-fast", "--json",
+		"--shrink", "100").Output()
 	var s Shrunk
 	for lines := json.NewDecoder(strings.NewReader(string(out))); s.Least == nil; {
 		must(t, lines.Decode(&s))

@@ -82,7 +82,7 @@ func (c *tieringChecker) whyUnfinished() string {
 			}
 			listed := h.tiered().keys(p)
 			orphans = slices.DeleteFunc(orphans, func(key string) bool {
-				return slices.Contains(listed, key) || c.predatesOwner(p, key)
+				return slices.Contains(listed, key) || c.predatesOwner(p, key, h.tiered().State.Name)
 			})
 		}
 	}
@@ -110,11 +110,12 @@ func (c *tieringChecker) mayBeBehindBucket() bool {
 	return false
 }
 
-// predatesOwner reports whether a segment was uploaded before the upgrade that gave the bucket an owner.
-// No leader can prove that it is this cluster's, so only the operator may delete it.
-func (c *tieringChecker) predatesOwner(p id.Partition, key string) bool {
+// predatesOwner reports whether an object was uploaded before the upgrade that gave the bucket an owner.
+// No leader can prove that it is this cluster's, so only the operator may delete it. A manifest still has
+// to go once a newer one is committed.
+func (c *tieringChecker) predatesOwner(p id.Partition, key string, committed tier.Name) bool {
 	name, manifest, ok := tierLocation(p).ParseKey(key)
-	return ok && !manifest && name.Owner() == 0 && c.catalog.Ownership.Last().Owner > 0
+	return ok && (!manifest || name.After(committed)) && name.Owner() == 0 && c.catalog.Ownership.Last().Owner > 0
 }
 
 // outlivedPurge reports whether an object appeared after its deleted topic's prefix was empty, and the

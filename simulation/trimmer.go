@@ -44,7 +44,7 @@ func (t *Trimmer) turn() {
 	topics := t.client.topics()
 	topic := topics[t.random.IntN(len(topics))]
 	p := t.reader.position(topic, t.random.Int32N(topic.Partitions))
-	if !topic.Deleted && w.plan.Turn(t.client.name) {
+	if !topic.Deleted && w.idle.left() == 0 && w.plan.Turn(t.client.name) {
 		t.reader.list(p, func(end id.Offset) { t.trim(topic, p.number, t.upTo(end)) })
 	}
 	t.later()

@@ -20,6 +20,8 @@ var workloads = []*Workload{
 	schemaEntry,
 	tieringEntry,
 	undeleteEntry,
+	idleEntry,
+	streamsEntry,
 }
 
 // Workloads returns the features that only some seeds use.

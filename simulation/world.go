@@ -43,6 +43,8 @@ type World struct {
 	store         *objectStore
 	tiering       *tieringChecker
 	undeleter     *undeleteWorkload // nil in a run without it
+	idle          *idleSpells       // likewise
+	sleep         *sleepChecker
 	damageMap     *DamageMap
 	history       oracle.History
 	topics        []*Topic
@@ -159,6 +161,8 @@ type Options struct {
 	Faults           FaultSet      // the enabled kinds
 
 	KeepDeleted time.Duration // how long deleted topics can be undeleted, or 0
+	IdleEvery   time.Duration // the mean time between two idle spells; 0: there are none
+	Streams     StreamsOptions
 }
 
 // drawNodes draws the number of brokers.

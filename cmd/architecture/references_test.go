@@ -29,7 +29,10 @@ var sourcePath = regexp.MustCompile("`((?:actors|cmd|docs|gateway|membership|par
 var anyFile = []string{"doc.go", "_test.go"}
 
 // usersFiles lists files that the manual places in the module of its reader.
-var usersFiles = []string{"hello.go", "hello_test.go", "billing.go", "billing_test.go", "testdata/sim/TestBilling-2.txt", "testdata/sim/TEST-SEED.txt"}
+var usersFiles = []string{
+	"hello.go", "hello_test.go", "bank.go", "billing.go", "billing_test.go",
+	"testdata/sim/TestBilling-2.txt", "testdata/sim/TEST-SEED.txt",
+}
 
 // TestReferences checks that every file that a comment or a document names exists.
 func TestReferences(t *testing.T) {

@@ -91,6 +91,9 @@ func workloadOf(o simulation.Options) []string {
 	if o.Queues.Workers > 0 {
 		items = append(items, "queues")
 	}
+	if o.Streams.Processes > 0 {
+		items = append(items, "a streams group")
+	}
 	if o.Mirrors {
 		items = append(items, "mirrored topics")
 	}

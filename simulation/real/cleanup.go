@@ -107,5 +107,10 @@ func (r *run) keep() error {
 			return err
 		}
 	}
+	for _, s := range r.scenarios {
+		if err := s.save(filepath.Join(r.directory, s.name()+"-"+historyName)); err != nil {
+			return err
+		}
+	}
 	return writeHistory(filepath.Join(r.directory, historyName), &r.chronicle.history)
 }

@@ -20,6 +20,7 @@ import (
 func (r *run) fillDisk(ctx context.Context, b *broker) error {
 	leave := []int64{0, 4 << 20}[r.random.IntN(2)]
 	path := filepath.Join(b.directory, "ballast")
+	r.diskWasFull.Store(true)
 	if err := fill(path, leave); err != nil {
 		return err
 	}

@@ -41,6 +41,7 @@ func (r *run) end(ctx context.Context) {
 		{"checking the queues", func() error { return r.checkQueues(ctx) }},
 		{"checking the tiered topic", func() error { return r.checkTiered(ctx) }},
 		{"checking retention", func() error { return r.checkExpiring(ctx) }},
+		{"checking the scenarios", func() error { return r.checkScenarios(ctx) }},
 		{"checking the resizes", r.report.Resizes.checkCoverage},
 		{"stopping", r.stopAll},
 		{"comparing the replicas", func() error { return r.compare(ends) }},
@@ -58,6 +59,9 @@ func (r *run) end(ctx context.Context) {
 	r.finishTiered()
 	for _, t := range r.expiring {
 		t.finish()
+	}
+	for _, s := range r.scenarios {
+		s.finish()
 	}
 	r.countTransactions()
 	r.countQueues()

@@ -186,6 +186,12 @@ func (r *run) fail(ctx context.Context, what string, err error) {
 		invariant = "not-tiered"
 	case errors.Is(err, errNotDeleted):
 		invariant = "not-deleted"
+	case errors.Is(err, errNotDelivered):
+		invariant = "not-delivered"
+	case errors.Is(err, errNotUndeleted):
+		invariant = "not-undeleted"
+	case errors.Is(err, errNotCovered):
+		invariant = "not-covered"
 	case errors.Is(err, errOrphans):
 		invariant = "orphan-object"
 	case errors.Is(err, errNotInjected):
@@ -197,7 +203,7 @@ func (r *run) fail(ctx context.Context, what string, err error) {
 	case errors.Is(err, errTwin):
 		invariant = "twin-let-in"
 	}
-	for _, b := range r.brokers {
+	for _, b := range r.members() {
 		b.signal(syscall.SIGQUIT) // makes the Go runtime log all goroutine stacks and exit
 	}
 	r.chronicle.violate(invariant, what+": "+err.Error())
@@ -205,7 +211,7 @@ func (r *run) fail(ctx context.Context, what string, err error) {
 
 // between returns a random duration in a range.
 func (r *run) between(low, high time.Duration) time.Duration {
-	return low + time.Duration(r.random.Int64N(int64(high-low)+1))
+	return randomDuration(r.random, low, high)
 }
 
 // lasting draws a fault's duration of up to limit. It is lower in a short run, so that more faults

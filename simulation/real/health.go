@@ -36,6 +36,9 @@ func (r *run) topics() []string {
 	for _, t := range r.expiring {
 		topics = append(topics, t.load.topic)
 	}
+	for _, s := range r.scenarios {
+		topics = append(topics, s.name())
+	}
 	return topics
 }
 

@@ -45,6 +45,9 @@ type Report struct {
 	Devices      *DeviceReport     `json:",omitempty"` // nil without emulated devices
 	Retention    []*Retention      `json:",omitempty"` // empty unless the run is long
 	Resizes      *Resizes          `json:",omitempty"` // nil unless the run is long
+	Idling       *Idling           `json:",omitempty"` // likewise
+	Scheduling   *Scheduling       `json:",omitempty"` // likewise
+	Undeletions  *Undeletions      `json:",omitempty"` // likewise
 }
 
 // sum copies the chronicle's totals to the report.
@@ -117,12 +120,7 @@ func (r *Report) Print(out io.Writer) {
 	if r.Tiering != nil {
 		r.Tiering.print(line)
 	}
-	for _, t := range r.Retention {
-		t.print(line)
-	}
-	if r.Resizes != nil {
-		r.Resizes.print(line)
-	}
+	r.printLong(line)
 	if v := r.Verifiable; v != nil {
 		line("verifiable",
 			"VerifiableProducer sent %d of these: %d acknowledged, %d failed; longest wait for an acknowledgement "+
@@ -145,6 +143,25 @@ func (r *Report) Print(out io.Writer) {
 		line("verdict", "interrupted; all invariants held so far")
 	default:
 		line("verdict", "all invariants held")
+	}
+}
+
+// printLong prints the parts that only a long run has.
+func (r *Report) printLong(line func(name, format string, arguments ...any)) {
+	for _, t := range r.Retention {
+		t.print(line)
+	}
+	if r.Resizes != nil {
+		r.Resizes.print(line)
+	}
+	if r.Idling != nil {
+		r.Idling.print(line)
+	}
+	if r.Scheduling != nil {
+		r.Scheduling.print(line)
+	}
+	if r.Undeletions != nil {
+		r.Undeletions.print(line)
 	}
 }
 

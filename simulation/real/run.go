@@ -13,6 +13,7 @@ import (
 	"slices"
 	"strings"
 	"sync"
+	"sync/atomic"
 	"time"
 
 	"troupe/gateway/client"
@@ -57,7 +58,7 @@ const (
 	// that the broker keeps free.
 	diskSize = "256m"
 	reserve  = "8MiB"
-	// longRun is the length from which Run has time for retention and for resizing the cluster.
+	// longRun is the length from which Run has time for retention, the scenarios and resizes.
 	longRun = 2 * time.Minute
 	// longDiskSize replaces diskSize in such a run, which may write all of maxRecords.
 	longDiskSize = "512m"
@@ -77,7 +78,7 @@ type shape struct {
 	transactional bool      // there are also transactional clients; needs kafka
 	queues        bool      // there are also queues with their workers; needs transactional
 	tiered        bool      // there is also a tiered topic with its own clients, and an object store
-	long          bool      // there are also topics with a short retention, and brokers join and leave
+	long          bool      // there are also scenarios and topics with a short retention; brokers join and leave
 	kafka         bool      // brokers serve Kafka's clients
 	hostDisk      bool      // brokers use the host's disk instead of a small tmpfs
 	gateways      []string  // of an existing cluster; empty if the run starts its own
@@ -110,11 +111,14 @@ type run struct {
 	queues    *queueLoad        // nil without queues
 	tiered    *tieredTopic      // nil without an object store
 	expiring  []*retentionTopic // empty unless the run is long
+	scenarios []scenario        // likewise
 	wiped     []id.Node         // former IDs of wiped brokers, until they are decommissioned
 	faultsEnd time.Duration     // Config.Length after the start of the load
 	// verifiable is nil unless VerifiableProducer also writes.
 	verifiable *verifiable
 	traceMu    sync.Mutex // guards the trace
+	// diskWasFull is set once a fault has filled a disk.
+	diskWasFull atomic.Bool
 
 	mu      sync.Mutex // guards writes to the fields below, and reads from other goroutines
 	brokers []*broker  // the current members
@@ -380,6 +384,9 @@ func (r *run) create(ctx context.Context) error {
 		if err := r.createExpiring(ctx, c); err != nil {
 			return err
 		}
+		if err := r.createScenarios(ctx, c); err != nil {
+			return err
+		}
 	}
 	if err := r.createTiered(ctx, c); err != nil {
 		return err
@@ -419,6 +426,9 @@ func (r *run) underLoad(ctx context.Context, action func(*run, context.Context))
 		t.load.start(context.WithoutCancel(ctx))
 	}
 	watching, stop := context.WithCancel(ctx)
+	for _, s := range r.scenarios {
+		s.start(ctx, watching)
+	}
 	var watch sync.WaitGroup
 	watch.Go(func() { r.watch(watching) })
 	if r.tiered != nil {

@@ -35,6 +35,9 @@ type inode struct {
 	names   map[string]*inode // a directory's entries as of the last scan
 	// durable holds the entries as of the directory's last sync.
 	durable map[string]*inode
+	// movedTo is set if the inode left its directory by a rename. It stands for the same file or
+	// directory in its new place.
+	movedTo *inode
 }
 
 // extent is the range of bytes [from, to).
@@ -84,7 +87,26 @@ func (p *inode) release() {
 }
 
 // capture records the current directory entries and file contents.
-func (m *fileTracker) capture() { m.top.capture(m.path) }
+func (m *fileTracker) capture() {
+	before := map[*inode]uint64{}
+	m.top.walk(func(p *inode) { before[p] = p.handle.number })
+	m.top.capture(m.path)
+	now := map[uint64]*inode{}
+	m.top.walk(func(p *inode) { now[p.handle.number] = p })
+	for p, number := range before { // any order: the inodes are independent
+		if p.handle == nil {
+			p.movedTo = now[number]
+		}
+	}
+}
+
+// walk calls f for an inode and for all that it contains, in any order.
+func (p *inode) walk(f func(*inode)) {
+	f(p)
+	for _, inside := range p.names { // any order: see above
+		inside.walk(f)
+	}
+}
 
 func (p *inode) capture(path string) {
 	if p.file != nil {

@@ -12,7 +12,15 @@ import (
 // clean volume that shares its files with the tracker. Unlike in the twin's volume, directory
 // changes survive in any order: wal assumes no order.
 func (m *fileTracker) powerLoss(random *rand.Rand, plan *fault.Plan, broker string) *Volume {
+	moves := m.top.moves("")
 	m.top.powerLoss(random, plan, broker+", ", "")
+	for _, move := range moves {
+		// A rename is atomic, also between directories: if the new name is lost, the old one stays.
+		if move.from.names[move.name] == nil && !m.top.contains(move.inode.movedTo) {
+			move.from.names[move.name], move.from.durable[move.name] = move.inode, move.inode
+			move.inode.powerLoss(random, plan, broker+", ", move.path)
+		}
+	}
 	v := NewVolume()
 	m.top.flatten("", v.files)
 	v.durable = maps.Clone(v.files)
@@ -44,6 +52,32 @@ func (p *inode) powerLoss(random *rand.Rand, plan *fault.Plan, broker, path stri
 	for _, name := range sortedKeys(p.names) {
 		p.names[name].powerLoss(random, plan, broker, filepath.Join(path, name))
 	}
+}
+
+// move is a rename to another directory, of which the old directory has not been synced.
+type move struct {
+	from       *inode
+	name, path string
+	inode      *inode
+}
+
+// moves lists the unsynced renames out of a directory and its subdirectories.
+func (p *inode) moves(path string) []move {
+	var moves []move
+	for _, name := range sortedKeys(p.durable) {
+		inside, at := p.durable[name], filepath.Join(path, name)
+		if inside.movedTo != nil {
+			moves = append(moves, move{p, name, at, inside})
+		} else {
+			moves = append(moves, inside.moves(at)...)
+		}
+	}
+	return moves
+}
+
+func (p *inode) contains(other *inode) (found bool) {
+	p.walk(func(inside *inode) { found = found || inside == other })
+	return found
 }
 
 // loss returns the kind of fault for losing a change.

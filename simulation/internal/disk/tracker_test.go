@@ -137,6 +137,31 @@ func TestTrackerLosesNames(t *testing.T) {
 	}
 }
 
+func TestTrackerKeepsANameOfWhatMovesBetweenDirectories(t *testing.T) {
+	stayed := 0
+	for seed := range uint64(100) {
+		m := laidOut(t)
+		for _, name := range []string{"from", "to"} {
+			must(t, os.Mkdir(filepath.Join(m.path, name), 0o700))
+		}
+		m.put(t, "from/a", []byte("x"))
+		m.top.syncAll(m.path, nil)
+		must(t, os.Rename(filepath.Join(m.path, "from/a"), filepath.Join(m.path, "to/a")))
+		m.endAndLayOut(t, func() { m.powerLoss(engine.NewStreams(seed).Named("tracker"), new(fault.Plan), "broker-a") })
+		content := m.content(t)
+		if _, moved := content["to/a"]; !moved {
+			stayed++
+			if content["from/a"] != "x" {
+				t.Fatalf("seed %d: the file is in neither directory: %v", seed, content)
+			}
+		}
+		m.leave()
+	}
+	if stayed == 0 || stayed == 100 {
+		t.Errorf("the rename was lost %d times in 100", stayed)
+	}
+}
+
 // If a removal is lost, the file returns with its synced contents.
 func TestTrackerBringsBackWhatWasSynced(t *testing.T) {
 	back := 0

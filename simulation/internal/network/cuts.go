@@ -36,6 +36,10 @@ func (n *Network) Trouble(repeat func(mean time.Duration, f func()), leaders Lea
 		n.trace.Event("network", "link lost", "between %s and %s, %d frames in flight",
 			engine.BrokerName(i), engine.BrokerName(j), n.inFlight(i, j))
 		n.End(i, j)
+		if engine.Chance(n.random, 25) { // a firewall rejects the next connections, as if both had crashed
+			n.links[i][j].hint(n.silence(false))
+			n.links[j][i].hint(n.silence(false))
+		}
 	})
 }
 

@@ -79,6 +79,17 @@ func (l *link) learn(after time.Duration) {
 	})
 }
 
+// hint tells the sender, after a delay, that the receiver's port refuses connections, unless a new
+// connection has started by then.
+func (l *link) hint(after time.Duration) {
+	node := l.to.node
+	l.network.scheduler.At(l.from.instance, after, func() {
+		if listener, ok := l.from.peer.(crashListener); ok && !l.connected() {
+			listener.Crashed(node)
+		}
+	})
+}
+
 // send queues a frame. The sender does not learn whether it arrives.
 func (l *link) send(frame []byte) bool { return l.sendOver(l.connection, frame) }
 

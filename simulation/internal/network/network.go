@@ -68,6 +68,9 @@ type station struct {
 // responsive reports whether the broker is running and not paused.
 func (s *station) responsive() bool { return s.peer != nil && !s.instance.Paused() }
 
+// crashListener is implemented by a Receiver that takes hints about crashes.
+type crashListener interface{ Crashed(peer id.Node) }
+
 // Receiver is the part of actors.Node that the network calls.
 type Receiver interface {
 	Receive(from id.Node, frame []byte)
@@ -164,9 +167,17 @@ func (n *Network) Leave(number int, machine bool) {
 		}
 		out.connection = nil
 		in.lose()
-		in.learn(n.silence(machine))
+		noticed := n.silence(machine)
+		in.learn(noticed)
+		if !machine {
+			in.hint(noticed + n.silence(false))
+			in.hint(noticed + redialPause) // a frame that was in flight cancels the first
+		}
 	}
 }
+
+// redialPause is the time after which a broker dials a refusing port again.
+const redialPause = 50 * time.Millisecond
 
 // silence draws how long it takes to notice that a link has ended.
 func (n *Network) silence(long bool) time.Duration {
