@@ -1,21 +1,41 @@
 # Installation, and the checks of the packages and the Helm chart.
 
-BUILT ?= bin/troupe
+# The profile that guides the compiler for installed and packaged programs. A build with it compiles every package
+# again, so tests and other builds do without it.
+PROFILE := cmd/packages/troupe.pgo
+
+# Without Go, as under sudo, install takes what make optimized or else make build has left.
+BUILT ?= $(if $(wildcard bin/optimized/troupe)$(shell command -v go),bin/optimized/troupe,bin/troupe)
 
 # The packages that the simulator and applications' tests import.
 LIBRARIES := actors gateway membership partitions simulation wal
 
+BROKER_SOURCES := go.mod go.sum $(shell find actors cmd/internal cmd/troupe gateway membership partitions wal -name '*.go' ! -name '*_test.go')
+SIM_SOURCES    := go.mod go.sum $(shell find $(LIBRARIES) cmd/troupe-sim cmd/internal -type f ! -name '*_test.go' ! -path '*/examples/*' ! -path '*/testdata/*')
+
 # A binary is rebuilt only if a source is newer, so that after make, sudo make install needs neither Go nor git.
-bin/troupe: go.mod go.sum $(shell find actors cmd/internal cmd/troupe gateway membership partitions wal -name '*.go' ! -name '*_test.go')
-	go build -o $@ ./cmd/troupe
+bin/troupe bin/optimized/troupe: $(BROKER_SOURCES)
+bin/troupe-sim bin/optimized/troupe-sim: $(SIM_SOURCES)
+
+bin/troupe bin/troupe-sim:
+	go build -o $@ ./cmd/$(@F)
 	@touch $@
 
-bin/troupe-sim: go.mod go.sum $(shell find $(LIBRARIES) cmd/troupe-sim cmd/internal -type f ! -name '*_test.go' ! -path '*/examples/*' ! -path '*/testdata/*')
-	go build -o $@ ./cmd/troupe-sim
+bin/optimized/troupe bin/optimized/troupe-sim: $(PROFILE)
+	go build -pgo $(PROFILE) -o $@ ./cmd/$(@F)
 	@touch $@
+
+optimized: bin/optimized/troupe bin/optimized/troupe-sim ## build what install installs, with profile-guided optimization, in bin/optimized
+
+renew-profile: bin/troupe peers ## profile three brokers under several workloads for two minutes, and replace cmd/packages/troupe.pgo
+	rm -rf bin/profiles
+	bin/peers kafka --tls --systems troupe --brokers 3 --rounds 1 --duration 1s --profile 10s --out bin/profiles \
+	  --workloads single-6,latency-6,write-1k,write-lz4,single-500,write-500,follow-3-48
+	bin/peers pgo bin/profiles/*.cpu.pprof > bin/profiles/merged
+	mv bin/profiles/merged $(PROFILE)
 
 # The simulator is installed too, unless BUILT names a broker binary that has none beside it.
-BUILT_SIM := $(if $(filter bin/troupe,$(BUILT)),bin/troupe-sim,$(wildcard $(BUILT)-sim))
+BUILT_SIM := $(if $(filter bin/troupe bin/optimized/troupe,$(BUILT)),$(BUILT)-sim,$(wildcard $(BUILT)-sim))
 
 # The standard locations of binaries, man pages and shell completions below a prefix.
 BINARY := $(DESTDIR)$(PREFIX)/bin

@@ -30,7 +30,7 @@ sim-next-go: sim-examples-install
 	GOTOOLCHAIN=$(NEXT_GO) $(ACCEPTANCE) -run 'TestClientsReplay|TestMistakes|TestOnlyARunning'
 
 sim-examples-install:
-	@$(MAKE) --no-print-directory install DESTDIR= PREFIX="$(CURDIR)/bin/sim-examples"
+	@$(MAKE) --no-print-directory install BUILT=bin/troupe DESTDIR= PREFIX="$(CURDIR)/bin/sim-examples"
 
 sim-examples-lint: staticcheck
 	$(call lint-module,simulation/examples,-tags 'planted nightly')

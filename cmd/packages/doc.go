@@ -8,5 +8,7 @@
 // Builds are reproducible. The same commit and Go version give the same bytes on any machine,
 // because files are sorted and carry the commit's time. `make check-packages` tests that.
 //
+// troupe.pgo is the profile for profile-guided optimization. `make renew-profile` replaces it.
+//
 // Start with main.go. Each package format has its own file.
 package main

@@ -64,10 +64,14 @@ var notInlined = []string{
 	"troupe/simulation/real",
 }
 
+// profilePath is the profile that guides the compiler, relative to the source. The simulator is built
+// with it too, so that the two programs share their compiled packages.
+const profilePath = "cmd/packages/troupe.pgo"
+
 // buildArguments returns the arguments of the go command that builds a main package.
 func buildArguments(output, main string) []string {
 	// The tag removes gRPC's debug pages, which no broker serves.
-	arguments := []string{"build", "-trimpath", "-buildvcs=auto", "-ldflags=-s -w", "-tags=grpcnotrace"}
+	arguments := []string{"build", "-trimpath", "-buildvcs=auto", "-ldflags=-s -w", "-tags=grpcnotrace", "-pgo=" + profilePath}
 	for _, pattern := range notInlined {
 		arguments = append(arguments, "-gcflags="+pattern+"=-l")
 	}

@@ -66,6 +66,32 @@ func TestNetworkPolicy(t *testing.T) {
 	}
 }
 
+func TestRESTPort(t *testing.T) {
+	const origins = "https://a.test,http://localhost:3000"
+	flags := []string{"--set=networkPolicy.enabled=true,rest.allowedOrigins={" + origins + "}"}
+	for name, o := range render(t, flags...) {
+		if strings.Contains(fmt.Sprint(o.fields), ":8082") {
+			t.Errorf("%s has the port by default", name)
+		}
+	}
+	objects := render(t, append(flags, "--set=rest.enabled=true")...)
+	set, policy := objects["StatefulSet/troupe"], objects["NetworkPolicy/troupe"]
+	if !slices.ContainsFunc(objects["Service/troupe"].Spec.Ports, func(p servicePort) bool { return p.Port == 8082 }) {
+		t.Error("the Service lacks the port")
+	}
+	if !strings.Contains(fmt.Sprint(set.fields), "containerPort:8082") {
+		t.Error("the container lacks the port")
+	}
+	client, other := openPorts(policy, objects["Pod/troupe-test"]), openPorts(policy, new(object))
+	if !strings.Contains(client, "8082") || other != "" {
+		t.Errorf("a client reaches %q, and another pod %q", client, other)
+	}
+	settings := settingsOf(t, objects, set)
+	if address, allowed := settings["rest.address"], settings["rest.allowed_origins"]; address != "0.0.0.0:8082" || allowed != origins {
+		t.Errorf("the broker listens at %q, and allows %q", address, allowed)
+	}
+}
+
 func TestNodePortsOnIPv6(t *testing.T) {
 	for _, host := range []string{"$(HOST_IP)", "2001:db8::1"} {
 		objects := render(t, values("everything"), "--set=settings=null,externalListeners.nodes.host="+host)

@@ -92,6 +92,12 @@ externalListeners: {}
 #    firstNodePort: 30010                   # NodePort only: broker N gets this port + N
 #    bootstrapNodePort: 30009               # NodePort only
 
+# Produce, read and work queues over HTTP, on port 8082.
+rest:
+  enabled: false
+  # The web pages that may send requests, such as https://app.example.com.
+  allowedOrigins: []
+
 # Limits connections to the brokers. Each list has NetworkPolicy peers, such as {podSelector: {}} for
 # all pods in this namespace.
 networkPolicy:

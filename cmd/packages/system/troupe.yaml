@@ -17,6 +17,10 @@ data:
 # Schema registry listener for remote clients.
 #registry:
 #  address: 0.0.0.0:8081
+# Produce, read and work queues over HTTP. It is off by default. Web pages need their origin in allowed_origins.
+#rest:
+#  address: 0.0.0.0:8082
+#  allowed_origins: [https://app.example.com]
 
 # For a multi-broker cluster, use the same secret on every broker. On all but the first, set join to the address of
 # another broker. See /usr/share/doc/troupe/INSTALL.md for the steps.

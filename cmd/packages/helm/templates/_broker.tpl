@@ -67,6 +67,9 @@ spec:
         - {name: http, containerPort: 9645}
         - {name: kafka, containerPort: 9092}
         - {name: registry, containerPort: 8081}
+        {{- if (.Values.rest).enabled }}
+        - {name: rest, containerPort: 8082}
+        {{- end }}
         {{- range .Values.externalListeners }}
         - {containerPort: {{ int .port }}}
         {{- end }}

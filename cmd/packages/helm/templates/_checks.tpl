@@ -65,6 +65,8 @@
   "gateway.client_authority_file" "use tls.clientAuthority"
   "gateway.names" "use tls.extraNames"
   "maintenance.file" "use maintenance"
+  "rest.address" "use rest.enabled"
+  "rest.allowed_origins" "use rest.allowedOrigins"
   "kafka.advertise" "use externalListeners"
   "kafka.certificate_files" "use tlsSecretName in externalListeners"
   "kafka.key_files" "use tlsSecretName in externalListeners"
@@ -100,6 +102,7 @@
 
 {{- define "troupe.checkListeners" -}}
 {{- $ports := dict "8081" true "9092" true "9642" true "9643" true "9644" true "9645" true }}
+{{- if (.Values.rest).enabled }}{{ $_ := set $ports "8082" true }}{{ end }}
 {{- range $name, $l := .Values.externalListeners }}
   {{- $at := print "externalListeners." $name }}
   {{- $port := int $l.port | toString }}

@@ -25,6 +25,12 @@ still reach each other by IP address. The pod's own name is in its hosts file, s
 - --peer=0.0.0.0:9643
 - --http=0.0.0.0:9645
 - --registry=0.0.0.0:8081
+{{- if (.Values.rest).enabled }}
+- --rest=0.0.0.0:8082
+{{- with .Values.rest.allowedOrigins }}
+- {{ print "--set=rest.allowed_origins=" (join "," .) | quote }}
+{{- end }}
+{{- end }}
 - --kafka=0.0.0.0:9092
 - --kafka-advertise={{ $pod }}:9092
 {{- $certificates := list }}

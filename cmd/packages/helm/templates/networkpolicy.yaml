@@ -29,6 +29,9 @@ spec:
         - {protocol: TCP, port: 9645}
         - {protocol: TCP, port: 9092}
         - {protocol: TCP, port: 8081}
+        {{- if (.Values.rest).enabled }}
+        - {protocol: TCP, port: 8082}
+        {{- end }}
     {{- with $policy.monitoring }}
     - from: {{- toYaml . | nindent 8 }}
       ports:

@@ -11,3 +11,6 @@ spec:
     - {name: http, port: 9645, appProtocol: tcp} # also serves HTTPS, so a service mesh must not parse it
     - {name: kafka, port: 9092}
     - {name: registry, port: 8081}
+    {{- if (.Values.rest).enabled }}
+    - {name: rest, port: 8082}
+    {{- end }}
