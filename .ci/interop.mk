@@ -35,12 +35,12 @@ console-oidc: ## log in to the console through a real OpenID provider, in a brow
 	go test -count=1 -vet=off -v ./cmd/troupe -run '^TestSingleSignOnInABrowser$$' -args -oidc-provider '$(CURDIR)/bin/interop/oidc/provider.mjs'
 
 interop-briefly: build
-	@$(MAKE) --no-print-directory -C cmd/interop clients franz-tests
+	@$(MAKE) --no-print-directory -C cmd/interop clients franz-tests streams
 	bin/interop/interop -scenarios kill,grow,retention,compacted -clients java3,java4-consumer,librdkafka,librdkafka-consumer,franz-go
 	bin/interop/interop -scenarios transactions -clients java4-consumer,sarama,franz-go
 	bin/interop/interop -scenarios moves,idle-compacted,idle-aborted,idle-restored,idle-repaired -clients java4,librdkafka,kafka-python,kafkajs,kafka-go
 	bin/interop/interop -scenarios undelete-as,undelete-replace -clients java4,librdkafka
-	bin/interop/interop -scenarios share-franz-single,share-kills
+	bin/interop/interop -scenarios share-franz-single,share-kills,streams-group
 
 PYTHON_BIN = $(CURDIR)/bin/interop/python/bin
 PYTHON_CONFIG = $(CURDIR)/cmd/interop/clients/python/pyproject.toml
@@ -52,11 +52,11 @@ serve-example: build ## lint the Python example, and check that troupe-sim serve
 	'$(PYTHON_BIN)/mypy' --strict --cache-dir bin/interop/python/mypy-cache simulation/examples/python
 	simulation/examples/python/check.sh '$(CURDIR)/bin/troupe-sim' '$(PYTHON_BIN)/python'
 
-first-programs: ## run the programs and tests of docs/guides/CLIENTS.md as printed; needs the default ports of troupe dev
+first-programs: ## run the programs and tests of CLIENTS.md and QUEUES.md in docs/guides as printed; needs the default ports of troupe dev
 	@$(MAKE) --no-print-directory -C cmd/interop ../../bin/interop/python/installed
 	rm -rf bin/first-programs
 	go test -count=1 -vet=off -v ./cmd/troupe -run '^TestFirstPrograms$$' -args -first-programs '$(CURDIR)/bin/first-programs'
-	cd bin/first-programs/Python && '$(PYTHON_BIN)/ruff' check --isolated *.py && '$(PYTHON_BIN)/mypy' --strict hello.py
+	cd bin/first-programs/Python && '$(PYTHON_BIN)/ruff' check --isolated *.py && '$(PYTHON_BIN)/mypy' --strict hello.py remind.py
 
 console-avro: ## produce the access log through Confluent's Avro serializer, and filter it in a browser before and after a restore
 	@$(MAKE) --no-print-directory -C cmd/interop ../../bin/interop/python/installed
@@ -68,6 +68,7 @@ interop-check: staticcheck
 	@$(MAKE) --no-print-directory -C cmd/interop check
 	'$(PYTHON_BIN)/ruff' check --no-cache --config '$(PYTHON_CONFIG)' --ignore ANN \
 	  cmd/peers/internal/rehearsal/rehearsal_shop.py gateway/schema/testdata/generated
+	'$(PYTHON_BIN)/ruff' check --no-cache --config '$(PYTHON_CONFIG)' cmd/peers/internal/scheduled cmd/peers/internal/httpapi
 
 verify-kafka: build peers ## run Kafka's VerifiableProducer for MINUTES=1 while brokers are killed; check for loss, duplicates and order
 	bin/peers verify --minutes $(or $(MINUTES),1)
@@ -78,7 +79,7 @@ verify-java: peers ## call every method of Java's admin client, consumers and pr
 verify-logins: build peers ## test every authentication mechanism with Kafka's Java tools, kcat and confluent-kafka, and run Kafka Streams; skips unavailable clients
 	bin/peers logins
 
-verify-migration: build peers ## migrate from Kafka under load while processes are killed, and compare both sides; select with STAGES=records,streams,verify, or fail over too with STAGES=drill
+verify-migration: build peers ## migrate from Kafka under load while processes are killed, and compare both sides; select with STAGES=records,streams,streams-group,verify, or fail over too with STAGES=drill
 	bin/peers rehearse $(if $(STAGES),--stages $(STAGES))
 
 kafka-answers: peers ## record Apache Kafka's responses to the requests in gateway/kafka/answers, which tests compare with Troupe's

@@ -4,6 +4,7 @@
 
 KAFKA        := 4.4.0
 JAVA_CLIENTS := 3.9.2 4.4.0
+OLD_STREAMS  := 4.2.1
 FLINK        := 2.2.1
 FLINK_KAFKA  := 5.0.0-2.2
 
@@ -17,8 +18,11 @@ MVN = mvn -q -B -f $< dependency:copy-dependencies -DincludeScope=runtime -Doutp
 clients: programs $(BIN)/python/installed $(BIN)/node/client.mjs $(JAVA_CLIENTS:%=$(BIN)/java-%/Client.class)
 clients: $(BIN)/java-$(KAFKA)/ShareWorker.class
 
-applications: $(BIN)/tools-$(KAFKA)/LineSource.class $(BIN)/streams-$(KAFKA)/Visits.class
-applications: $(BIN)/smoke-$(KAFKA)/installed $(BIN)/flink-$(FLINK)/FlinkCopy.class franz-tests quix serdes oidc
+applications: $(BIN)/tools-$(KAFKA)/LineSource.class $(BIN)/flink-$(FLINK)/FlinkCopy.class
+applications: streams franz-tests quix serdes oidc
+
+.PHONY: streams
+streams: $(BIN)/streams-$(KAFKA)/Visits.class $(BIN)/streams-$(OLD_STREAMS)/Visits.class $(BIN)/smoke-$(KAFKA)/installed
 
 .PHONY: producers
 producers: $(BIN)/python/installed $(BIN)/java-$(KAFKA)/Client.class
@@ -102,9 +106,15 @@ $(BIN)/kafka-%/installed: clients/java/pom.xml
 	@touch $@
 
 # kafka-tools depends on Connect's runtime, so one directory serves both.
-$(BIN)/tools-$(KAFKA)/installed $(BIN)/streams-$(KAFKA)/installed: $(BIN)/%-$(KAFKA)/installed: clients/java/pom.xml
+$(BIN)/tools-$(KAFKA)/installed: clients/java/pom.xml
 	rm -rf $(@D)
-	$(MVN) -Dkafka.artifact=kafka-$* -Dkafka.version=$(KAFKA)
+	$(MVN) -Dkafka.artifact=kafka-tools -Dkafka.version=$(KAFKA)
+	@touch $@
+
+.PRECIOUS: $(BIN)/streams-%/installed
+$(BIN)/streams-%/installed: clients/java/pom.xml
+	rm -rf $(@D)
+	$(MVN) -Dkafka.artifact=kafka-streams -Dkafka.version=$*
 	@touch $@
 
 # -path: the manifests of some jars name optional jars that are absent.
@@ -113,7 +123,7 @@ $(BIN)/tools-$(KAFKA)/LineSource.class: clients/java/LineSource.java $(BIN)/tool
 	echo LineSource > $(@D)/META-INF/services/org.apache.kafka.connect.source.SourceConnector
 	javac -Xlint:all,-path -Werror -proc:none -cp '$(@D)/*' -d $(@D) $<
 
-$(BIN)/streams-$(KAFKA)/Visits.class: clients/java/Visits.java $(BIN)/streams-$(KAFKA)/installed
+$(BIN)/streams-%/Visits.class: clients/java/Visits.java $(BIN)/streams-%/installed
 	javac -Xlint:all -Werror -cp '$(@D)/*' -d $(@D) $<
 
 $(BIN)/smoke-$(KAFKA)/installed: clients/java/smoke.pom.xml

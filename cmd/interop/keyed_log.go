@@ -146,12 +146,14 @@ func (c *cluster) listOffsets(ctx context.Context, topic string,
 	return ends, err
 }
 
-// readKeyedLog reads each partition from its start to its current end. It leaves out rollKey.
+// readKeyedLog reads each partition from its start to its current end. It leaves out rollKey,
+// aborted records and markers.
 func (c *cluster) readKeyedLog(ctx context.Context, topic string) (log keyedLog, ends []int64, err error) {
 	if ends, err = c.endOffsets(ctx, topic); err != nil {
 		return nil, nil, err
 	}
-	consumer, err := c.newClient(kgo.ConsumeTopics(topic))
+	consumer, err := c.newClient(kgo.ConsumeTopics(topic), kgo.KeepControlRecords(),
+		kgo.FetchIsolationLevel(kgo.ReadCommitted()))
 	if err != nil {
 		return nil, nil, err
 	}
@@ -166,7 +168,7 @@ func (c *cluster) readKeyedLog(ctx context.Context, topic string) (log keyedLog,
 		}
 		for r := range fetches.RecordsAll() {
 			reached[r.Partition] = min(r.Offset+1, ends[r.Partition])
-			if string(r.Key) != rollKey {
+			if string(r.Key) != rollKey && !r.Attrs.IsControl() {
 				log[r.Partition] = append(log[r.Partition], entryOf(r))
 			}
 		}

@@ -20,15 +20,16 @@ var smokeTopics = []string{
 	"dif", "sum", "cnt", "avg", "wcnt", "tagg", "fk",
 }
 
-// runStreamsSmokeTest runs Kafka's StreamsSmokeTest with exactly_once_v2: a processor, and a driver
+// runSmokeTest runs Kafka's StreamsSmokeTest with exactly_once_v2: a processor, and a driver
 // that writes the input and verifies the results.
-func runStreamsSmokeTest(ctx context.Context, t *trial) (string, error) {
+func (p groupProtocol) runSmokeTest(ctx context.Context, t *trial) (string, error) {
 	if err := t.cluster.createTopics(ctx, smokeTopics, 3, nil); err != nil {
 		return "", err
 	}
 	properties := t.file("smoke.properties")
 	err := writeProperties(properties, map[string]string{
 		"bootstrap.servers":    t.cluster.bootstrap(),
+		"group.protocol":       string(p),
 		"processing.guarantee": "exactly_once_v2",
 		"replication.factor":   fmt.Sprint(brokerCount),
 	})
@@ -54,6 +55,9 @@ func runStreamsSmokeTest(ctx context.Context, t *trial) (string, error) {
 		err = errors.Join(err, fmt.Errorf("the processor failed; see %s", processor.outFile))
 	}
 	if err != nil {
+		return "", err
+	}
+	if err := t.cluster.checkProtocol(ctx, "SmokeTest", p); err != nil {
 		return "", err
 	}
 	// The driver also reports success if it has received duplicates.

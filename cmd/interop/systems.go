@@ -98,9 +98,10 @@ func newKafkaSystem(jars string) kafkaSystem {
 	return kafkaSystem{launch.Kafka{ClassPath: filepath.Join(jars, "*"), JVM: jvmOptions, Properties: kafkaProperties}}
 }
 
-// kafkaProperties departs from Kafka's defaults in three more ways: the internal topics are smaller
-// to save CPU, Flink's default transaction timeout is allowed, and retention and compaction are
-// checked every second instead of every five minutes and every 15 seconds.
+// kafkaProperties departs from Kafka's defaults in four more ways: the internal topics are smaller
+// to save CPU, Flink's default transaction timeout is allowed, a streams group may have shorter
+// intervals, and retention and compaction are checked every second instead of every five minutes
+// and every 15 seconds.
 const kafkaProperties = `auto.create.topics.enable=false
 offsets.topic.num.partitions=6
 transaction.state.log.num.partitions=6
@@ -109,6 +110,8 @@ log.retention.check.interval.ms=1000
 log.cleaner.backoff.ms=1000
 share.coordinator.state.topic.num.partitions=6
 log.initial.task.delay.ms=1000
+group.streams.min.session.timeout.ms=15000
+group.streams.min.heartbeat.interval.ms=1000
 `
 
 func (kafkaSystem) checkHealth(context.Context, layout) error { return nil }
