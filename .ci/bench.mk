@@ -1,6 +1,7 @@
 # Benchmarks of real brokers, alone and beside other systems.
 
 NATS_SERVER := github.com/nats-io/nats-server/v2@v2.15.2
+HEY         := github.com/rakyll/hey@v0.1.4
 RESULTS     ?= bin/peers-results
 
 bench-failover: ## measure failover time after a leader is killed (20 times) or stopped gracefully
@@ -31,6 +32,9 @@ bench-capacity: bin/troupe bin/volume ## measure and check growth from 3 to 6 br
 peers:
 	go -C cmd/peers build -o "$(CURDIR)/bin/peers" .
 
+figures: bin/optimized/troupe bin/volume peers ## measure the figures of README.md and SIZING.md, and write their tables (70 minutes); resumes, or select with PARTS=a,b; needs root, and Java 25 in PATH or in JDK=dir
+	bin/peers figures --parts '$(PARTS)' --out $(RESULTS)/figures
+
 bench-queues: ## compare share groups with Kafka, and measure memory with a backlog of ten million records; data goes in IN=dir, flags in ARGS=
 bench-migrate: ## compare copying 10 GB from Kafka with MirrorMaker 2, and measure the lag of following; data goes in IN=dir, flags in ARGS=
 bench-tiered: ## check tiered storage with 10 GB under faults, and measure cold reads and latency; needs SeaweedFS; data goes in IN=dir, flags in ARGS=
@@ -49,6 +53,9 @@ bench-crowd: ## compare 10,000 connections that return after a restart with Kafk
 $(addprefix bench-,costs crowd): bench-%: bin/troupe peers
 	bin/peers $*
 
+bench-streams: bin/troupe peers ## compare with Kafka how long Kafka Streams pauses when an instance joins and when its coordinator is killed (6 minutes); flags in ARGS=
+	bin/peers streams --out $(RESULTS)/streams $(ARGS)
+
 bench-startup: bin/troupe peers ## compare the time from a temporary broker's start to a group's first record with Kafka's
 	bin/peers startup
 
@@ -61,7 +68,20 @@ bench-tls: bin/troupe peers ## run bench-peers with TLS; needs Java 25, in PATH 
 bench-volume: bin/troupe bin/volume peers ## compare with the last release and Kafka on an emulated cloud volume; select with ROWS=a,b and FS=xfs, ext4 or local, flags in ARGS=; needs root
 	bin/peers volume --rows $(or $(ROWS),all) --fs $(or $(FS),xfs) --out $(RESULTS)/volume-$(or $(FS),xfs) $(ARGS)
 
+bench-sleep: bin/troupe peers ## compare idle partitions, downtime after faults and CPU per write with the last release and Kafka; select with ROWS=a,b, flags in ARGS=; needs iptables, and Java 25 for Kafka
+	bin/peers idle --rows $(or $(ROWS),default) --out $(RESULTS)/idle $(ARGS)
+
+install-nats = @test -x bin/nats-server || GOBIN=$(CURDIR)/bin go install $(NATS_SERVER) || echo "cannot install nats-server; continuing without it"
+
+bench-scheduled: bin/troupe peers ## compare scheduled queues with NATS JetStream's message schedules (20 minutes); select with ROWS=a,b, flags in ARGS=
+	$(install-nats)
+	bin/peers scheduled --rows $(or $(ROWS),all) --out $(RESULTS)/scheduled $(ARGS)
+
+bench-http: bin/troupe peers ## measure writes and event streams over HTTP, and check HTTP clients through kills (10 minutes); select with ROWS=a,b, flags in ARGS=
+	@test '$(ROWS)' = kills || command -v hey >/dev/null || GOBIN=$(CURDIR)/bin/tools go install $(HEY)
+	bin/peers http --rows $(or $(ROWS),all) --out $(RESULTS)/http $(ARGS)
+
 bench-nats: build peers ## compare with NATS JetStream, and with Kafka for 500 connections, where available; results go in RESULTS=dir
-	@test -x bin/nats-server || GOBIN=$(CURDIR)/bin go install $(NATS_SERVER) || echo "cannot install nats-server; continuing without it"
+	$(install-nats)
 	bin/peers --out $(RESULTS)
 	bin/peers small --out $(RESULTS)

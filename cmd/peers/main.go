@@ -11,11 +11,17 @@ import (
 	"troupe/cmd/peers/internal/compact"
 	"troupe/cmd/peers/internal/costs"
 	"troupe/cmd/peers/internal/crowd"
+	"troupe/cmd/peers/internal/figures"
+	"troupe/cmd/peers/internal/httpapi"
+	"troupe/cmd/peers/internal/idle"
 	"troupe/cmd/peers/internal/logins"
 	"troupe/cmd/peers/internal/migrate"
 	"troupe/cmd/peers/internal/nats"
+	"troupe/cmd/peers/internal/pgo"
 	"troupe/cmd/peers/internal/rehearsal"
+	"troupe/cmd/peers/internal/scheduled"
 	"troupe/cmd/peers/internal/startup"
+	"troupe/cmd/peers/internal/streams"
 	"troupe/cmd/peers/internal/suite"
 	"troupe/cmd/peers/internal/tiered"
 	"troupe/cmd/peers/internal/transactions"
@@ -27,14 +33,20 @@ var commands = map[string]func(ctx context.Context, arguments []string, out io.W
 	"compact":      compact.Run,
 	"costs":        costs.Run,
 	"crowd":        crowd.Run,
+	"figures":      figures.Run,
+	"http":         httpapi.Run,
+	"idle":         idle.Run,
 	"kafka":        suite.Versus,
 	"logins":       logins.Run,
 	"migrate":      migrate.Run,
+	"pgo":          pgo.Run,
 	"queues":       suite.Queues,
 	"rehearse":     rehearsal.Run,
 	"report":       suite.Report,
+	"scheduled":    scheduled.Run,
 	"small":        nats.Small,
 	"startup":      startup.Run,
+	"streams":      streams.Run,
 	"tiered":       tiered.Run,
 	"transactions": transactions.Run,
 	"verify":       verify.Run,

@@ -141,5 +141,5 @@ func (c *canvas) cell(panel int, y float64, cell cell) {
 	if fsync := cell.ratio(KafkaFsync); fsync > 0 {
 		c.dot(position(panel, fsync), y)
 	}
-	c.text(position(panel, math.Inf(1))+38, y, `text-anchor="end"`, formatRatio(ratio))
+	c.text(position(panel, math.Inf(1))+38, y, `text-anchor="end"`, FormatRatio(ratio))
 }

@@ -26,7 +26,7 @@ func (r *Report) columns() []column {
 	for _, system := range []string{Kafka, KafkaFsync, Before} {
 		if r.has(system) {
 			columns = append(columns, figureColumn(system),
-				column{"vs " + labels[system], func(c cell) string { return formatRatio(c.ratio(system)) }})
+				column{"vs " + labels[system], func(c cell) string { return FormatRatio(c.ratio(system)) }})
 		}
 	}
 	if r.has(Ceiling) {
@@ -39,9 +39,9 @@ func (r *Report) columns() []column {
 func figureColumn(system string) column {
 	return column{labels[system], func(c cell) string {
 		if c.cold(system) {
-			return formatFigure(c.value(system)) + " †"
+			return FormatFigure(c.value(system)) + " †"
 		}
-		return formatFigure(c.value(system))
+		return FormatFigure(c.value(system))
 	}}
 }
 
@@ -136,8 +136,8 @@ func sizeLabel(brokers int) string {
 	return fmt.Sprintf("%d brokers", brokers)
 }
 
-// formatFigure rounds to three significant digits. It returns "" for 0, which means not measured.
-func formatFigure(v float64) string {
+// FormatFigure rounds to three significant digits. It returns "" for 0, which means not measured.
+func FormatFigure(v float64) string {
 	v, _ = strconv.ParseFloat(strconv.FormatFloat(v, 'g', 3, 64), 64)
 	switch {
 	case v == 0:
@@ -152,7 +152,8 @@ func formatFigure(v float64) string {
 	return fmt.Sprintf("%#.3g", v)
 }
 
-func formatRatio(v float64) string {
+// FormatRatio formats a ratio. It returns "" for 0, which means that a figure is missing.
+func FormatRatio(v float64) string {
 	switch {
 	case v == 0:
 		return ""

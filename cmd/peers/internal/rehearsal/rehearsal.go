@@ -43,18 +43,20 @@ func Run(ctx context.Context, arguments []string, out io.Writer) (err error) {
 	troupe := flags.String("troupe", "bin/troupe", "path to the troupe binary")
 	cache := flags.String("cache", "bin", "cache directory for Kafka jars and Python packages")
 	results := flags.String("out", "", "directory for logs (default: a new temporary directory, kept on failure)")
-	selected := flags.String("stages", "records,streams,verify", "comma-separated stages to run, or drill")
+	selected := flags.String("stages", "records,streams,streams-group,verify", "comma-separated stages, or drill")
 	killFor := flags.Duration("kill-for", 30*time.Second, "how long to keep killing `migrate run` and brokers")
 	if err := flags.Parse(arguments); err != nil {
 		return err
 	}
 	r := &rehearsal{Secured: &rig.Secured{Password: `a "quoted" horse\`}, out: out, began: time.Now(), killFor: *killFor}
 	stages := map[string]func(context.Context) error{
-		"records": r.moveRecords, "streams": r.moveStreams, "verify": r.tamper, "drill": r.drill,
+		"records": r.moveRecords, "verify": r.tamper, "drill": r.drill,
+		"streams":       countsStage{r, "visits", "classic"}.moveStreams,
+		"streams-group": countsStage{r, "visits-group", "streams"}.moveStreams,
 	}
 	names := strings.Split(*selected, ",")
 	if i := slices.IndexFunc(names, func(name string) bool { return stages[name] == nil }); i >= 0 {
-		return fmt.Errorf("unknown stage %q: must be records, streams, verify or drill", names[i])
+		return fmt.Errorf("unknown stage %q: must be records, streams, streams-group, verify or drill", names[i])
 	}
 	if r.kafkaNodes = 1; *selected == "drill" {
 		r.kafkaNodes = 3

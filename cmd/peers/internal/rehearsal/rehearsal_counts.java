@@ -8,8 +8,9 @@ import org.apache.kafka.streams.kstream.Grouped;
 import org.apache.kafka.streams.kstream.Materialized;
 
 /**
- * Counts the requests of each address exactly once, and writes every new count. Its arguments are a client file and a
- * state directory. It stops when its standard input ends.
+ * Counts the requests of each address exactly once, and writes every new count. Its arguments are a
+ * client file, a state directory, application.id and group.protocol. It stops when its standard
+ * input ends.
  */
 class Counts {
   public static void main(String[] arguments) throws Exception {
@@ -17,19 +18,20 @@ class Counts {
     try (FileReader file = new FileReader(arguments[0])) {
       settings.load(file);
     }
-    settings.put("application.id", "visits");
+    settings.put("application.id", arguments[2]);
+    settings.put("group.protocol", arguments[3]);
     settings.put("state.dir", arguments[1]);
     settings.put("processing.guarantee", "exactly_once_v2");
     settings.put("statestore.cache.max.bytes", 0);
     settings.put("default.key.serde", Serdes.String().getClass());
     settings.put("default.value.serde", Serdes.String().getClass());
     StreamsBuilder builder = new StreamsBuilder();
-    builder.<String, String>stream("visits-input")
+    builder.<String, String>stream(arguments[2] + "-input")
         .groupBy((key, line) -> line.split(" ")[0], Grouped.as("addresses"))
         .count(Materialized.as("counts"))
         .toStream()
         .mapValues(count -> count.toString())
-        .to("visits-output");
+        .to(arguments[2] + "-output");
     KafkaStreams streams = new KafkaStreams(builder.build(), settings);
     streams.setUncaughtExceptionHandler(error -> {
       error.printStackTrace();

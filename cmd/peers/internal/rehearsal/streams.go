@@ -21,20 +21,24 @@ import (
 //go:embed rehearsal_counts.java
 var countsProgram []byte
 
-const (
-	visitsInput       = "visits-input"
-	visitsOutput      = "visits-output"
-	visitsChangelog   = "visits-counts-changelog"
-	visitsRepartition = "visits-addresses-repartition"
-)
+// countsStage is a stage with a Kafka Streams job. The names of its topics begin with its id.
+type countsStage struct {
+	*rehearsal
+	id       string // application.id
+	protocol string // group.protocol
+}
+
+func (r countsStage) input() string  { return r.id + "-input" }
+func (r countsStage) output() string { return r.id + "-output" }
 
 // moveStreams moves an exactly-once Kafka Streams job that has unprocessed input. In the target, it
 // starts without local state, so it restores its store from the copied changelog.
-func (r *rehearsal) moveStreams(ctx context.Context) error {
+func (r countsStage) moveStreams(ctx context.Context) error {
 	const beforeStart, beforeStop, beforeCutover = 3000, 6000, 7500 // lines of input
-	topics := []string{visitsInput, visitsOutput, visitsChangelog, visitsRepartition}
-	err := errors.Join(r.createSourceTopic(ctx, visitsInput, 2), r.createSourceTopic(ctx, visitsOutput, 2),
-		os.WriteFile(r.File("Counts.java"), countsProgram, 0o600), r.produceLines(ctx, r.source, visitsInput, 0, beforeStart))
+	topics := []string{r.input(), r.output(), r.id + "-counts-changelog", r.id + "-addresses-repartition"}
+	err := errors.Join(r.createSourceTopic(ctx, r.input(), 2), r.createSourceTopic(ctx, r.output(), 2),
+		os.WriteFile(r.File("Counts.java"), countsProgram, 0o600),
+		r.produceLines(ctx, r.source, r.input(), 0, beforeStart))
 	if err != nil {
 		return err
 	}
@@ -47,26 +51,26 @@ func (r *rehearsal) moveStreams(ctx context.Context) error {
 			return err
 		}
 		for next := beforeStart; next < beforeStop && err == nil; next += 250 {
-			err = errors.Join(idle(ctx, 300*time.Millisecond), r.produceLines(ctx, r.source, visitsInput, next, 250))
+			err = errors.Join(idle(ctx, 300*time.Millisecond), r.produceLines(ctx, r.source, r.input(), next, 250))
 		}
 		return err
 	})
 	if follower != nil {
 		defer follower.Kill()
 	}
-	if err = errors.Join(err, r.produceLines(ctx, r.source, visitsInput, beforeStop, beforeCutover-beforeStop)); err != nil {
+	if err = errors.Join(err, r.produceLines(ctx, r.source, r.input(), beforeStop, beforeCutover-beforeStop)); err != nil {
 		return err
 	}
 	if _, err := r.migrate(ctx, topics, "cutover", "--fence"); err != nil {
 		return err
 	}
-	if err := r.produceLines(ctx, r.target, visitsInput, beforeCutover, len(r.lines)-beforeCutover); err != nil {
+	if err := r.produceLines(ctx, r.target, r.input(), beforeCutover, len(r.lines)-beforeCutover); err != nil {
 		return err
 	}
 	return r.checkCounts(ctx)
 }
 
-func (r *rehearsal) checkCounts(ctx context.Context) error {
+func (r countsStage) checkCounts(ctx context.Context) error {
 	err := r.withCounts(r.target, func(job *launch.Process) error {
 		_, err := r.readCounts(ctx, r.target, job, len(r.lines))
 		return err
@@ -95,15 +99,15 @@ func (r *rehearsal) checkCounts(ctx context.Context) error {
 }
 
 // withCounts runs the Streams job while it calls do.
-func (r *rehearsal) withCounts(on side, do func(job *launch.Process) error) error {
+func (r countsStage) withCounts(on side, do func(job *launch.Process) error) error {
 	command := exec.Command("java", slices.Concat(quickJVM, []string{
-		"-cp", r.jars, r.File("Counts.java"), on.javaFile(application), on.prefix + "-state",
+		"-cp", r.jars, r.File("Counts.java"), on.javaFile(application), on.prefix + "-state", r.id, r.protocol,
 	})...)
 	input, err := command.StdinPipe()
 	if err != nil {
 		return err
 	}
-	job, err := launch.Start(command, on.prefix+"-streams.log")
+	job, err := launch.Start(command, on.prefix+"-"+r.id+".log")
 	if err != nil {
 		return err
 	}
@@ -121,9 +125,9 @@ func (r *rehearsal) withCounts(on side, do func(job *launch.Process) error) erro
 
 // readCounts reads n committed records of a running job's output, or all of them if job is nil. It
 // fails unless each key counts up from 1, so a request that is counted twice or lost is noticed.
-func (r *rehearsal) readCounts(ctx context.Context, from side, job *launch.Process, n int) (map[string]int, error) {
+func (r countsStage) readCounts(ctx context.Context, from side, job *launch.Process, n int) (map[string]int, error) {
 	const quiet = 2 * time.Second // after which a stopped job's output has been read
-	c, err := from.client(kgo.ConsumeTopics(visitsOutput), kgo.FetchIsolationLevel(kgo.ReadCommitted()),
+	c, err := from.client(kgo.ConsumeTopics(r.output()), kgo.FetchIsolationLevel(kgo.ReadCommitted()),
 		kgo.FetchMaxWait(200*time.Millisecond))
 	if err != nil {
 		return nil, err

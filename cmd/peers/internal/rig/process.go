@@ -81,13 +81,18 @@ const SettleTimeout = 5 * time.Minute
 
 // Await calls check until it returns nil, for up to SettleTimeout.
 func Await(ctx context.Context, what string, check func() error) error {
+	return AwaitFor(ctx, SettleTimeout, what, check)
+}
+
+// AwaitFor is Await with another limit.
+func AwaitFor(ctx context.Context, limit time.Duration, what string, check func() error) error {
 	for began := time.Now(); ; {
 		err := check()
 		switch {
 		case err == nil:
 			return nil
-		case time.Since(began) > SettleTimeout:
-			return fmt.Errorf("%s: after %v: %w", what, SettleTimeout, err)
+		case time.Since(began) > limit:
+			return fmt.Errorf("%s: after %v: %w", what, limit, err)
 		case task.Sleep(ctx, 250*time.Millisecond) != nil:
 			return fmt.Errorf("%s: %w", what, errors.Join(ctx.Err(), err))
 		}

@@ -122,16 +122,16 @@ func (s *suite) start(ctx context.Context) (err error) {
 		s.clusters = append(s.clusters, c.cluster)
 		switch name {
 		case results.Troupe:
-			err = c.cluster.StartTroupe(ctx, s.troupe, s.size, s.profile > 0, s.encryption.troupeFlags...)
+			err = c.cluster.StartTroupe(ctx, s.troupe, s.size, s.profile > 0, s.encryption.TroupeFlags...)
 		case results.Before:
-			err = c.cluster.StartTroupe(ctx, s.before, s.size, s.profile > 0, s.encryption.troupeFlags...)
+			err = c.cluster.StartTroupe(ctx, s.before, s.size, s.profile > 0, s.encryption.TroupeFlags...)
 		case results.Ceiling:
-			if s.ceiling, err = ceiling.StartTLS(s.encryption.server); err == nil {
+			if s.ceiling, err = ceiling.StartTLS(s.encryption.Server); err == nil {
 				c.cluster.Seeds = []string{s.ceiling.Addr()}
 			}
 		default:
 			kafkaCluster = c.cluster
-			err = c.cluster.StartKafka(ctx, s.cache, s.size, s.kafkaProperties+s.encryption.kafkaProperties)
+			err = c.cluster.StartKafka(ctx, s.cache, s.size, s.kafkaProperties+s.encryption.KafkaProperties)
 		}
 		if err != nil {
 			return err

@@ -7,15 +7,16 @@ import (
 	"time"
 
 	"troupe/cmd/peers/ceiling"
+	"troupe/cmd/peers/internal/rig"
 	"troupe/cmd/peers/workload"
 )
 
 func TestWorkloadsUseTheCipherSuite(t *testing.T) {
-	e, err := newEncryption(t.TempDir())
+	e, err := rig.NewEncryption(t.TempDir())
 	if err != nil {
 		t.Fatal(err)
 	}
-	server, err := ceiling.StartTLS(e.server)
+	server, err := ceiling.StartTLS(e.Server)
 	if err != nil {
 		t.Fatal(err)
 	}
@@ -23,8 +24,8 @@ func TestWorkloadsUseTheCipherSuite(t *testing.T) {
 	seeds := []string{server.Addr()}
 	workloads, _ := workload.Select("write-100,replay-write-100")
 	for _, w := range workloads {
-		w.TLS = e.client
-		topic := workload.Topic{Name: w.Name, Partitions: w.Partitions, Replicas: 1, TLS: e.client}
+		w.TLS = e.Client
+		topic := workload.Topic{Name: w.Name, Partitions: w.Partitions, Replicas: 1, TLS: e.Client}
 		if err := topic.Create(t.Context(), seeds); err != nil {
 			t.Fatal(err)
 		}
@@ -37,7 +38,7 @@ func TestWorkloadsUseTheCipherSuite(t *testing.T) {
 			t.Error(err)
 		}
 	}
-	older := e.client.Clone()
+	older := e.Client.Clone()
 	older.MaxVersion = tls.VersionTLS12
 	if _, err := tls.Dial("tcp", server.Addr(), older); err == nil || !strings.Contains(err.Error(), "negotiated") {
 		t.Errorf("a connection with another cipher suite: %v", err)

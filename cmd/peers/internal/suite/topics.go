@@ -22,7 +22,7 @@ func (s *suite) open(ctx context.Context, c *contender, w workload.Workload) err
 		s.topics++
 		c.topic = workload.Topic{
 			Name: fmt.Sprintf("%s.%s.%d", w.Topic, c.name, s.topics), Partitions: w.Partitions, Replicas: s.size,
-			TLS: s.encryption.client,
+			TLS: s.encryption.Client,
 		}
 		switch c.name {
 		case results.KafkaFsync:
@@ -37,7 +37,7 @@ func (s *suite) open(ctx context.Context, c *contender, w workload.Workload) err
 			return err
 		}
 	}
-	w.TLS = s.encryption.client
+	w.TLS = s.encryption.Client
 	load, err := w.Open(ctx, c.cluster.Seeds, c.topic.Name)
 	if err == nil {
 		c.workload, c.load = w, load

@@ -31,7 +31,7 @@ type versusPlan struct {
 	rounds                           int
 	duration, warmUp, profile        time.Duration
 	tls                              bool
-	encryption                       encryption
+	encryption                       rig.Encryption
 }
 
 func parseVersus(arguments []string) (p versusPlan, err error) {
@@ -96,13 +96,13 @@ func Versus(ctx context.Context, arguments []string, out io.Writer) error {
 	defer debug.SetMemoryLimit(debug.SetMemoryLimit(1 << 30))
 	report := &results.Report{Environment: bench.Observe(p.directory), KafkaVersion: launch.KafkaVersion}
 	if slices.Contains(p.systems, results.Kafka) || slices.Contains(p.systems, results.KafkaFsync) {
-		if report.Java = rig.JavaVersion(ctx); p.tls && report.Java < minTLSJava {
-			return fmt.Errorf("-tls needs Java %d or newer first in PATH; with make, set JDK=directory", minTLSJava)
+		if report.Java = rig.JavaVersion(ctx); p.tls && report.Java < rig.MinTLSJava {
+			return fmt.Errorf("-tls needs Java %d or newer first in PATH; with make, set JDK=directory", rig.MinTLSJava)
 		}
 	}
 	if p.tls {
-		report.CipherSuite = tls.CipherSuiteName(cipherSuite)
-		if p.encryption, err = newEncryption(p.directory); err != nil {
+		report.CipherSuite = tls.CipherSuiteName(rig.CipherSuite)
+		if p.encryption, err = rig.NewEncryption(p.directory); err != nil {
 			return err
 		}
 	}
