@@ -32,8 +32,9 @@ lint-modules: staticcheck sim-examples-lint
 	$(call lint-module,cmd/peers)
 	$(call lint-module,cmd/volume)
 
+# Go caches results without regard to files outside a module, and the tests of cmd/peers read the manual.
 test-modules:
-	go -C cmd/peers test -vet=off ./...
+	go -C cmd/peers test -vet=off -count=1 ./...
 	go -C cmd/volume test -vet=off ./...
 
 # Without go mod tidy, which would download 200 modules that only the library's own tests need.

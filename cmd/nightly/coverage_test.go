@@ -20,9 +20,9 @@ var needNoRunner = regexp.MustCompile(`^(` + strings.Join([]string{
 	`help|help-all|fmt|clean|nightly|fuzz-list`,
 	// These only measure.
 	`bench|bench-(failover|catch-up|open|quotas|schemas|lookup|backup|compact|transactions|queues|startup|migrate)`,
-	`bench-(idle|protocols|many|peers|tls|nats)`,
+	`bench-(idle|protocols|many|peers|tls|nats|sleep|streams)|figures|renew-profile`,
 	`kafka-answers|avro-verdicts|interop-kafka`,                  // record what other programs do
-	`run|demo|uninstall|packages`,                                // tests run their commands
+	`run|demo|optimized|uninstall|packages`,                      // tests run their commands
 	`sim|torture|fuzz-briefly`,                                   // other sizes of checks that have a runner
 	`check|rest|check-(processes|code|modules)|released|upgrade`, // combine checks that have a runner
 	`interop-(racks|connect|quotas|tiered|schemas|oidc)`,         // single scenarios

@@ -20,7 +20,7 @@ type part struct {
 const background = "background"
 
 const everyWorkload = "--compaction always --transactions always --queues always --mirrors always " +
-	"--schemas always --tiering always --undelete always"
+	"--schemas always --tiering always --undelete always --idle always"
 
 var parts = []part{
 	{"seeds", []check{
@@ -49,6 +49,7 @@ var parts = []part{
 		{"devices", "make torture-devices CUTS=50 SEED=$SEED"},
 		{"growth", "make growth"},
 		{"verifiable-producer", "make verify-kafka"},
+		{"http-kills", "make bench-http ROWS=kills"},
 	}},
 	{"loss", []check{
 		{"restores", "TEST_RESTORES=20 go test -count=1 -timeout 30m ./cmd/troupe -run TestRestoreFromSnapshots"},
@@ -61,6 +62,7 @@ var parts = []part{
 	{"tests", []check{{"test-long", "make tools test-long"}}},
 	{"race", []check{{"race", "make tools race"}}},
 	{"compatibility", []check{{"upgrades", "make upgrade-others"}, {"macos", "make check-macos"}}},
+	{"scheduled", []check{{"scheduled", "make bench-scheduled ARGS=-systems=troupe"}}},
 	{"degraded", []check{{"degraded", "make bench-degraded LENGTH=45s"}}},
 	{"capacity", []check{{"capacity", "make bench-capacity"}, {"costs", "make bench-costs"}, {"crowd", "make bench-crowd"}}},
 	{"clients", interop(`kill restart overload recreate grow retention compacted transactions moves
@@ -68,6 +70,8 @@ var parts = []part{
 		undelete-running`)},
 	{"applications", interop(`epochs compaction-tester streams quix connect franz-etl message-copier
 		streams-smoke flink`)},
+	{"streams-groups", interop(`streams-group streams-group-old streams-smoke-group streams-standby
+		streams-static streams-rights streams-convert streams-tools`)},
 	{"features", interop(`share-franz share-java share-java-single share-python share-python-single
 		queue-kills queue-kills-ordered queue-held quotas schemas racks oidc tiered`)},
 	{"platform", []check{
