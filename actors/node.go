@@ -77,6 +77,9 @@ type Options struct {
 	Check bool
 	// Watch is called with every replica after each of its turns, on the replica's actor. It may be nil.
 	Watch func(*partitions.Replica)
+	// Ended is called on a replica's actor when its instance takes no more turns. Its log may be closed
+	// much later. It may be nil.
+	Ended func(id.Replica)
 	// System lets the nodes of a simulation share an actor system. If it is nil, the node creates
 	// its own. Name is the name of the node's actor, "node" by default. It must never have been
 	// used in the system.
@@ -135,7 +138,7 @@ func NewNode(o Options) (*Node, error) {
 	n.shared = &shared{
 		system: o.System, seams: o.Seams, log: o.Log, meter: o.Meter, limits: o.Limits.orDefaults(), node: o.Node,
 		incarnation: o.Incarnation, leaders: newLeaders(), space: &diskSpace{reserve: partitions.Reserve{Bytes: o.DiskReserve}}, check: o.Check, watch: o.Watch,
-		newest: &n.routing.latest,
+		ended: o.Ended, newest: &n.routing.latest,
 	}
 	n.shared.useClusterClock()
 	n.shared.abandoned = newAbandonedLogs(n.shared)

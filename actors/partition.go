@@ -322,6 +322,9 @@ func (p *partition) fail(err error) {
 	for _, f := range p.features() {
 		f.stop()
 	}
+	if p.shared.ended != nil {
+		p.shared.ended(p.replica)
+	}
 	p.slots.Release(p.replica)
 	p.ticking.Store(false)
 	p.cached.Store(0)

@@ -61,6 +61,7 @@ type shared struct {
 	openings, creations, removals *slots.Slots
 	check                         bool // call Replica.Check after every turn
 	watch                         func(*partitions.Replica)
+	ended                         func(id.Replica)
 	newest                        *atomic.Pointer[catalog.State] // the newest catalog state known here; points into the routing table
 
 	limitsNear atomic.Pointer[[]partitions.LimitUsage] // see nearLimits

@@ -161,7 +161,8 @@ func (b *Broker) begin() error {
 		Members: b.cluster.gossip.feeds[b.number],
 		Cluster: simulatedCluster, Node: b.identity, Incarnation: uint64(b.starts), Gateway: b.gateway(), Version: "simulated",
 		Level: b.cluster.initialLevel(), Knows: b.maxLevel, Kafka: b.listener(),
-		Bootstrap: b.number == 0 && !b.cluster.founded, Log: b.logger, Meter: meter{marks: &w.marks}, Check: true, Watch: b.logs.watch, System: b.cluster.system, Name: fmt.Sprintf("%s-%d", b.name, b.starts),
+		Bootstrap: b.number == 0 && !b.cluster.founded, Log: b.logger, Meter: meter{marks: &w.marks}, Check: true, Watch: b.logs.watch,
+		Ended: b.logs.ended, System: b.cluster.system, Name: fmt.Sprintf("%s-%d", b.name, b.starts),
 		Limits: actors.Limits{
 			Groups:   groups.Limits{Session: 8 * time.Second},      // for Kafka consumers; the default is longer than most runs
 			Openings: 2, OpeningsBeside: 1, Births: 2, Removals: 1, // so that partitions wait for each other

@@ -57,6 +57,13 @@ func (d *logRecorder) watch(r *partitions.Replica) {
 	d.broker.mayPanicAsleep(r)
 }
 
+// ended records that a replica's instance takes no more turns.
+func (d *logRecorder) ended(r id.Replica) {
+	if l := d.logs[r]; l != nil {
+		l.ended = true
+	}
+}
+
 // leaderless describes the replicas that know of no leader.
 func (d *logRecorder) leaderless() string {
 	s := ""
@@ -178,9 +185,12 @@ type recordedLog struct {
 	// raft is its replica's status after its last turn.
 	raft             partitions.RaftStatus
 	owner            *partitions.Replica // its replica in the current or last instance
-	closed           bool
-	membersCheckedAt time.Duration // when settle last queried the replica's members
+	ended, closed    bool                // the instance ends first; the log is closed after its last job
+	membersCheckedAt time.Duration       // when settle last queried the replica's members
 }
+
+// runs reports whether the log's replica takes turns.
+func (l *recordedLog) runs() bool { return l.owner != nil && !l.ended && !l.closed }
 
 // term returns the term of an entry, or 0 if the log does not hold it.
 func (l *recordedLog) term(i id.Index) id.Term {

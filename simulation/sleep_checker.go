@@ -57,7 +57,7 @@ func (c *sleepChecker) check() {
 		}
 		for _, r := range slices.Sorted(maps.Keys(b.logs.logs)) {
 			l := b.logs.logs[r]
-			if l.closed || l.owner == nil || !l.owner.SleepStatus().Asleep {
+			if !l.runs() || !l.owner.SleepStatus().Asleep {
 				continue
 			}
 			w.marks.count(MarkAsleep)
@@ -94,7 +94,7 @@ func (c *sleepChecker) running(n id.Node, r id.Replica) *recordedLog {
 		if b.identity != n || b.instance.Over() || b.instance.Paused() {
 			continue
 		}
-		if l := b.logs.logs[r]; l != nil && !l.closed && l.owner != nil {
+		if l := b.logs.logs[r]; l != nil && l.runs() {
 			return l
 		}
 	}
