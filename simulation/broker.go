@@ -144,7 +144,8 @@ func (b *Broker) rate(drawn int) int {
 	return 0
 }
 
-func (b *Broker) begin() error {
+// nodeOptions returns the options of the current instance's node.
+func (b *Broker) nodeOptions() actors.Options {
 	w, instance := b.world, b.instance
 	options := actors.Options{
 		Seams: actors.Seams{
@@ -195,7 +196,12 @@ func (b *Broker) begin() error {
 	if w.adapt != nil {
 		w.adapt(&options)
 	}
-	node, err := actors.NewNode(options)
+	return options
+}
+
+func (b *Broker) begin() error {
+	w, instance := b.world, b.instance
+	node, err := actors.NewNode(b.nodeOptions())
 	if err != nil {
 		return err
 	}
