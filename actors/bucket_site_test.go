@@ -168,3 +168,35 @@ func TestReadOnlyCopyBacksOff(t *testing.T) {
 	s.pass(7 * s.limits.TierClaimWait)
 	s.upload(1)
 }
+
+// A store that is starting holds writes for a long time, and is then as fast as before.
+func TestOutageIsNotTakenForASlowStore(t *testing.T) {
+	for name, c := range map[string]struct {
+		recovers bool
+		from, to time.Duration // TierClaimWaits from the first response to the claim
+	}{
+		"outage":     {recovers: true, from: 2, to: 3},
+		"slow store": {from: 7, to: 10},
+	} {
+		t.Run(name, func(t *testing.T) {
+			s := newSite(t, 1)
+			wait := s.limits.TierClaimWait
+			s.settle()
+			s.crash()
+			s.bucket.putTime, s.changed = wait, nil
+			s.boot()
+			s.until("asked for the owner", func() bool { return len(s.changed) > 0 })
+			if c.recovers {
+				s.bucket.putTime = 0
+			}
+			s.pass(wait + c.from*wait - wait/10)
+			s.wantReadOnly()
+			s.pass((c.to - c.from) * wait)
+			s.bucket.putTime = 0
+			if !slices.ContainsFunc(s.changed, func(key string) bool { return strings.HasSuffix(key, ".claim") }) {
+				t.Fatalf("no claim after %v: %q", c.to*wait, s.changed)
+			}
+			s.upload(1)
+		})
+	}
+}

@@ -87,6 +87,8 @@ type claimRequest struct {
 	until     time.Duration // monotonic; 0 before the request is written
 	// doubled is set if another cluster has asked first, or the owner may still suffer from an outage.
 	doubled bool
+	// repeated is set once a slow write of the request was discarded, because it may have met an outage.
+	repeated bool
 }
 
 // heldClaim is a claim, and the state of the cluster when it was seen.
@@ -234,11 +236,15 @@ func (k *keeper) await(s tier.Standing) {
 	switch {
 	case q.until == 0 || q.own != s.Own || q.last != o.Last():
 		k.putRequest(s.Own, func() {
-			wait := k.responseTimeout(k.now() - began)
-			if q.doubled || s.Requested && !o.Requested {
-				wait += k.c.access.limits.TierClaimWait
+			base, wait := k.c.access.limits.TierClaimWait, k.responseTimeout(k.now()-began)
+			switch {
+			case wait > 2*base && !q.repeated: // only a second slow write shows that the store is slow
+				*q = claimRequest{doubled: true, repeated: true}
+			case q.doubled || s.Requested && !o.Requested:
+				*q = claimRequest{own: s.Own, last: o.Last(), until: k.now() + wait + base}
+			default:
+				*q = claimRequest{own: s.Own, last: o.Last(), until: k.now() + wait}
 			}
-			*q = claimRequest{own: s.Own, last: o.Last(), until: k.now() + wait}
 			k.list()
 		})
 	case !o.Requested: // this cluster's brokers must respond even if this one has the wrong endpoint
