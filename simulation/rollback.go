@@ -211,7 +211,7 @@ func (x *rollback) recover() bool {
 		return false
 	}
 	x.logs.check()
-	return !w.over()
+	return !w.over() && x.resolveDeadlocks()
 }
 
 // failOver takes a broker away, and checks that the others accept writes and have every safe record.

@@ -23,6 +23,8 @@ type forkChecker struct {
 	disks map[*Broker]*forkDisk // of each broker's newest instance
 	lossy map[*Broker]bool      // its disk has lost durable data
 	moved map[id.Partition]bool // a reassignment was under way while the snapshots were taken
+	// recovered has the deadlocked partitions in which the operator has given up one history.
+	recovered map[id.Partition]bool
 	// replicas has what is known of each replica since the rollback.
 	replicas map[id.Replica]*forkReplica
 	terms    map[id.Partition][]id.Term // in which leaders were elected since then
@@ -41,10 +43,10 @@ type forkReplica struct {
 	diverged   bool      // it was quarantined as diverged
 	stored     bool      // and that is durable
 	complete   bool      // tip is from after that
-	// If its partition has moved: the new voters of its joint configuration, and the last broker whose
-	// vote it could not count.
-	incoming []partitions.Placed
-	rival    id.Node
+	// If its partition has moved: its voters, the new ones of a joint configuration, and the last broker
+	// whose vote it could not count.
+	voters, incoming []partitions.Placed
+	rival            id.Node
 }
 
 // forkDisk is the disk of a broker instance. It bypasses the ReplicaChecker.
@@ -59,7 +61,7 @@ func newForkChecker(x *rollback) *forkChecker {
 	return &forkChecker{
 		phase: x, world: x.world, disks: map[*Broker]*forkDisk{}, lossy: map[*Broker]bool{},
 		replicas: map[id.Replica]*forkReplica{}, terms: map[id.Partition][]id.Term{},
-		moved: map[id.Partition]bool{},
+		moved: map[id.Partition]bool{}, recovered: map[id.Partition]bool{},
 	}
 }
 
@@ -75,7 +77,7 @@ func (c *forkChecker) rolledBack(b *Broker) {
 	clear(c.terms)
 	for _, r := range c.replicas { // any order: the replicas are independent
 		if r.tip, r.reached = nil, false; r.broker == b {
-			r.applied, r.assignment, r.incoming = 0, 0, nil
+			r.applied, r.assignment, r.voters, r.incoming = 0, 0, nil, nil
 		}
 	}
 }
@@ -171,7 +173,7 @@ func (d *forkDisk) watch(r *partitions.Replica) {
 	known.term = max(known.term, s.Term)
 	if d.checker.moved[known.partition] && s.Applied != d.status[s.Replica].Applied {
 		status := r.Status()
-		known.assignment, known.incoming = status.Assignment, status.Incoming
+		known.assignment, known.voters, known.incoming = status.Assignment, status.Voters, status.Incoming
 	}
 	known.rival = r.Rival()
 	known.reached = known.reached || len(known.tip) > 0 && s.Leader != 0 && s.Applied > known.tip[0].Index
@@ -225,47 +227,16 @@ func (c *forkChecker) replica(r partitions.Placed) (partitions.RaftStatus, parti
 
 // stranded reports whether a partition follows a reassignment that the restored catalog has
 // forgotten. Its members then differ from the catalog's, and brokers only report that. A
-// deadlocked partition counts too.
+// deadlocked partition counts too, also after its recovery, which may lose records.
 func (c *forkChecker) stranded(p id.Partition) bool {
 	if !c.moved[p] || !c.afterLoss() {
 		return false
 	}
 	a := c.world.operator.assignment(p)
-	return c.deadlocked(p) || slices.ContainsFunc(a.Replicas, func(r partitions.Placed) bool {
+	return c.recovered[p] || c.deadlocked(p) || slices.ContainsFunc(a.Replicas, func(r partitions.Placed) bool {
 		known := c.replicas[r.Replica]
 		return known != nil && !known.diverged && known.assignment > a.Version
 	})
-}
-
-// deadlocked reports whether copies that were readmitted alone have committed a joint configuration, and
-// most of its new voters have the abandoned history. Neither history has a quorum then, so status must
-// tell the operator to choose one.
-func (c *forkChecker) deadlocked(p id.Partition) bool {
-	if c.phase.together {
-		return false
-	}
-	advice := "troupe partition recover"
-	if p == catalog.Partition() {
-		advice = "troupe cluster recover"
-	}
-	advises := func(b *Broker) bool { return b.Up() && strings.Contains(fmt.Sprint(b.node.Problems()), advice) }
-	for _, r := range c.replicas { // any order: one is enough
-		if r.partition == p && c.lacksNewVoters(r) {
-			return slices.ContainsFunc(c.phase.brokers, advises)
-		}
-	}
-	return false
-}
-
-// lacksNewVoters reports whether a sound replica conflicts with at least half of its incoming voters.
-func (c *forkChecker) lacksNewVoters(r *forkReplica) bool {
-	conflicts := 0
-	for _, voter := range r.incoming {
-		if other := c.replicas[voter.Replica]; other != nil && other.stored || voter.Node == r.rival {
-			conflicts++
-		}
-	}
-	return !r.diverged && conflicts > 0 && 2*conflicts >= len(r.incoming)
 }
 
 // behind describes a broker or a replica that has not caught up, or returns "".
@@ -280,21 +251,29 @@ func (c *forkChecker) behind() string {
 		if c.stranded(p) {
 			continue
 		}
-		a, _ := s.Assignment(p)
-		leader, log := c.leader(a)
-		if log == nil || a.Moving() {
-			return fmt.Sprintf("%v has no leader, or is still moving to %v", p, a.Replicas)
-		}
-		for _, r := range a.Replicas {
-			if has, _ := c.replica(r); has.Applied != leader.Applied || has.Leader != leader.Replica {
-				return fmt.Sprintf("replica %d of %v is at %+v, but its leader at %+v", r.Replica, p, has, leader)
-			}
+		if why := c.partitionBehind(s, p); why != "" {
+			return why
 		}
 	}
 	// A broker that lost its disk before it had registered can never report a removal.
 	removable := func(d catalog.Doomed) bool { return s.Nodes[d.Node] != nil }
 	if slices.ContainsFunc(s.Doomed, removable) {
 		return fmt.Sprintf("the replicas %v are not removed", s.Doomed)
+	}
+	return ""
+}
+
+// partitionBehind is behind for one partition.
+func (c *forkChecker) partitionBehind(s *catalog.State, p id.Partition) string {
+	a, _ := s.Assignment(p)
+	leader, log := c.leader(a)
+	if log == nil || a.Moving() {
+		return fmt.Sprintf("%v has no leader, or is still moving to %v", p, a.Replicas)
+	}
+	for _, r := range a.Replicas {
+		if has, _ := c.replica(r); has.Applied != leader.Applied || has.Leader != leader.Replica {
+			return fmt.Sprintf("replica %d of %v is at %+v, but its leader at %+v", r.Replica, p, has, leader)
+		}
 	}
 	return ""
 }

@@ -1,0 +1,120 @@
+package simulation
+
+import (
+	"errors"
+	"fmt"
+	"maps"
+	"slices"
+	"strings"
+
+	"troupe/actors"
+	"troupe/partitions"
+	"troupe/partitions/catalog"
+	"troupe/partitions/id"
+)
+
+// deadlocked reports whether copies that were readmitted alone during a move have two histories, of which
+// neither has a quorum, and status tells the operator to choose one.
+func (c *forkChecker) deadlocked(p id.Partition) bool {
+	if c.phase.together {
+		return false
+	}
+	advice := "troupe partition recover"
+	if p == catalog.Partition() {
+		advice = "troupe cluster recover"
+	}
+	advises := func(b *Broker) bool { return b.Up() && strings.Contains(fmt.Sprint(b.node.Problems()), advice) }
+	stuck := c.moved[p] && c.lacksRemovedVoter(c.world.operator.assignment(p))
+	for _, r := range c.replicas { // any order: one is enough
+		stuck = stuck || r.partition == p && c.lacksNewVoters(r)
+	}
+	return stuck && slices.ContainsFunc(c.phase.brokers, advises)
+}
+
+// conflicts reports whether a voter has the other history than r, or is quarantined as diverged.
+func (c *forkChecker) conflicts(r *forkReplica, voter partitions.Placed) bool {
+	other := c.replicas[voter.Replica]
+	return other != nil && other.stored || voter.Node == r.rival
+}
+
+// lacksNewVoters reports whether a sound replica conflicts with at least half of its incoming voters.
+func (c *forkChecker) lacksNewVoters(r *forkReplica) bool {
+	return !r.diverged && blocksQuorum(r.incoming, func(voter partitions.Placed) bool { return c.conflicts(r, voter) })
+}
+
+// lacksRemovedVoter reports whether the old voters of a move have forked the log, and the catalog, which
+// has seen the move end, has then removed one of them, so that no replica has a quorum left.
+func (c *forkChecker) lacksRemovedVoter(a catalog.Assignment) bool {
+	removed := func(voter partitions.Placed) bool { return !slices.Contains(a.Replicas, voter) }
+	lacks := false
+	for _, placed := range a.Replicas {
+		r := c.replicas[placed.Replica]
+		if r != nil && r.stored {
+			continue
+		}
+		lost := func(voter partitions.Placed) bool {
+			other := c.replicas[voter.Replica] // of two rivals, only the one with the higher term gets a vote
+			return removed(voter) || c.conflicts(r, voter) || other != nil && other.rival == placed.Node
+		}
+		if r == nil || !blocksQuorum(r.voters, lost) {
+			return false
+		}
+		lacks = lacks || slices.ContainsFunc(r.voters, removed)
+	}
+	return lacks && !a.Moving()
+}
+
+// blocksQuorum reports whether the voters have no majority without the lost ones.
+func blocksQuorum(voters []partitions.Placed, lost func(partitions.Placed) bool) bool {
+	n := 0
+	for _, voter := range voters {
+		if lost(voter) {
+			n++
+		}
+	}
+	return n > 0 && 2*n >= len(voters)
+}
+
+// resolveDeadlocks follows the advice of status for each deadlocked partition: it stops one of the
+// rivals and recovers the partition. It reports whether they all have a leader then.
+func (x *rollback) resolveDeadlocks() bool {
+	c := x.logs
+	for _, p := range storedPartitions(x.world.operator.catalog()) {
+		var rivals []*Broker
+		for _, r := range slices.Sorted(maps.Keys(c.replicas)) {
+			for _, b := range x.brokers {
+				if known := c.replicas[r]; known.partition == p && known.rival == b.identity {
+					rivals = append(rivals, b, known.broker)
+				}
+			}
+		}
+		if len(rivals) > 0 && c.moved[p] && c.deadlocked(p) && !x.giveUp(p, rivals[x.random.IntN(len(rivals))]) {
+			return false
+		}
+	}
+	return true
+}
+
+// giveUp recovers a partition without a broker, and then starts that again.
+func (x *rollback) giveUp(p id.Partition, b *Broker) bool {
+	c, w := x.logs, x.world
+	w.trace.Event("operator", "recover", "%v without %s", p, b.name)
+	c.recovered[p] = true
+	x.powerOff(b)
+	leads := func() bool { _, log := c.leader(w.operator.assignment(p)); return log != nil }
+	x.load.call("recover a partition through", catalog.Partition(), func(r *actors.Router, accept func(error) bool) {
+		r.Recover(p, 0, func(_ *catalog.Topic, err error) {
+			if errors.Is(err, partitions.ErrNotRecoverable) && leads() { // by an attempt whose response was lost
+				err = nil
+			}
+			accept(err)
+		})
+	})
+	if !x.reach("recovery of a deadlocked partition", func() bool { return x.load.waiting() == "" && leads() }) {
+		return false
+	}
+	x.startWithin(b, pollInterval)
+	return x.reach("return after a recovery", func() bool {
+		return x.converged() && c.partitionBehind(w.operator.catalog(), p) == ""
+	})
+}

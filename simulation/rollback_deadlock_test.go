@@ -1,0 +1,57 @@
+package simulation
+
+import (
+	"testing"
+
+	"troupe/partitions"
+	"troupe/partitions/catalog"
+	"troupe/partitions/id"
+)
+
+func TestOnlyAConflictWithMostNewVotersIsADeadlock(t *testing.T) {
+	incoming := []partitions.Placed{{Replica: 1, Node: 11}, {Replica: 2, Node: 12}, {Replica: 3, Node: 13}}
+	for name, c := range map[string]struct {
+		own      forkReplica
+		diverged []id.Replica
+		want     bool
+	}{
+		"two diverged":          {forkReplica{incoming: incoming}, []id.Replica{2, 3}, true},
+		"one and a rival":       {forkReplica{incoming: incoming, rival: 13}, []id.Replica{2}, true},
+		"one that is the rival": {forkReplica{incoming: incoming, rival: 12}, []id.Replica{2}, false},
+		"not joint":             {forkReplica{}, []id.Replica{2, 3}, false},
+		"diverged itself":       {forkReplica{incoming: incoming, diverged: true}, []id.Replica{1, 2}, false},
+	} {
+		checker := newForkChecker(&rollback{})
+		for _, r := range c.diverged {
+			checker.replicas[r] = &forkReplica{diverged: true, stored: true}
+		}
+		if got := checker.lacksNewVoters(&c.own); got != c.want {
+			t.Errorf("%s: got %t, want %t", name, got, c.want)
+		}
+	}
+}
+
+func TestRemovedVoterIsADeadlockOnlyIfNoHistoryHasAQuorum(t *testing.T) {
+	placed := func(r id.Replica) partitions.Placed { return partitions.Placed{Replica: r, Node: id.Node(10 + r)} }
+	before := []partitions.Placed{placed(1), placed(2), placed(4)}
+	after := []partitions.Placed{placed(1), placed(2), placed(3)}
+	type replicas = map[id.Replica]*forkReplica
+	for name, c := range map[string]struct {
+		change func(replicas, *catalog.Assignment)
+		want   bool
+	}{
+		"deadlocked":               {func(replicas, *catalog.Assignment) {}, true},
+		"no rivals":                {func(r replicas, _ *catalog.Assignment) { r[1].rival = 0 }, false},
+		"new voters have a quorum": {func(r replicas, _ *catalog.Assignment) { r[3].stored = false }, false},
+		"no voter was removed":     {func(r replicas, _ *catalog.Assignment) { r[1].voters = after }, false},
+		"a replica has not opened": {func(r replicas, _ *catalog.Assignment) { delete(r, 2) }, false},
+		"the old voter still runs": {func(_ replicas, a *catalog.Assignment) { a.Version++ }, false},
+	} {
+		checker, a := newForkChecker(&rollback{}), catalog.Assignment{Replicas: after}
+		checker.replicas = replicas{1: {voters: before, rival: 12}, 2: {voters: after}, 3: {voters: after, stored: true}}
+		c.change(checker.replicas, &a)
+		if got := checker.lacksRemovedVoter(a); got != c.want {
+			t.Errorf("%s: got %t, want %t", name, got, c.want)
+		}
+	}
+}
