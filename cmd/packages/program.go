@@ -54,14 +54,20 @@ func environment(more ...string) []string {
 	return append(kept, more...)
 }
 
-// notInlined lists large packages that no produce or fetch spends its time in. They are compiled
-// without inlining, which makes the compressed binaries about 1 MB smaller.
+// notInlined lists large packages that no produce or fetch spends its time in: each has about 0.2 % of the
+// profile or less. They are compiled without inlining, which makes the compressed binaries about 3 MB smaller.
 var notInlined = []string{
+	"encoding/gob", "encoding/xml", "html/template", "text/template/...",
 	"github.com/bufbuild/...", "github.com/go-jose/...", "github.com/gogo/...", "github.com/hashicorp/...",
-	"github.com/jhump/...", "github.com/miekg/...", "github.com/prometheus/...",
-	"github.com/spf13/...", "github.com/xdg-go/...", "go.yaml.in/...",
-	"troupe/cmd/troupe-sim", "troupe/cmd/troupe/console", "troupe/cmd/troupe/internal/command/...",
-	"troupe/simulation/real",
+	"github.com/jhump/...", "github.com/miekg/...", "github.com/minio/...", "github.com/prometheus/...",
+	"github.com/santhosh-tekuri/...", "github.com/spf13/...", "github.com/twmb/...", "github.com/xdg-go/...",
+	"go.opentelemetry.io/...", "go.yaml.in/...", "golang.org/x/text/...", "google.golang.org/protobuf/types/...",
+	"troupe/actors/planner", "troupe/gateway/registry/...", "troupe/membership",
+	"troupe/partitions/catalog", "troupe/partitions/schemas", "troupe/wal/internal/offline",
+	"troupe/cmd/troupe/backup/...", "troupe/cmd/troupe/broker", "troupe/cmd/troupe/console",
+	"troupe/cmd/troupe/internal/command/...", "troupe/cmd/troupe/internal/migrate/...",
+	"troupe/cmd/troupe/internal/objectstore",
+	"troupe/cmd/troupe-sim", "troupe/simulation", "troupe/simulation/oracle", "troupe/simulation/real",
 }
 
 // profilePath is the profile that guides the compiler, relative to the source. The simulator is built
