@@ -283,7 +283,7 @@ func (r *Replica) considerCheckpoint() {
 		return
 	}
 	c.wanted, c.bytes, c.turn = false, 0, checkpointTurn{}
-	if r.applied.index-id.Index(len(r.writes.withheld)) == c.saved {
+	if r.appliedInLog() == c.saved {
 		return // nothing was applied, except withheld elections
 	}
 	if len(r.writes.withheld) > 0 {

@@ -41,7 +41,7 @@ func (r *Replica) ListOffsets(l ListOffsets) {
 		until := r.readEnd(l.Isolation)
 		s := Search{Time: l.Time, From: r.applied.logStart, Until: until, Answer: r.offsetAnswer(l, until, nil)}
 		if l.At == OffsetAppended {
-			s.appended = appendedSearch{lo: r.log.first, hi: r.applied.index + 1 - id.Index(len(r.writes.withheld)), stride: 1}
+			s.appended = appendedSearch{lo: r.log.first, hi: r.appliedInLog() + 1, stride: 1}
 			s.appended.redated = r.applied.redating.point()
 		}
 		r.outbox.Searches = append(r.outbox.Searches, s)

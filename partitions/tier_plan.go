@@ -51,7 +51,7 @@ type tierLeader struct {
 type TierPlan struct {
 	tierPlanInput
 	now         id.Timestamp
-	first, last id.Index // the applied entries
+	first, last id.Index // the applied entries, without a withheld election
 	redated     redatePoint
 
 	until   id.Offset    // the records from tierPlanInput.from to here may be uploaded
@@ -80,7 +80,7 @@ func (t *Tiering) Plan(now Moment) *TierPlan {
 			settings: settings, term: t.term, from: t.firstLocal(), stable: t.applied.stable(),
 			segmentBytes: int64(t.limits.TierSegmentBytes),
 		},
-		now: t.host.Believe(now).Time, first: t.log.first, last: t.applied.index, redated: t.applied.redating.point(),
+		now: t.host.Believe(now).Time, first: t.log.first, last: t.host.appliedInLog(), redated: t.applied.redating.point(),
 	}
 	if t.applied.tier.Segments < smallTierSegments {
 		p.segmentBytes = min(p.segmentBytes, settings.SegmentBytes)
@@ -151,9 +151,6 @@ func (p *TierPlan) searchByAge(log Log) error {
 	// A timestamp in the future would keep all later records local, so the time of the append decides.
 	s := Search{Time: cutoff, From: at, Until: p.stable, appended: appendedSearch{lo: p.first, hi: p.last + 1, stride: 1}}
 	s.Answer.Offset, s.appended.redated = p.stable, p.redated
-	if store := StoreOf(log); store != nil { // see logSource.open
-		s.appended.hi = min(p.last, store.FrontIndex(math.MaxInt64)) + 1
-	}
 	for err = ErrIndexing; errors.Is(err, ErrIndexing); {
 		err = s.narrow(log)
 	}

@@ -104,3 +104,27 @@ func TestTieredSegmentsAreReportedAsALimit(t *testing.T) {
 		t.Errorf("got %+v, want %+v", got, want)
 	}
 }
+
+// Records from the future are searched by their append time, in a log that lacks a withheld election.
+func TestSoleVoterPlansBeforeItsElectionIsWritten(t *testing.T) {
+	g := newGroup(t, 1, 1)
+	g.plain = true
+	g.produce(g.lead())
+	g.settle()
+	g.crash(1)
+	g.start(1)
+	m := g.members[g.lead()]
+	if written := m.log.base.Index + id.Index(len(m.log.entries)); m.replica.Status().Applied <= written {
+		t.Fatalf("the election is written: the log ends at entry %d", written)
+	}
+	m.replica.Configure(partitions.Settings{Tiering: partitions.TierSettings{
+		Used: true, Upload: true, Local: partitions.Retention{ByAge: true, Millis: 1000}, SegmentBytes: 1 << 20,
+	}})
+	tiering, now := m.replica.Tiering(), moment(g.now)
+	now.Time -= 60_000 // the clock has stepped back
+	plan := tiering.Plan(now)
+	err := plan.Run(m.log)
+	if tiering.Planned(plan, err, now); err != nil || tiering.MayHaveBacklog() {
+		t.Errorf("the plan returns %v, and leaves a backlog: %t", err, tiering.MayHaveBacklog())
+	}
+}

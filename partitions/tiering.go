@@ -76,6 +76,7 @@ type tieringHost interface {
 	appendGap(p Produce, now Moment) error
 	drain()
 	termIsDurable() bool
+	appliedInLog() id.Index
 }
 
 // Tiering returns the replica's part of tiered storage.

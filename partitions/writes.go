@@ -101,6 +101,9 @@ func (r *Replica) withhold(w Write, p pendingWrite) {
 	}
 }
 
+// appliedInLog returns the last applied entry that is not withheld.
+func (r *Replica) appliedInLog() id.Index { return r.applied.index - id.Index(len(r.writes.withheld)) }
+
 // termIsDurable reports whether a crash cannot make the leader repeat its term. If it can, the
 // election is written now.
 func (r *Replica) termIsDurable() bool {
