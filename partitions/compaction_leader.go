@@ -265,16 +265,18 @@ func (c *compactor) planned(p *CompactionPlan, err error, now Moment) {
 		return // leadership was lost meanwhile
 	}
 	l.plan = nil
-	if err == nil && p.Settings != c.options.Settings.Compaction {
+	switch {
+	case err != nil:
+	case p.Settings != c.options.Settings.Compaction:
 		err = errors.New("the topic's settings have changed")
+	case c.host.redatedSince(p.redated): // all ages have restarted
+		err = errors.New("the partition's time was corrected")
 	}
 	if err != nil {
 		c.respond(p.requests, fmt.Errorf("%w: cannot determine the offset to compact up to: %v", ErrNotReady, err))
 		return
 	}
-	if p.redated == c.applied.redating.point() {
-		l.next = p.next
-	}
+	l.next = p.next
 	if len(p.requests) == 0 && (l.holdRequested || now.Elapsed < l.holdUntil) && p.Proposes() {
 		l.next = planTrigger{}
 		return

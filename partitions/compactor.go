@@ -34,6 +34,7 @@ type compactionHost interface {
 	serving() error
 	Believe(now Moment) Moment
 	entryTime(now Moment) id.Timestamp
+	redatedSince(p redatePoint) bool
 	proposeEntry(t EntryType, at id.Timestamp, payload []byte) (id.Index, error)
 	drain()
 	transferLeadership(voters []id.Replica)

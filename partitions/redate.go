@@ -133,6 +133,11 @@ func (r *Replica) Misdated(now Moment) bool {
 	return believed >= next
 }
 
+// redatedSince reports whether an entry that the leader proposes now follows a later EntryRedate than p.
+func (r *Replica) redatedSince(p redatePoint) bool {
+	return p != r.applied.redating.point() || r.leading.redater.proposed > r.applied.index
+}
+
 // checkTime makes a leader propose an EntryRedate if one is needed. That works on a full disk, because
 // compaction can free it.
 func (r *Replica) checkTime(now Moment, agreed bool) {

@@ -4,6 +4,7 @@ import (
 	"testing"
 	"time"
 
+	"troupe/partitions"
 	"troupe/partitions/id"
 )
 
@@ -49,5 +50,30 @@ func TestCompactionAfterAWrongClock(t *testing.T) {
 			pass(44, true, false)
 			pass(20, true, true)
 		})
+	}
+}
+
+// The repair of a time in the future restarts all ages, also for a plan that is under way.
+func TestPlanDoesNotOutliveARedate(t *testing.T) {
+	k, settings := newKeyedLog(t, Options{}), keyedSettings
+	defer func() { must(t, k.log.Discard()) }()
+	lag := (partitions.JumpTrust + 30*time.Second).Milliseconds() // ends in the minute of the repair
+	settings.Compaction.MinLag, settings.Compaction.MaxLag = lag, lag
+	for _, jump := range []time.Duration{24 * time.Hour, -24 * time.Hour} {
+		k.produce(10)
+		must(t, k.log.Close())
+		k.now.Time, k.log = k.now.Time+id.Timestamp(jump.Milliseconds()), k.open()
+		k.lead()
+	}
+	k.replica.Configure(settings)
+	began := k.now.Elapsed
+	for k.manifest().Through == 0 && k.now.Elapsed-began < time.Hour {
+		k.now.Time, k.now.Elapsed = k.now.Time+60_000, k.now.Elapsed+time.Minute
+		k.replica.TickCompaction(k.now, true)
+		must(t, k.settle())
+		must(t, k.finish())
+	}
+	if took := k.now.Elapsed - began; took != 22*time.Minute {
+		t.Errorf("compacted after %v, want 11 minutes after the repair at 11 minutes", took)
 	}
 }
