@@ -136,7 +136,7 @@ func (x *rollback) inject(kind Fault) bool {
 			if kind != FaultTornDamage {
 				w.trace.Event(b.name, "snapshot", "of its disk")
 				restores[b] = b.snapshot()
-				x.load.countCopies(b)
+				x.load.countCopies(b, false)
 			}
 		})
 	}
@@ -150,7 +150,7 @@ func (x *rollback) inject(kind Fault) bool {
 	}
 	for i, b := range x.brokers {
 		if i >= len(hit) {
-			x.load.countCopies(b)
+			x.load.countCopies(b, !outvoted)
 		}
 		if i < len(hit) || outvoted {
 			x.powerOff(b)

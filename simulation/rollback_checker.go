@@ -33,8 +33,9 @@ type forkChecker struct {
 type forkReplica struct {
 	partition id.Partition
 	broker    *Broker
-	applied   id.Index // the highest of any instance
-	term      id.Term  // likewise
+	applied   id.Index  // the highest of any instance
+	term      id.Term   // likewise
+	next      id.Offset // after the records that its newest instance has applied
 	// tip has its last committed entries when its log was first opened, or opened in quarantine. They go
 	// back to one with a timestamp, because Raft's own entries can be equal in both histories.
 	tip        []partitions.Entry
@@ -175,7 +176,7 @@ func (d *forkDisk) watch(r *partitions.Replica) {
 		status := r.Status()
 		known.assignment, known.voters, known.incoming = status.Assignment, status.Voters, status.Incoming
 	}
-	known.rival = r.Rival()
+	known.rival, known.next = r.Rival(), r.Bounds().HighWatermark
 	known.reached = known.reached || len(known.tip) > 0 && s.Leader != 0 && s.Applied > known.tip[0].Index
 	d.status[s.Replica], known.applied = s, max(known.applied, s.Applied)
 }
@@ -188,6 +189,17 @@ func (c *forkChecker) reachedTerm(b *Broker, p id.Partition, term id.Term) bool 
 		}
 	}
 	return false
+}
+
+// mayTruncate reports whether a broker may drop the record at an offset when it reopens its log, because
+// the record may belong to a write that has failed.
+func (c *forkChecker) mayTruncate(b *Broker, p id.Partition, offset id.Offset) bool {
+	for _, r := range c.replicas { // any order: one is enough
+		if r.broker == b && r.partition == p && offset < r.next {
+			return false
+		}
+	}
+	return b.drive.LogFailed(p)
 }
 
 // SaveQuarantine checks that the rollback can explain a quarantine.

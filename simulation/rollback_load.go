@@ -256,14 +256,16 @@ func (l *rollbackLoad) acknowledged(t *rollbackTopic, a *ackedBatch) {
 }
 
 // countCopies counts the batches on a broker's disk, which will be as it is now after the rollback.
-func (l *rollbackLoad) countCopies(b *Broker) {
+// keepsRunning is set if the broker is not restarted first.
+func (l *rollbackLoad) countCopies(b *Broker, keepsRunning bool) {
 	for _, t := range l.topics {
 		if l.phase.logs.reachedTerm(b, t.partition, 1) {
 			t.logs++
 		}
 		for _, a := range t.acked {
 			// A deposed leader may hold an earlier attempt at the same offset. That is another entry.
-			if !l.phase.logs.reachedTerm(b, t.partition, a.term) {
+			if !l.phase.logs.reachedTerm(b, t.partition, a.term) ||
+				keepsRunning && l.phase.logs.mayTruncate(b, t.partition, a.base) {
 				continue
 			}
 			if !a.retried && b.drive.Missing(t.partition, a.base, a.bytes) == "" {

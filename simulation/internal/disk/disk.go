@@ -28,6 +28,7 @@ type instanceDisk interface {
 	Logs
 	missing(p id.Partition, base id.Offset, sent []byte) string
 	quarantined(p id.Partition) bool
+	logFailed(p id.Partition) bool
 	rejecting() bool
 	close()
 }
@@ -253,6 +254,15 @@ func (d *Disk) Space() (partitions.Space, error) {
 func (d *Disk) quarantined(p id.Partition) bool {
 	for _, t := range d.newest { // any order: one of them is the partition's
 		if t.partition == p && !t.closed && t.recovered.Damage != nil {
+			return true
+		}
+	}
+	return false
+}
+
+func (d *Disk) logFailed(p id.Partition) bool {
+	for _, t := range d.newest { // any order: one of them is the partition's
+		if t.partition == p && t.poison != nil {
 			return true
 		}
 	}

@@ -98,6 +98,10 @@ func (d *Drive) Missing(p id.Partition, base id.Offset, sent []byte) string {
 // Quarantined reports whether the partition's log was found damaged when it was last opened.
 func (d *Drive) Quarantined(p id.Partition) bool { return d.logs.quarantined(p) }
 
+// LogFailed reports whether the partition's log has had an I/O error, and was not opened since. If the
+// same process opens it, that truncates the unfinished write, even where it has been synced.
+func (d *Drive) LogFailed(p id.Partition) bool { return d.logs.logFailed(p) }
+
 // Rejecting reports whether the register rejects all writes, so that the broker must be restarted.
 func (d *Drive) Rejecting() bool { return d.logs.rejecting() }
 

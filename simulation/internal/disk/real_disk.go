@@ -155,6 +155,15 @@ func (d *RealDisk) quarantined(p id.Partition) bool {
 // rejecting implements instanceDisk.
 func (d *RealDisk) rejecting() bool { return d.poisoned }
 
+func (d *RealDisk) logFailed(p id.Partition) bool {
+	for r, l := range d.logs { // any order: one of them is the partition's
+		if l.partition == p && d.failed[r] {
+			return true
+		}
+	}
+	return false
+}
+
 // close implements instanceDisk. It closes the broker's files. The device is dead by then, so this
 // writes nothing.
 func (d *RealDisk) close() {

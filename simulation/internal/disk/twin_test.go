@@ -456,3 +456,48 @@ func TestOnlyRenamedCheckpointProvesDurability(t *testing.T) {
 		}
 	}
 }
+
+// A write that fails after it has started a segment has synced its first entries. They survive a power
+// loss, but not a reopening by the same process.
+func TestOnlyAFailedLogDropsSyncedBatches(t *testing.T) {
+	dropped := 0
+	for seed := range uint64(200) {
+		random, w := engine.NewStreams(seed).Named("test"), newRig(2048)
+		c, state := initialState()
+		d, s := w.boot(t, random, 0, 0), newLogWriter(random)
+		must(t, d.Create(twinPartition, twinReplica, &c, state))
+		log, err := d.Open(twinPartition, twinReplica)
+		must(t, err)
+		d.device.fail = func() int { return 300 }
+		for i := 0; i < 20 && err == nil; i++ {
+			if err = log.Append([]partitions.Write{s.next(t)}); err == nil {
+				err = log.Sync()
+			}
+		}
+		d.device.fail = func() int { return 0 }
+		if d.logFailed(twinPartition) != (err != nil) {
+			t.Fatalf("seed %d: logFailed is %t after the error %v", seed, d.logFailed(twinPartition), err)
+		}
+		synced := func() (n int) {
+			for _, e := range s.written {
+				if h, bad := batch.ParseHeader(e.Payload); bad == nil && d.missing(twinPartition, h.BaseOffset, e.Payload) == "" {
+					n++
+				}
+			}
+			return n
+		}
+		before, failed := synced(), err != nil
+		_ = log.Close() // it may repeat the error
+		_, err = d.Open(twinPartition, twinReplica)
+		must(t, err)
+		if synced() < before {
+			dropped++
+		}
+		if synced() < before && !failed || d.logFailed(twinPartition) {
+			t.Fatalf("seed %d: reopening kept %d of %d synced batches, or left the log failed", seed, synced(), before)
+		}
+	}
+	if dropped == 0 {
+		t.Error("no synced batch was dropped")
+	}
+}
