@@ -245,9 +245,16 @@ func TestRouting(t *testing.T) {
 func TestConnectionLimit(t *testing.T) {
 	t.Parallel()
 	p := listen(t, troupetest.Start(t, troupetest.WithTopic("t", 1)).Inside(), func(o *Options) { o.Connections = 1 })
-	p.stream("").next("cursor")
+	first := p.stream("")
+	first.next("cursor")
 	p.want(429, "limit of 1 HTTP connections", post, "x")
-	p.want(200, "event: error", get, "", events) // EventSource would not reconnect after a 429
+
+	// EventSource would not reconnect after a 429, and httpx-sse's loop would forget its position without an ID.
+	refused := p.stream("from=end", "Last-Event-ID: "+first.lastID)
+	if refused.fails("limit of 1 HTTP connections"); refused.lastID != first.lastID {
+		t.Errorf("the error event has the ID %q, want %q", refused.lastID, first.lastID)
+	}
+	p.want(200, "event: error", get, "", events)
 }
 
 func TestSlowAndLargeBodies(t *testing.T) {

@@ -29,6 +29,9 @@ func (r *reader) stream() error {
 	r.start(http.StatusOK)
 	r.out = append(r.out, retryField...)
 	r.appendCursor()
+	if err := r.flush(); err != nil { // so that an error in the first group follows an ID
+		return err
+	}
 	for b, flushed := (backoff{}), time.Now(); ; {
 		if err := r.appendGroup(g); err != nil {
 			return err
@@ -100,9 +103,15 @@ func (r *reader) appendComment(stalled error) {
 // failStream ends a stream with an error event. A temporary error has the status 200 even at the start,
 // because EventSource never reconnects after another.
 func (c *call) failStream(f *failure) {
+	event := retryField + "event: error\n"
 	if !c.started {
 		c.start(http.StatusOK)
+		// Some clients take a first event without an ID for an empty ID, and would reconnect at another
+		// position. A header's value has no line breaks.
+		if last := c.r.Header.Get("Last-Event-ID"); last != "" {
+			event += "id: " + last + "\n"
+		}
 	}
-	data, _ := json.Marshal(f)                                                       // cannot fail
-	_ = c.write([]byte(retryField + "event: error\ndata: " + string(data) + "\n\n")) // fails only if the client has gone
+	data, _ := json.Marshal(f)                                    // cannot fail
+	_ = c.write([]byte(event + "data: " + string(data) + "\n\n")) // fails only if the client has gone
 }
