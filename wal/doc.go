@@ -42,6 +42,16 @@
 // a new segment was started, the directory. Nothing in a new segment is acknowledged before the
 // directory fsync.
 //
+// # Confirming an fsync on ext4
+//
+// ext4 alone does not meet the first assumption. After a commit of its journal has failed, an fsync
+// that was not waiting for that commit succeeds, although the file's new size or name is lost. So
+// each fsync that relies on metadata is followed by a call that fails if the journal has been
+// aborted (internal/fsys/fsync_linux.go). Its error counts as a failed fsync.
+//
+// Slots and groups of the commit journal need no such call. They overwrite blocks whose allocation
+// was confirmed earlier.
+//
 // # Telling a torn write from damage
 //
 // Every frame has a field, synced, with the highest index known to be durable when the frame was

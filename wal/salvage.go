@@ -144,5 +144,5 @@ func copyUnlessLinked(from, to string) error {
 		return err
 	}
 	_, err = io.Copy(target, source)
-	return errors.Join(err, target.Sync(), target.Close())
+	return errors.Join(err, fsys.Fsync(target), target.Close())
 }

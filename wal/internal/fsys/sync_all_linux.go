@@ -61,7 +61,7 @@ func syncFileSystem(f *os.File) error {
 	if err != nil {
 		return fmt.Errorf("syncfs: %w", err)
 	}
-	return f.Sync()
+	return Fsync(f)
 }
 
 // hasAmpleSpace reports whether f's file system is far from full.

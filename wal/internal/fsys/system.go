@@ -60,7 +60,7 @@ func (Disk) WriteAt(f *os.File, b []byte, at int64) error {
 }
 
 // SyncFile implements System.
-func (Disk) SyncFile(f *os.File) error { return f.Sync() }
+func (Disk) SyncFile(f *os.File) error { return Fsync(f) }
 
 // SyncBytes implements System.
 func (Disk) SyncBytes(f *os.File) error { return syncData(f) }
@@ -74,7 +74,7 @@ func (Disk) SyncDirectory(path string) error {
 	if err != nil {
 		return err
 	}
-	err = d.Sync()
+	err = Fsync(d)
 	if closed := d.Close(); err == nil {
 		err = closed
 	}
@@ -108,6 +108,14 @@ func (Disk) OpenTail(directory string, segmentBytes int, last id.Index) (Tail, e
 		return nil, err
 	}
 	return t, nil
+}
+
+// Fsync makes a file or directory durable. Unlike f.Sync, it always fails if ext4 has lost f's metadata.
+func Fsync(f *os.File) error {
+	if err := f.Sync(); err != nil {
+		return err
+	}
+	return confirmCommit(f)
 }
 
 // NewSuffix marks an unfinished file or directory. Opening removes everything that has it.

@@ -3,6 +3,7 @@
 package fsys
 
 import (
+	"cmp"
 	"encoding/binary"
 	"errors"
 	"math/bits"
@@ -117,17 +118,24 @@ type tidwallTail struct {
 // Sync makes the last segment durable.
 func (t *tidwallTail) Sync() error {
 	err := t.Log.Sync()
+	if err == nil {
+		err = confirmCommit(t.file())
+	}
 	t.synced = err == nil
 	return err
 }
 
 // Close makes the last segment durable and closes it. The library would fsync even a synced one.
 func (t *tidwallTail) Close() error {
-	if t.synced {
-		return (*fieldOf[*os.File](t.Log, fileField)).Close()
+	var err error
+	if !t.synced {
+		err = t.Sync()
 	}
-	return t.Log.Close()
+	return cmp.Or(err, t.file().Close())
 }
+
+// file returns the library's descriptor of the last segment.
+func (t *tidwallTail) file() *os.File { return *fieldOf[*os.File](t.Log, fileField) }
 
 // openTidwall opens the segments in a directory for appending.
 func openTidwall(directory string, segmentBytes int) (*tidwallTail, error) {
@@ -246,7 +254,7 @@ func (t *tidwallTail) writeLarge(l *loan, b Frames) (rest Frames, err error) {
 		b.datas, size = b.datas[e.size:], end
 	}
 	defer clear(l.vector[:2*n])
-	if err := writeVector(*fieldOf[*os.File](t.Log, fileField), l.vector[:2*n]); err != nil {
+	if err := writeVector(t.file(), l.vector[:2*n]); err != nil {
 		return b, err
 	}
 	*last, t.size, b.entries = *last+uint64(n), size, b.entries[n:]

@@ -157,7 +157,7 @@ func (w *writer) grow(file uint64, minSize int64) error {
 		}
 		size += n
 	}
-	if err := w.sys.SyncBytes(w.files[file]); err != nil {
+	if err := w.sys.SyncFile(w.files[file]); err != nil {
 		return err
 	}
 	w.sizes[file] = size

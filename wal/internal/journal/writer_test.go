@@ -2,6 +2,7 @@ package journal
 
 import (
 	"encoding/hex"
+	"errors"
 	"flag"
 	"fmt"
 	"os"
@@ -42,6 +43,21 @@ func TestDirectWritesDoNotExtendJournal(t *testing.T) {
 		if err := w.grow(0, w.sizes[0]+format.JournalBlock); err != nil {
 			t.Fatal(err)
 		}
+	}
+}
+
+// lostMetadata is a system that can overwrite files durably, but not change their size.
+type lostMetadata struct{ fsys.Disk }
+
+func (lostMetadata) SyncFile(*os.File) error { return errors.New("the metadata is lost") }
+
+func TestJournalGrowsOnlyIfItsSizeIsDurable(t *testing.T) {
+	w, err := createJournal(fsys.Disk{}, t.TempDir(), 1, 1<<20)
+	must(t, err)
+	defer w.close()
+	w.sys = lostMetadata{}
+	if w.grow(0, w.sizes[0]+format.JournalBlock) == nil {
+		t.Error("the journal has grown")
 	}
 }
 
