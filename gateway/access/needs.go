@@ -65,6 +65,9 @@ func (d *Denied) Error() string {
 		return fmt.Sprintf("an ACL denies unauthenticated clients %v permission on %s; find the ACL with "+
 			"`troupe acl list` and remove it with `troupe --secret-file FILE acl remove` (if the broker generated "+
 			"its own secret, FILE is DATA_DIR/secret)", d.Operation, of)
+	case d.User == "":
+		return fmt.Sprintf("this client has not logged in, and has no %v permission on %s; log in as a user who has it",
+			d.Operation, of)
 	case d.SomeTopic != 0: // the narrower permission, which is nearly always what the client needs
 		return fmt.Sprintf("user %q has no %v permission on any topic; check `troupe acl list %s`, or ask an "+
 			"administrator to run `troupe acl allow %s %v topic:NAME`",

@@ -194,6 +194,7 @@ func TestMayAllocatesNothing(t *testing.T) {
 func TestTheWayToARight(t *testing.T) {
 	for _, c := range []struct{ user, group, want string }{
 		{"ann", "billing", "`troupe acl allow ann read group:billing`"},
+		{"", "billing", "has not logged in"},
 		{"CN=Ann O'Hara,O=Example", "a b", "`troupe acl allow 'CN=Ann O'\\''Hara,O=Example' read 'group:a b'`"},
 	} {
 		if got := (&Denied{User: c.user, Operation: catalog.OperationRead, Resource: catalog.ResourceGroup, Name: c.group}).Error(); !strings.Contains(got, c.want) {

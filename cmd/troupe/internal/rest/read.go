@@ -229,6 +229,8 @@ func (r *reader) accept(partitions []protocol.FetchedPartition) (g group, err er
 			}
 			g.stalled = protocol.NewError(protocol.CodeStaleLeader, "%s", p.Err.Message)
 			continue
+		case p.Err.Code == protocol.CodeUnknownTopic: // a partition that ends during the wait knows no name
+			return g, protocol.NewError(p.Err.Code, "%s no longer exists", r.subject())
 		case !temporary(p.Err):
 			return g, r.explainReplaced(p.Err)
 		case p.Records.Len() == 0: // a damaged partition may return the records before the damage

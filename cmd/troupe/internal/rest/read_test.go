@@ -331,3 +331,19 @@ func TestReadDuringARename(t *testing.T) {
 	})
 	listen(t, lateFetchBroker{b.Inside().(exchange.FullBroker), rename}).want(404, "", "GET /v1/topics/t/records?from=start", "")
 }
+
+// endedBroker answers fetches as a partition does whose topic was deleted after the request was checked.
+type endedBroker struct{ exchange.FullBroker }
+
+func (endedBroker) Fetch(p id.Partition, _ partitions.Fetch, done func(partitions.FetchAnswer)) func() {
+	done(partitions.FetchAnswer{Err: fmt.Errorf("partition %v: %w", p, partitions.ErrUnknownTopic)})
+	return func() {}
+}
+
+func TestReadDuringADeletion(t *testing.T) {
+	t.Parallel()
+	b := troupetest.Start(t, troupetest.WithTopic("t", 1))
+	p := listen(t, endedBroker{b.Inside().(exchange.FullBroker)})
+	p.want(200, "", post, "so that the read needs a fetch")
+	p.want(404, `topic \"t\" no longer exists`, get, "")
+}
