@@ -15,14 +15,14 @@ import (
 
 // receipt identifies one delivery of a record. Its text is:
 //
-//	<topic>:<partition>:<queue ID>:<lock>:<offset>:<cluster, hex>
+//	<topic>:<partition>:<queue ID>:<lock>:<offset>:<issuer>
 type receipt struct {
 	protocol.Ack
-	cluster id.Cluster // queue IDs and locks repeat in a restored cluster or a standby
+	issuer issuer
 }
 
 func (a receipt) String() string {
-	return fmt.Sprintf("%s:%d:%d:%d:%d:%v", a.Topic, a.Partition, a.QueueID, a.Lock, a.Offset, a.cluster)
+	return fmt.Sprintf("%s:%d:%d:%d:%d:%v", a.Topic, a.Partition, a.QueueID, a.Lock, a.Offset, a.issuer)
 }
 
 func parseReceipt(text string) (a receipt, ok bool) {
@@ -30,17 +30,17 @@ func parseReceipt(text string) (a receipt, ok bool) {
 	if len(fields) != 6 || fields[0] == "" || len(fields[0]) > catalog.MaxNameBytes {
 		return a, false
 	}
-	cluster, err := strconv.ParseUint(fields[5], 16, 64)
-	if err != nil {
+	if a.issuer, ok = parseIssuer(fields[5]); !ok {
 		return a, false
 	}
 	var numbers [4]uint64
+	var err error
 	for i, bits := range [...]int{31, 63, 63, 62} {
 		if numbers[i], err = strconv.ParseUint(fields[i+1], 10, bits); err != nil {
 			return a, false
 		}
 	}
-	a.cluster, a.Ack = id.Cluster(cluster), protocol.Ack{
+	a.Ack = protocol.Ack{
 		Topic: fields[0], Partition: int32(numbers[0]), QueueID: numbers[1], Lock: numbers[2], Offset: id.Offset(numbers[3]),
 		Count: 1,
 	}
@@ -142,15 +142,17 @@ func (c *call) acknowledge() error {
 func (c *call) sendAcks(acks []receipt) ([]protocol.AckResult, error) {
 	results, maybeApplied := make([]protocol.AckResult, len(acks)), make([]bool, len(acks))
 	var pending []int
-	for i, cluster := 0, c.Broker.Catalog().Cluster; i < len(acks); i++ {
-		switch {
-		case acks[i].cluster == cluster:
+	for i, here := 0, issuerOf(c.Broker.Catalog()); i < len(acks); i++ {
+		switch by := acks[i].issuer; {
+		case by == here:
 			pending = append(pending, i)
-		case cluster == 0:
+		case here.cluster == 0:
 			return nil, protocol.NewError(protocol.CodeNotReady, "this broker has not joined its cluster yet")
+		case by.cluster == here.cluster:
+			results[i].Err = protocol.NewError(protocol.CodeLockLost, "a broker was restored from a copy after this delivery")
 		default:
 			results[i].Err = protocol.NewError(protocol.CodeLockLost, "the receipt is from cluster %v, but this is cluster %v",
-				acks[i].cluster, cluster)
+				by.cluster, here.cluster)
 		}
 	}
 	for b := newBackoff(); len(pending) > 0; {

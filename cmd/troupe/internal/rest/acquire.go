@@ -117,15 +117,15 @@ func returns(d *protocol.Delivery) (acks []protocol.Ack) {
 
 // handout builds the response to an acquire.
 type handout struct {
-	cluster id.Cluster
-	out     []byte
+	issuer issuer
+	out    []byte
 	// sent and left are the records in out and the others, as acknowledgements that return them.
 	sent, left []protocol.Ack
 }
 
 // deliver responds with the records, and returns those to the queue that the client does not get.
 func (c *call) deliver(deliveries []protocol.Delivery) (err error) {
-	h := handout{cluster: c.Broker.Catalog().Cluster, out: []byte(`{"records":[`)}
+	h := handout{issuer: issuerOf(c.Broker.Catalog()), out: []byte(`{"records":[`)}
 	for i := range deliveries {
 		c.session.config.Shared.Inflate.With(func(d *batch.Decompressor) {
 			err = cmp.Or(h.add(d, &deliveries[i], c.session.config.Limits.DecompressedBytes), err)
@@ -188,7 +188,7 @@ func (h *handout) append(d *protocol.Delivery, ack protocol.Ack, deliveries int3
 		h.out = append(h.out, ',')
 	}
 	h.sent = append(h.sent, ack)
-	h.out = fmt.Appendf(h.out, "\n{\"receipt\":%q,\"deliveries\":%d,\"lock_ms\":%d,\"suspect\":%t", receipt{ack, h.cluster},
+	h.out = fmt.Appendf(h.out, "\n{\"receipt\":%q,\"deliveries\":%d,\"lock_ms\":%d,\"suspect\":%t", receipt{ack, h.issuer},
 		deliveries, d.LockMillis, d.Suspect)
 	rec := client.Record{
 		Topic: d.Topic, Partition: d.Partition, Offset: r.Offset, Timestamp: time.UnixMilli(int64(r.Timestamp)),

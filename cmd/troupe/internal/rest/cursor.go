@@ -12,13 +12,13 @@ import (
 
 // cursor is a reader's position in a topic. Its text needs no escaping in a URL:
 //
-//	c<cluster, hex>.<topic ID>.<offset>_<offset>...                        all partitions, from 0 on
-//	c<cluster, hex>.<topic ID>.<partition>-<offset>_<partition>-<offset>...  only these partitions
+//	c<issuer>.<topic ID>.<offset>_<offset>...                          all partitions, from 0 on
+//	c<issuer>.<topic ID>.<partition>-<offset>_<partition>-<offset>...  only these partitions
 //
 // Clients store cursors, so this format must not change.
 type cursor struct {
-	cluster id.Cluster // topic IDs repeat in other clusters
-	topic   id.TopicID
+	issuer issuer
+	topic  id.TopicID
 	// selected is set if the reader has chosen its partitions. Otherwise it also reads added ones.
 	selected   bool
 	partitions []int32     // ascending
@@ -26,7 +26,7 @@ type cursor struct {
 }
 
 func (c *cursor) String() string {
-	b := append(append([]byte{'c'}, c.cluster.String()...), '.')
+	b := append(append([]byte{'c'}, c.issuer.String()...), '.')
 	b = strconv.AppendUint(b, uint64(c.topic), 10)
 	for i, offset := range c.offsets {
 		if b = append(b, '_'); i == 0 {
@@ -45,9 +45,9 @@ func parseCursor(text string) (c cursor, ok bool) {
 	if len(fields) != 3 || !strings.HasPrefix(text, "c") || strings.Count(text, "_") >= maxCursorPartitions {
 		return c, false
 	}
-	cluster, clusterErr := strconv.ParseUint(fields[0][1:], 16, 64)
+	by, issuerOK := parseIssuer(fields[0][1:])
 	topic, topicErr := strconv.ParseUint(fields[1], 10, 64)
-	c = cursor{cluster: id.Cluster(cluster), topic: id.TopicID(topic), selected: strings.Contains(fields[2], "-")}
+	c = cursor{issuer: by, topic: id.TopicID(topic), selected: strings.Contains(fields[2], "-")}
 	for i, field := range strings.Split(fields[2], "_") {
 		if !c.selected {
 			field = strconv.Itoa(i) + "-" + field
@@ -58,7 +58,7 @@ func parseCursor(text string) (c cursor, ok bool) {
 		}
 		c.partitions, c.offsets = append(c.partitions, partition), append(c.offsets, offset)
 	}
-	return c, clusterErr == nil && topicErr == nil && topic != 0 && c.String() == text
+	return c, issuerOK && topicErr == nil && topic != 0 && c.String() == text
 }
 
 // parsePosition parses a partition and an offset with a separator between them.

@@ -201,6 +201,9 @@ func (r *reader) fetch(wait time.Duration) (g group, err error) {
 	if err := r.checkToken(); err != nil {
 		return g, err
 	}
+	if err := r.checkEra(&r.at); err != nil {
+		return g, err
+	}
 	if r.renamed() && slices.ContainsFunc(resp.Partitions, func(p protocol.FetchedPartition) bool { return p.Err == nil }) {
 		// That happened during the wait. The next fetch reports it.
 		return group{stalled: protocol.NewError(protocol.CodeNotReady, "%s has been replaced", r.subject())}, nil

@@ -9,6 +9,7 @@ import (
 	"strconv"
 	"strings"
 	"sync"
+	"sync/atomic"
 	"testing"
 
 	"github.com/google/go-cmp/cmp"
@@ -273,17 +274,19 @@ func TestStalledReaderGivesUpItsMemory(t *testing.T) {
 
 func TestCursorFormat(t *testing.T) {
 	for text, want := range map[string]cursor{
-		"c00000000000000ff.16.0_12":    {255, 16, false, []int32{0, 1}, []id.Offset{0, 12}},
-		"c00000000000000ff.16.0-5_9-1": {255, 16, true, []int32{0, 9}, []id.Offset{5, 1}},
+		"c00000000000000ff.16.0_12":    {issuer{255, 0}, 16, false, []int32{0, 1}, []id.Offset{0, 12}},
+		"c00000000000000ff.16.0-5_9-1": {issuer{255, 0}, 16, true, []int32{0, 9}, []id.Offset{5, 1}},
+		"c00000000000000ff-1a00.16.7":  {issuer{255, 0x1a00}, 16, false, []int32{0}, []id.Offset{7}},
 	} {
-		if got, ok := parseCursor(text); !ok || !cmp.Equal(got, want, cmp.AllowUnexported(got)) {
+		if got, ok := parseCursor(text); !ok || !cmp.Equal(got, want, cmp.AllowUnexported(got, got.issuer)) {
 			t.Errorf("%s: got %v, %v", text, got, ok)
 		}
 	}
 }
 
 func FuzzCursor(f *testing.F) {
-	for _, text := range []string{"c00000000000000ff.16.0_12", "c00000000000000ff.16.9-1_0-5", "c..", "0,4-7", "t:0:1:2:3"} {
+	for _, text := range []string{"c00000000000000ff.16.0_12", "c00000000000000ff.16.9-1_0-5", "c00000000000000ff-1.16.0", "c..",
+		"0,4-7", "t:0:1:2:3"} {
 		f.Add(text)
 	}
 	f.Fuzz(func(t *testing.T, text string) {
@@ -346,4 +349,41 @@ func TestReadDuringADeletion(t *testing.T) {
 	p := listen(t, endedBroker{b.Inside().(exchange.FullBroker)})
 	p.want(200, "", post, "so that the read needs a fetch")
 	p.want(404, `topic \"t\" no longer exists`, get, "")
+}
+
+// skippingBroker has a catalog that has skipped some topic IDs.
+type skippingBroker struct {
+	exchange.FullBroker
+	skipped, afterRefresh atomic.Uint64
+}
+
+func (b *skippingBroker) Catalog() *catalog.State {
+	state := *b.FullBroker.Catalog()
+	state.NextTopic += id.TopicID(b.skipped.Load())
+	return &state
+}
+
+func (b *skippingBroker) Refresh(done func(error)) {
+	b.skipped.Add(b.afterRefresh.Swap(0))
+	b.FullBroker.Refresh(done)
+}
+
+func TestReadAcrossAReadmission(t *testing.T) {
+	t.Parallel()
+	inside := troupetest.Start(t, troupetest.WithTopic("t", 1)).Inside().(exchange.FullBroker)
+	current, behind := &skippingBroker{FullBroker: inside}, &skippingBroker{FullBroker: inside}
+	p := listen(t, current)
+	s := p.stream("from=start")
+	s.next("cursor")
+
+	current.skipped.Add(catalog.InheritedIDs) // a recovery of the catalog
+	p.want(200, "", post, "a")
+	s.value()
+
+	current.skipped.Add(catalog.MinSkippedIDs)
+	p.want(200, "", post, "b")
+	s.fails("use from=0:1")
+
+	behind.afterRefresh.Store(current.skipped.Load())
+	listen(t, behind).want(200, `"value":"b"`, get+"?from="+p.page("limit=1").Cursor, "")
 }

@@ -48,7 +48,7 @@ func (c *call) startCursor() (at cursor, err error) {
 	if err != nil {
 		return at, err
 	}
-	at.cluster, at.topic = c.cluster(), t.ID
+	at.issuer, at.topic = issuer{c.cluster(), eraOf(c.Broker.Catalog())}, t.ID
 	if err := cmp.Or(c.checkPartition(t, highest), at.cover(len(t.Partitions))); err != nil {
 		return at, err
 	}
@@ -91,12 +91,12 @@ func (c *call) cluster() id.Cluster { return exchange.Brokers(c.Broker).Cluster 
 
 // checkCursor returns an error unless a cursor is for the topic in the path.
 func (c *call) checkCursor(at *cursor) error {
-	if at.cluster != c.cluster() {
+	if at.issuer.cluster != c.cluster() {
 		t, err := c.findTopic(catalog.OperationRead, 0, 0)
 		if err != nil {
 			return err
 		}
-		if t.Restore.Mirror && t.Restore.Backup == origin.OfTroupe(at.cluster, at.topic, c.name) {
+		if t.Restore.Mirror && t.Restore.Backup == origin.OfTroupe(at.issuer.cluster, at.topic, c.name) {
 			return failf(http.StatusGone, "OTHER_CLUSTER", "the cursor is from the cluster that this one has copied "+
 				"as a standby; use %s", at.query())
 		}
@@ -108,7 +108,26 @@ func (c *call) checkCursor(at *cursor) error {
 	if err != nil {
 		return c.explainReplaced(err)
 	}
+	if err := c.checkEra(at); err != nil {
+		return err
+	}
 	return c.checkPartition(t, last)
+}
+
+// checkEra returns an error if offsets may have been reused since a cursor was issued.
+func (c *call) checkEra(at *cursor) error {
+	if at.issuer.era == eraOf(c.Broker.Catalog()) {
+		return nil
+	}
+	if err := c.refresh(); err != nil { // this broker may be the one that is behind
+		return err
+	}
+	if at.issuer.era == eraOf(c.Broker.Catalog()) {
+		return nil
+	}
+	return failf(http.StatusGone, "CLUSTER_RESTORED", "a broker was restored from a copy of its disk after the cursor "+
+		"was issued, so its offsets may stand for other records; use from=start, or a time before that copy was made. "+
+		"If %s has lost no records, use %s", c.subject(), at.query())
 }
 
 // explainReplaced adds advice to the error for a cursor of another topic.

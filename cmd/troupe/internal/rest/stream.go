@@ -29,9 +29,6 @@ func (r *reader) stream() error {
 	r.start(http.StatusOK)
 	r.out = append(r.out, retryField...)
 	r.appendCursor()
-	if err := r.flush(); err != nil { // so that an error in the first group follows an ID
-		return err
-	}
 	for b, flushed := (backoff{}), time.Now(); ; {
 		if err := r.appendGroup(g); err != nil {
 			return err

@@ -1,0 +1,51 @@
+package rest
+
+import (
+	"strconv"
+	"strings"
+
+	"troupe/partitions/catalog"
+	"troupe/partitions/id"
+)
+
+// issuer identifies the history of a cluster in which a cursor or a receipt is valid. Offsets, topic IDs,
+// queue IDs and locks repeat in other clusters. Offsets and locks also repeat in the same one, after a broker
+// has been readmitted with an older copy of its disk. Its text is:
+//
+//	<cluster, hex>             if no broker was ever readmitted
+//	<cluster, hex>-<era, hex>
+type issuer struct {
+	cluster id.Cluster
+	era     uint64
+}
+
+// eraTopics is the number of topic IDs in an era. Once a broker has been readmitted, creating that many
+// topics also starts a new era. That rejects valid cursors, but accepts no invalid one.
+const eraTopics = 1 << 20
+
+// eraOf returns a number that changes with each readmission, which skips a random number of topic IDs. It
+// ignores those that a recovery of the catalog skips, because that reuses no offset.
+func eraOf(s *catalog.State) uint64 {
+	if next := uint64(s.NextTopic) % catalog.InheritedIDs; next >= catalog.MinSkippedIDs {
+		return next / eraTopics
+	}
+	return 0
+}
+
+func issuerOf(s *catalog.State) issuer { return issuer{s.Cluster, eraOf(s)} }
+
+func (i issuer) String() string {
+	if i.era == 0 {
+		return i.cluster.String()
+	}
+	return i.cluster.String() + "-" + strconv.FormatUint(i.era, 16)
+}
+
+func parseIssuer(text string) (i issuer, ok bool) {
+	text, era, hasEra := strings.Cut(text, "-")
+	cluster, err := strconv.ParseUint(text, 16, 64)
+	if i.cluster = id.Cluster(cluster); err == nil && hasEra {
+		i.era, err = strconv.ParseUint(era, 16, 64)
+	}
+	return i, err == nil
+}
