@@ -51,6 +51,9 @@ func (f fetchResult) response() (protocol.Message, *protocol.Error) {
 		if f.limitHoles {
 			f.session.holes.limit(p, req.Offset, &resp.Partitions[i])
 		}
+		if f.request.Form == protocol.FormRecords && len(p.Batches) == 0 && p.Next > p.Offset {
+			resp.Partitions[i].Gaps = []id.Gap{{First: p.Offset, Next: p.Next}}
+		}
 	}
 	if f.request.Form == protocol.FormRecords && f.Total() > 0 {
 		if more := f.MaxBytes - f.Reserved; more > 0 && !f.hold.Try(more) {
@@ -70,6 +73,9 @@ func (f fetchResult) response() (protocol.Message, *protocol.Error) {
 // five elements, one of which is the array of headers.
 const recordElements = 6
 
+// gapElements is how many a gap takes: the map, and its two keys and values.
+const gapElements = 5
+
 // decodeRecords replaces batches by their records, from the requested offset on, until max_bytes or
 // a frame's limit on elements is reached. A response holds at least one record if there is any.
 func (f fetchResult) decodeRecords(d *batch.Decompressor, results []protocol.FetchedPartition) {
@@ -84,6 +90,12 @@ func (f fetchResult) decodeRecords(d *batch.Decompressor, results []protocol.Fet
 		p.Batches, p.NextOffset = nil, p.from
 		w := protocol.NewRecordsWriter()
 		for _, b := range batches {
+			if base := baseOffset(b); base > p.NextOffset {
+				if elements += gapElements; elements > protocol.MaxElements/2 {
+					break
+				}
+				p.Gaps, p.NextOffset = append(p.Gaps, id.Gap{First: p.NextOffset, Next: base}), base
+			}
 			full, err := f.decodeBatch(d, b, p, w, &bytes, &elements)
 			if err != nil && w.Len() == 0 {
 				p.Err = f.session.readError(subjectPartition(p.Topic, p.Partition), err)

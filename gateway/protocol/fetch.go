@@ -75,6 +75,9 @@ type FetchedPartition struct {
 	NextOffset id.Offset
 	// Downloading is set if nothing was returned because a download from tiered storage is running.
 	Downloading bool
+	// Gaps are all gaps from the requested offset to NextOffset, for FormRecords. With FormBatch,
+	// the batches' headers show them.
+	Gaps []id.Gap
 }
 
 // API returns APIFetch.
@@ -186,11 +189,14 @@ func (m *FetchResponse) copiedBytes() (n int) {
 }
 
 func (p *FetchedPartition) encode(w *writer) {
+	n := 12
 	if p.Downloading {
-		w.fields(13)
-	} else {
-		w.fields(12)
+		n++
 	}
+	if len(p.Gaps) > 0 {
+		n++
+	}
+	w.fields(n)
 	w.putPartitionKeys(p.Topic, p.TopicID, p.Partition)
 	w.putError(p.Err)
 	w.putBounds(p.LogStart, p.HighWatermark, p.Term)
@@ -203,6 +209,12 @@ func (p *FetchedPartition) encode(w *writer) {
 	w.putRecords(p.Records)
 	if p.Downloading {
 		w.putBool("downloading", true)
+	}
+	if len(p.Gaps) > 0 {
+		w.putList("gaps", len(p.Gaps))
+		for _, g := range p.Gaps {
+			w.put((*gapBody)(&g).layout())
+		}
 	}
 }
 
@@ -221,6 +233,10 @@ func (p *FetchedPartition) decode(r *reader) {
 			p.Records = r.records()
 		case "downloading":
 			p.Downloading = r.bool()
+		case "gaps":
+			var gaps id.Gaps
+			gapsField(key, &gaps).read(r)
+			p.Gaps = gaps
 		default:
 			return r.partitionKey(key, &p.Topic, &p.TopicID, &p.Partition) ||
 				r.bounds(key, &p.LogStart, &p.HighWatermark, &p.Term) || r.readEnds(key, &p.StableOffset, &p.LogEnd)

@@ -165,7 +165,8 @@ func samples() []sample {
 			{Topic: "orders", TopicID: 17, Partition: 4, LogStart: 1, HighWatermark: 43, Term: 2, Records: sampleRecords(), NextOffset: 43},
 			{Topic: "orders", TopicID: 17, Partition: 5, Err: sampleRange(), LogStart: 10, HighWatermark: 20, NextOffset: 5},
 			{Topic: "orders", TopicID: 17, Partition: 6, HighWatermark: 20, Downloading: true,
-				Err: &Error{Code: CodeNotReady, Name: "NOT_READY", Message: "cold", Retriable: true, Details: Details{ObjectStore: true}}}}}},
+				Err: &Error{Code: CodeNotReady, Name: "NOT_READY", Message: "cold", Retriable: true, Details: Details{ObjectStore: true}}},
+			{Topic: "orders", TopicID: 17, Partition: 7, NextOffset: 40, Gaps: []id.Gap{{First: 30, Next: 40}}}}}},
 		{"ListOffsetsRequest", &ListOffsetsRequest{Isolation: ReadUncommitted, Partitions: []OffsetPartition{
 			{Topic: "orders", TopicID: 17, Partition: 3, At: OffsetAtTime, Time: 1700000000000},
 			{Topic: "orders", Partition: 4, At: OffsetEarliest, Time: NoTimestamp}}}},
