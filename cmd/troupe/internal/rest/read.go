@@ -3,6 +3,7 @@ package rest
 import (
 	"cmp"
 	"errors"
+	"fmt"
 	"math/rand/v2"
 	"net/http"
 	"slices"
@@ -29,6 +30,29 @@ type reader struct {
 	// needed is the memory that the last fetch lacked. The next one takes it first, so as not to read in vain.
 	needed int
 	out    []byte // the part of the response that is not written yet
+	gaps   []gap  // that the cursor has passed, and the response does not have yet
+}
+
+// gap is a range of offsets that a repair, a recovery or a restore has left without records.
+type gap struct {
+	partition int32
+	id.Gap
+}
+
+func (g gap) appendTo(b []byte) []byte {
+	return fmt.Appendf(b, `{"partition":%d,"first":%d,"next":%d}`, g.partition, g.First, g.Next)
+}
+
+// noteGaps records the gaps of a group below the cursor.
+func (r *reader) noteGaps(g group) {
+	for i := range g.partitions {
+		p := &g.partitions[i]
+		for _, skipped := range p.Gaps {
+			if skipped.Next <= *r.offset(p.Partition) {
+				r.gaps = append(r.gaps, gap{p.Partition, skipped})
+			}
+		}
+	}
 }
 
 // group is the result of one fetch.
@@ -70,6 +94,7 @@ func (r *reader) page(limit int, wait time.Duration) error {
 			return r.sendPage(g, limit)
 		}
 		moved := r.advance(g) || r.grown()
+		r.noteGaps(g)
 		switch {
 		case g.stalled != nil && !r.sleep(&b):
 			return g.stalled
@@ -92,11 +117,22 @@ func (r *reader) sendPage(g group, limit int) error {
 	if err != nil {
 		return err
 	}
+	if g.records > 0 {
+		r.noteGaps(g)
+	}
+	r.out = append(r.out, "\n]"...)
+	if len(r.gaps) > 0 {
+		separator = `,"gaps":[`
+		for _, skipped := range r.gaps {
+			r.out, separator = skipped.appendTo(append(r.out, separator...)), ","
+		}
+		r.out = append(r.out, ']')
+	}
 	end := "false"
 	if r.atEnd(g) {
 		end = "true"
 	}
-	r.out = append(r.out, "\n],\"cursor\":\""+r.at.String()+`","end":`+end+"}\n"...)
+	r.out = append(r.out, `,"cursor":"`+r.at.String()+`","end":`+end+"}\n"...)
 	return r.spill(0)
 }
 

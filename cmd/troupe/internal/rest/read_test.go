@@ -2,6 +2,7 @@ package rest
 
 import (
 	"bufio"
+	"encoding/json"
 	"errors"
 	"fmt"
 	"io"
@@ -19,6 +20,7 @@ import (
 	"troupe/gateway/exchange"
 	"troupe/gateway/troupetest"
 	"troupe/partitions"
+	"troupe/partitions/batch"
 	"troupe/partitions/catalog"
 	"troupe/partitions/id"
 )
@@ -386,4 +388,50 @@ func TestReadAcrossAReadmission(t *testing.T) {
 
 	behind.afterRefresh.Store(current.skipped.Load())
 	listen(t, behind).want(200, `"value":"b"`, get+"?from="+p.page("limit=1").Cursor, "")
+}
+
+func TestGapsAreReported(t *testing.T) {
+	t.Parallel()
+	b := troupetest.Start(t)
+	p, native := listen(t, b.Inside()), b.Client(t)
+	created, err := native.RestoreTopic(t.Context(), client.ExportedTopic{Topic: "t", Partitions: 1, Backup: 7, Mirror: true})
+	check(t, err)
+	at := func(offset id.Offset) []byte {
+		builder := batch.NewBuilder(batch.None)
+		builder.Append(1000, nil, fmt.Append(nil, offset), nil)
+		built, err := builder.BuildTransactional(9, 0, 0)
+		check(t, err)
+		batch.Stamp(built, offset, 1)
+		return built
+	}
+	// Offsets 1 and 2 were filtered, whereas 3, 4, 6 and 8 are gaps.
+	check(t, second(native.RestoreRecords(t.Context(), &client.RestoreRecordsRequest{
+		Topic: "t", TopicID: created.TopicID, Next: 9, Batches: [][]byte{at(0), batch.Hole(1, 3), at(5), at(7)},
+	})))
+	gaps := []string{
+		`{"partition":0,"first":3,"next":5}`, `{"partition":0,"first":6,"next":7}`, `{"partition":0,"first":8,"next":9}`,
+	}
+	for _, limit := range []string{"1", "2", "10"} {
+		var got []string
+		for from, end := "start", false; !end; {
+			page := decode[struct {
+				page
+				Gaps []json.RawMessage
+			}](t, p.want(200, "", get+"?limit="+limit+"&from="+from, ""))
+			for _, g := range page.Gaps {
+				got = append(got, string(g))
+			}
+			from, end = page.Cursor, page.End
+		}
+		if !slices.Equal(got, gaps) {
+			t.Errorf("pages of %s: got %v, want %v", limit, got, gaps)
+		}
+	}
+	s := p.stream("from=0:6")
+	s.next("cursor")
+	atEnd := p.stream("from=0:8")
+	atEnd.next("cursor")
+	if got := []string{s.next("gap"), s.value(), atEnd.next("gap")}; !slices.Equal(got, []string{gaps[1], "7", gaps[2]}) {
+		t.Errorf("the streams have %v", got)
+	}
 }

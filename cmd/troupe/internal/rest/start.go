@@ -13,6 +13,7 @@ import (
 	"troupe/cmd/troupe/internal/position"
 	"troupe/gateway/exchange"
 	"troupe/gateway/protocol"
+	"troupe/partitions"
 	"troupe/partitions/catalog"
 	"troupe/partitions/id"
 )
@@ -32,13 +33,15 @@ func (c *call) startCursor() (at cursor, err error) {
 			return at, invalidf("the cursor is for other partitions than the parameter partition names")
 		}
 		return given, c.checkCursor(&given)
-	} else if last != "" {
-		return at, invalidf("the header Last-Event-ID is not a cursor: %.64q", last)
-	} else if !c.query.Has("from") {
+	} else if last == "" && !c.query.Has("from") {
 		from = "start"
 	}
 	offsets, explicit := parseOffsets(from)
-	start, ok := parseStart(from, time.UnixMilli(int64(c.Broker.Now().Time)))
+	when, endAt := strings.CutPrefix(from, endAtPrefix)
+	start, ok := parseStart(when, c.now())
+	if ok = ok && (!endAt || start.At == protocol.OffsetAtTime); !ok && last != "" {
+		return at, invalidf("the header Last-Event-ID is not a cursor: %.64q", last)
+	}
 	if !explicit && !ok {
 		return at, invalidf("invalid value %.64q for from: must be a cursor, start, end, a time such as "+
 			"2030-05-17T09:00:00Z or -15m, or offsets such as 0:120,1:45", from)
@@ -63,11 +66,54 @@ func (c *call) startCursor() (at cursor, err error) {
 		}
 		return at, nil
 	}
+	if endAt {
+		return at, c.findEnds(&at, start.Time)
+	}
 	listed, err := c.listOffsets(t.ID, at.partitions, start.At, start.Time)
 	for i := range listed {
 		at.offsets[i] = listed[i].Offset
 	}
 	return at, err
+}
+
+// endAtPrefix begins a position that stands for the end of the topic at the time that follows.
+const endAtPrefix = "end@"
+
+// pinnedStart returns what a stream's from meant when the request arrived, or "" if that does not depend
+// on the time. Without it, a client whose first connection fails would skip the records until its next one.
+func (c *call) pinnedStart() string {
+	const layout = "2006-01-02T15:04:05.000Z"
+	switch start, ok := parseStart(c.query.Get("from"), c.arrived); {
+	case !ok || start.At == protocol.OffsetEarliest:
+		return ""
+	case start.At == protocol.OffsetLatest:
+		return endAtPrefix + c.arrived.UTC().Format(layout)
+	default:
+		return time.UnixMilli(int64(start.Time)).UTC().Format(layout)
+	}
+}
+
+// findEnds moves a cursor to where its partitions ended at a time. The records' append times decide, so
+// that is as exact as the brokers' clocks agree. The caller has checked the ACLs.
+func (c *call) findEnds(at *cursor, when id.Timestamp) error {
+	find := partitions.ListOffsets{At: partitions.OffsetAppended, Time: when, Isolation: partitions.ReadCommitted}
+	return c.retry(func() error {
+		failures := make(chan error, len(at.partitions))
+		for i, number := range at.partitions {
+			c.Broker.ListOffsets(id.Partition{Topic: at.topic, Number: number}, find, func(a partitions.OffsetAnswer) {
+				at.offsets[i] = a.Offset
+				failures <- a.Err
+			})
+		}
+		var err error
+		for range at.partitions {
+			err = cmp.Or(err, <-failures)
+		}
+		if err != nil {
+			return brokerError(c.subject(), err)
+		}
+		return nil
+	})
 }
 
 // parseStart parses start, end, a time with its zone, or a negative duration.

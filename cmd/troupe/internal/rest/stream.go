@@ -1,6 +1,7 @@
 package rest
 
 import (
+	"cmp"
 	"encoding/json"
 	"math"
 	"net/http"
@@ -63,8 +64,14 @@ func (r *reader) flush() error {
 	return http.NewResponseController(r.w).Flush()
 }
 
-// appendGroup adds an event for each record. The last one has the cursor as its ID.
+// appendGroup adds an event for each gap and each record. The last one has the cursor as its ID.
 func (r *reader) appendGroup(g group) error {
+	for i := range g.partitions {
+		for _, skipped := range g.partitions[i].Gaps {
+			r.out = gap{g.partitions[i].Partition, skipped}.appendTo(append(r.out, "event: gap\ndata: "...))
+			r.out = append(r.out, "\n\n"...)
+		}
+	}
 	if g.records == 0 {
 		if r.advance(g) {
 			r.appendCursor()
@@ -105,8 +112,8 @@ func (c *call) failStream(f *failure) {
 		c.start(http.StatusOK)
 		// Some clients take a first event without an ID for an empty ID, and would reconnect at another
 		// position. A header's value has no line breaks.
-		if last := c.r.Header.Get("Last-Event-ID"); last != "" {
-			event += "id: " + last + "\n"
+		if at := cmp.Or(c.r.Header.Get("Last-Event-ID"), c.pinnedStart()); at != "" {
+			event += "id: " + at + "\n"
 		}
 	}
 	data, _ := json.Marshal(f)                                    // cannot fail
