@@ -152,6 +152,9 @@ type boundedList[T any] []T
 
 // UnmarshalJSON implements json.Unmarshaler.
 func (l *boundedList[T]) UnmarshalJSON(array []byte) error {
+	if *l != nil { // encoding/json would let the second list replace the first
+		return invalidf("the body has its list twice; put all elements into one")
+	}
 	if len(array) > 2*maxRecords && arrayLength(array) > maxRecords {
 		return errTooManyRecords()
 	}

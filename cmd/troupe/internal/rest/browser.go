@@ -30,6 +30,9 @@ func (c *call) checkBrowser() (done bool, err error) {
 	}
 	header.Set("Vary", "Origin")
 	header.Set("Access-Control-Allow-Origin", origin)
+	if slices.Contains(c.Origins, origin) { // "*" must not let every site use the browser's logins
+		header.Set("Access-Control-Allow-Credentials", "true")
+	}
 	header.Set("Access-Control-Expose-Headers", "Retry-After")
 	if c.r.Method != http.MethodOptions || c.r.Header.Get("Access-Control-Request-Method") == "" {
 		return false, nil

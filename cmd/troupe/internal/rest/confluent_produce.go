@@ -132,6 +132,9 @@ func parseV2(body []byte, binary bool, partition int32, now id.Timestamp) ([]rec
 				return nil, invalidf("record %d: the partition must not be negative", i+1)
 			}
 		}
+		if given.Partition != nil && *given.Partition != r.partition {
+			return nil, invalidf("record %d has partition %d, but the path has %d", i+1, *given.Partition, r.partition)
+		}
 		var keyErr, valueErr error
 		r.key, keyErr = v2Bytes(given.Key, binary)
 		r.value, valueErr = v2Bytes(given.Value, binary)

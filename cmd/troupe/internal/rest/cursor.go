@@ -91,12 +91,13 @@ func (c *cursor) explicit() string {
 	return strings.Join(fields, ",")
 }
 
-// query returns the parameters that start a read at the same offsets in any cluster.
+// query names the parameters that start a read at the same offsets in any cluster. It avoids &, which
+// a JSON message would escape.
 func (c *cursor) query() string {
 	if !c.selected {
 		return "from=" + c.explicit()
 	}
-	return "from=" + c.explicit() + "&partition=" + strings.ReplaceAll(strings.Trim(fmt.Sprint(c.partitions), "[]"), " ", ",")
+	return "from=" + c.explicit() + " and partition=" + strings.ReplaceAll(strings.Trim(fmt.Sprint(c.partitions), "[]"), " ", ",")
 }
 
 // cover adds a topic's new partitions, from offset 0, unless the reader has chosen its own.

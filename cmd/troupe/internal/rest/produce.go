@@ -120,7 +120,8 @@ func (in *input) setTime(topic *catalog.Topic) error {
 		if err != nil || t.UnixMilli() < 0 {
 			return invalidf("invalid value %.64q for at: must be a time with a zone, such as 2030-05-17T09:00:00Z", at)
 		}
-		in.common.time = id.Timestamp(t.Add(time.Millisecond - 1).UnixMilli()) // never early
+		// Round up, so as never to be early. Retention counts from this time, so it must not be in the past.
+		in.common.time = max(in.common.time, id.Timestamp(t.Add(time.Millisecond-1).UnixMilli()))
 	}
 	return in.checkScheduled(topic)
 }

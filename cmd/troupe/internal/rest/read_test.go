@@ -186,7 +186,7 @@ func TestCursorNeverJumps(t *testing.T) {
 	for request, advice := range map[string]string{
 		"t/records?from=c0000000000000001.16.0-1_2-5":    "from=start",
 		"copy/records?from=c0000000000000001.15.0-1_2-5": "from=start", // an earlier topic of that name
-		"copy/records?from=c0000000000000001.16.0-1_2-5": "from=0:1,2:5&partition=0,2",
+		"copy/records?from=c0000000000000001.16.0-1_2-5": "from=0:1,2:5 and partition=0,2",
 	} {
 		other := decode[failure](t, p.want(410, "OTHER_CLUSTER", "GET /v1/topics/"+request, ""))
 		if other.Resume != "" || !strings.HasSuffix(other.Message, advice) {

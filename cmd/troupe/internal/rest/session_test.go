@@ -129,3 +129,13 @@ func TestBrowsers(t *testing.T) {
 		}
 	}
 }
+
+func TestOnlyListedOriginsMayUseStoredLogins(t *testing.T) {
+	t.Parallel()
+	p := listen(t, troupetest.Start(t).Inside(), func(o *Options) { o.Origins = []string{"*", "https://app.example"} })
+	for origin, want := range map[string]string{"https://app.example": "true", "https://other.example": ""} {
+		if got := p.open("GET /", "", "Origin: "+origin).Header.Get("Access-Control-Allow-Credentials"); got != want {
+			t.Errorf("%s: got %q, want %q", origin, got, want)
+		}
+	}
+}

@@ -65,6 +65,8 @@ func TestRefusedRequestsWriteNothing(t *testing.T) {
 		{415, "format=json", post, `{"value":1}`, curl},
 		{415, "multipart/form-data", post, "--b\r\n", "Content-Type: multipart/form-data; boundary=b"},
 		{415, "POST /topics/TOPIC", post, v2Good + "{}]}", v2JSON},
+		{400, "its list twice", "POST /topics/t", `{"records":[{"value":1}],"records":[{"value":2}]}`, v2JSON},
+		{400, "but the path has 0", "POST /topics/t/partitions/0", `{"records":[{"value":1,"partition":1}]}`, v2JSON},
 		{415, "use gzip", post, good, "Content-Encoding: br"},
 		{400, "Content-Encoding: gzip", post, zipped(good), jsonLines},
 		{400, "format=raw", post, "", curl},
@@ -227,6 +229,10 @@ func TestDueTime(t *testing.T) {
 	p.want(200, at.UTC().Format("2006-01-02T15:04:05")+".001Z", get+"?limit=1", "")
 	if got := p.acquire("limit=10"); len(got) != 1 || got[0].Value != "soon" {
 		t.Errorf("acquired %+v", got)
+	}
+	p.want(200, "", post+"?at=2001-01-01T00:00:00Z", "late")
+	if got := p.want(200, "late", get+"?from=0:3", ""); strings.Contains(got, "2001-01-01") {
+		t.Errorf("retention would delete %s", got)
 	}
 }
 
