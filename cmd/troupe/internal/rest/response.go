@@ -83,15 +83,15 @@ func (c *call) reply(status int, value any) error {
 
 // fail sends an error, unless another response has begun.
 func (c *call) fail(f *failure) {
-	if c.contentType == eventsType && (c.started || f.retriable()) {
-		c.failStream(f)
-		return
+	if c.contentType == eventsType {
+		if _, canRestart := c.restartID(); c.started || f.retriable() && canRestart {
+			c.failStream(f)
+			return
+		}
+		c.contentType = jsonType
 	}
 	if c.started {
 		return
-	}
-	if c.contentType == eventsType {
-		c.contentType = jsonType
 	}
 	if f.retriable() {
 		c.w.Header().Set("Retry-After", strconv.Itoa(max(1, int((f.retryAfter+time.Second-1)/time.Second))))

@@ -11,7 +11,6 @@ import (
 	"log/slog"
 	"net"
 	"net/http"
-	"runtime"
 	"strings"
 	"sync/atomic"
 	"testing"
@@ -264,24 +263,20 @@ func TestFailedStartKeepsItsPosition(t *testing.T) {
 	free, full := listen(t, b.Inside()), listen(t, b.Inside(), func(o *Options) { o.Connections = 1 })
 	full.stream("").next("cursor")
 	free.want(200, "", post, "before")
-	for written := b.Inside().Now().Time; b.Inside().Now().Time == written; { // times are in milliseconds
-		runtime.Gosched()
-	}
-	refused := full.stream("from=end")
-	refused.fails("THROTTLED")
-	free.want(200, "", post+"?format=json", `{"value":"after","time":"2001-01-01T00:00:00Z"}`)
-	s := free.stream("from=end", "Last-Event-ID: "+refused.lastID)
-	if s.next("cursor"); s.value() != "after" {
-		t.Errorf("the ID %s does not lead to the first record after the refusal", refused.lastID)
-	}
 
-	refused = full.stream("from=-15m")
+	// After a 200, EventSource would report the stream as open, and reconnect at a later end.
+	full.want(429, "THROTTLED", get+"?from=end", "", events)
+
+	refused := full.stream("from=-15m")
 	refused.fails("THROTTLED")
 	if at, err := time.Parse(time.RFC3339, refused.lastID); err != nil || time.Since(at) < 15*time.Minute {
 		t.Errorf("got the ID %q for -15m", refused.lastID)
 	}
-	free.want(200, "before", get+"?from="+refused.lastID, "")
-	free.want(400, "for from", get+"?from=end@start", "")
+	s := free.stream("from=end", "Last-Event-ID: "+refused.lastID)
+	if s.next("cursor"); s.value() != "before" {
+		t.Errorf("the ID %s does not override from", refused.lastID)
+	}
+	free.want(400, "not a cursor", get, "", events, "Last-Event-ID: end")
 }
 
 func TestSlowAndLargeBodies(t *testing.T) {

@@ -13,7 +13,6 @@ import (
 	"troupe/cmd/troupe/internal/position"
 	"troupe/gateway/exchange"
 	"troupe/gateway/protocol"
-	"troupe/partitions"
 	"troupe/partitions/catalog"
 	"troupe/partitions/id"
 )
@@ -37,9 +36,8 @@ func (c *call) startCursor() (at cursor, err error) {
 		from = "start"
 	}
 	offsets, explicit := parseOffsets(from)
-	when, endAt := strings.CutPrefix(from, endAtPrefix)
-	start, ok := parseStart(when, c.now())
-	if ok = ok && (!endAt || start.At == protocol.OffsetAtTime); !ok && last != "" {
+	start, ok := parseStart(from, c.now())
+	if last != "" && (!ok || start.At != protocol.OffsetAtTime) { // see restartID
 		return at, invalidf("the header Last-Event-ID is not a cursor: %.64q", last)
 	}
 	if !explicit && !ok {
@@ -62,12 +60,10 @@ func (c *call) startCursor() (at cursor, err error) {
 			at.offsets[i], used = offset, used || given
 		}
 		if !used {
-			return at, invalidf("from has no offset for any partition that the parameter partition names")
+			return at, invalidf("from has no offset for any partition that the parameter partition names; to read "+
+				"those from their first records, use from=start")
 		}
 		return at, nil
-	}
-	if endAt {
-		return at, c.findEnds(&at, start.Time)
 	}
 	listed, err := c.listOffsets(t.ID, at.partitions, start.At, start.Time)
 	for i := range listed {
@@ -76,44 +72,20 @@ func (c *call) startCursor() (at cursor, err error) {
 	return at, err
 }
 
-// endAtPrefix begins a position that stands for the end of the topic at the time that follows.
-const endAtPrefix = "end@"
-
-// pinnedStart returns what a stream's from meant when the request arrived, or "" if that does not depend
-// on the time. Without it, a client whose first connection fails would skip the records until its next one.
-func (c *call) pinnedStart() string {
-	const layout = "2006-01-02T15:04:05.000Z"
-	switch start, ok := parseStart(c.query.Get("from"), c.arrived); {
-	case !ok || start.At == protocol.OffsetEarliest:
-		return ""
-	case start.At == protocol.OffsetLatest:
-		return endAtPrefix + c.arrived.UTC().Format(layout)
-	default:
-		return time.UnixMilli(int64(start.Time)).UTC().Format(layout)
+// restartID returns the event ID with which a stream that fails before its first cursor can reconnect, or ""
+// if it needs none. ok is false if it would start at a later end, and so skip records.
+func (c *call) restartID() (text string, ok bool) {
+	if last := c.r.Header.Get("Last-Event-ID"); last != "" {
+		return last, true
 	}
-}
-
-// findEnds moves a cursor to where its partitions ended at a time. The records' append times decide, so
-// that is as exact as the brokers' clocks agree. The caller has checked the ACLs.
-func (c *call) findEnds(at *cursor, when id.Timestamp) error {
-	find := partitions.ListOffsets{At: partitions.OffsetAppended, Time: when, Isolation: partitions.ReadCommitted}
-	return c.retry(func() error {
-		failures := make(chan error, len(at.partitions))
-		for i, number := range at.partitions {
-			c.Broker.ListOffsets(id.Partition{Topic: at.topic, Number: number}, find, func(a partitions.OffsetAnswer) {
-				at.offsets[i] = a.Offset
-				failures <- a.Err
-			})
-		}
-		var err error
-		for range at.partitions {
-			err = cmp.Or(err, <-failures)
-		}
-		if err != nil {
-			return brokerError(c.subject(), err)
-		}
-		return nil
-	})
+	switch start, valid := parseStart(c.query.Get("from"), c.arrived); {
+	case !valid || start.At == protocol.OffsetEarliest:
+		return "", true
+	case start.At == protocol.OffsetLatest:
+		return "", false
+	default: // the time may be relative
+		return time.UnixMilli(int64(start.Time)).UTC().Format("2006-01-02T15:04:05.000Z"), true
+	}
 }
 
 // parseStart parses start, end, a time with its zone, or a negative duration.

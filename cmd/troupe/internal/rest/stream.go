@@ -1,7 +1,6 @@
 package rest
 
 import (
-	"cmp"
 	"encoding/json"
 	"math"
 	"net/http"
@@ -112,7 +111,7 @@ func (c *call) failStream(f *failure) {
 		c.start(http.StatusOK)
 		// Some clients take a first event without an ID for an empty ID, and would reconnect at another
 		// position. A header's value has no line breaks.
-		if at := cmp.Or(c.r.Header.Get("Last-Event-ID"), c.pinnedStart()); at != "" {
+		if at, _ := c.restartID(); at != "" {
 			event += "id: " + at + "\n"
 		}
 	}
