@@ -33,6 +33,12 @@ type readmissionState struct {
 	current atomic.Bool // its partitions have assignments from the catalog's leader
 }
 
+// Rejoining reports whether the broker runs on an older copy of its data, and its catalog has not
+// skipped the forgotten IDs yet.
+func (n *Node) Rejoining() bool {
+	return n.shared.readmission.active.Load() && !n.shared.readmission.current.Load()
+}
+
 // restored returns partitions.Options.Restored for a replica that opens now.
 func (s *shared) restored(p id.Partition) func(id.Node) bool {
 	if !s.readmission.withAll || !s.readmission.active.Load() {

@@ -115,6 +115,9 @@ func (c *call) acknowledge() error {
 	if err != nil {
 		return err
 	}
+	if err := c.awaitEra(); err != nil {
+		return err
+	}
 	outcomes, err := c.sendAcks(acks)
 	if err != nil {
 		return err
@@ -149,7 +152,7 @@ func (c *call) sendAcks(acks []receipt) ([]protocol.AckResult, error) {
 		case here.cluster == 0:
 			return nil, protocol.NewError(protocol.CodeNotReady, "this broker has not joined its cluster yet")
 		case by.cluster == here.cluster:
-			results[i].Err = protocol.NewError(protocol.CodeLockLost, "a broker was restored from a copy after this delivery")
+			results[i].Err = protocol.NewError(protocol.CodeLockLost, "the cluster was restored or recovered after this delivery")
 		default:
 			results[i].Err = protocol.NewError(protocol.CodeLockLost, "the receipt is from cluster %v, but this is cluster %v",
 				by.cluster, here.cluster)

@@ -35,6 +35,9 @@ func (c *call) acquire() error {
 	// The request must complete even if the client leaves, so that its records can be returned.
 	defer c.endWaitsOnStop()()
 	defer context.AfterFunc(c.r.Context(), c.session.EndWaits)()
+	if err := c.awaitEra(); err != nil {
+		return err
+	}
 	req := &protocol.AcquireRequest{
 		Queue: c.name, Topics: c.query["topic"], MaxRecords: int32(limit), MaxBytes: pageBytes,
 		Existing: true, // a mistyped topic must not send its records to the queue's other workers

@@ -4,6 +4,7 @@ import (
 	"strconv"
 	"strings"
 
+	"troupe/gateway/protocol"
 	"troupe/partitions/catalog"
 	"troupe/partitions/id"
 )
@@ -23,13 +24,25 @@ type issuer struct {
 // topics also starts a new era. That rejects valid cursors, but accepts no invalid one.
 const eraTopics = 1 << 20
 
-// eraOf returns a number that changes with each readmission, which skips a random number of topic IDs. It
-// ignores those that a recovery of the catalog skips, because that reuses no offset.
+// eraOf returns a number that changes with each readmission, which skips a random number of topic IDs. A
+// recovery of the catalog does that too.
 func eraOf(s *catalog.State) uint64 {
-	if next := uint64(s.NextTopic) % catalog.InheritedIDs; next >= catalog.MinSkippedIDs {
+	if next := uint64(s.NextTopic); next >= catalog.MinSkippedIDs {
 		return next / eraTopics
 	}
 	return 0
+}
+
+// awaitEra waits until this broker knows the era. After a readmission, its partitions without other replicas
+// serve earlier than that.
+func (c *call) awaitEra() error {
+	return c.retry(func() error {
+		if c.Rejoining != nil && c.Rejoining() {
+			return protocol.NewError(protocol.CodeNotReady, "this broker was restored from a copy, and has not "+
+				"reached the catalog's leader yet")
+		}
+		return nil
+	})
 }
 
 func issuerOf(s *catalog.State) issuer { return issuer{s.Cluster, eraOf(s)} }

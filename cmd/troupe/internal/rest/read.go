@@ -73,6 +73,9 @@ func (c *call) read() error {
 		return invalidf("limit and wait apply only to pages, not to a stream of events")
 	}
 	defer c.endWaitsOnStop()()
+	if err := c.awaitEra(); err != nil {
+		return err
+	}
 	at, err := c.startCursor()
 	if err != nil {
 		return err

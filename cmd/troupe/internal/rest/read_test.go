@@ -378,7 +378,6 @@ func TestReadAcrossAReadmission(t *testing.T) {
 	s := p.stream("from=start")
 	s.next("cursor")
 
-	current.skipped.Add(catalog.InheritedIDs) // a recovery of the catalog
 	p.want(200, "", post, "a")
 	s.value()
 
@@ -433,5 +432,52 @@ func TestGapsAreReported(t *testing.T) {
 	atEnd.next("cursor")
 	if got := []string{s.next("gap"), s.value(), atEnd.next("gap")}; !slices.Equal(got, []string{gaps[1], "7", gaps[2]}) {
 		t.Errorf("the streams have %v", got)
+	}
+}
+
+// cutOffBroker reaches no leader, and its clock runs fast.
+type cutOffBroker struct{ hookedBroker }
+
+func (b *cutOffBroker) Fetch(_ id.Partition, _ partitions.Fetch, done func(partitions.FetchAnswer)) func() {
+	b.ahead.Add(int64(retryTimeout / 4))
+	done(partitions.FetchAnswer{Err: partitions.ErrNotReady})
+	return func() {}
+}
+
+func TestStreamLeavesABrokerThatIsCutOff(t *testing.T) {
+	t.Parallel()
+	inside := troupetest.Start(t, troupetest.WithTopic("t", 1)).Inside().(exchange.FullBroker)
+	listen(t, inside).want(200, "", post, "so that the read needs a fetch")
+	s := listen(t, &cutOffBroker{hookedBroker{FullBroker: inside}}).stream("from=start")
+	s.next("cursor")
+	s.fails("NOT_READY")
+}
+
+func TestRequestsWaitUntilABrokerHasRejoined(t *testing.T) {
+	t.Parallel()
+	b := &skippingBroker{FullBroker: troupetest.Start(t, troupetest.WithTopic("t", 1)).Inside().(exchange.FullBroker)}
+	var rejoining atomic.Bool
+	p := listen(t, b, func(o *Options) {
+		o.Rejoining = func() bool { // the broker rejoins once a request has had to wait
+			was := rejoining.Swap(false)
+			if was {
+				b.skipped.Add(catalog.MinSkippedIDs)
+			}
+			return was
+		}
+	})
+	p.want(200, "", post+"?format=lines", "a\nb")
+	cursor := p.page("limit=1").Cursor
+	rejoining.Store(true)
+	p.want(410, "CLUSTER_RESTORED", get+"?from="+cursor, "")
+
+	receipt := p.acquire("topic=t")[0].Receipt
+	rejoining.Store(true)
+	p.want(409, "LOCK_LOST", acknowledge, acks(receipt, "accept"))
+
+	rejoining.Store(true)
+	p.want(200, "", acknowledge, acks(p.acquire("")[0].Receipt, "accept"))
+	if rejoining.Load() {
+		t.Error("no request has waited")
 	}
 }

@@ -24,6 +24,8 @@ type Options struct {
 	CreateTopics bool
 	// Connections lowers the limit on connections, if it is positive.
 	Connections int
+	// Rejoining reports whether the broker was readmitted, and its catalog does not show that yet. It may be nil.
+	Rejoining func() bool
 }
 
 // handler serves the requests of one listener.

@@ -69,6 +69,7 @@ func (c *call) startCursor() (at cursor, err error) {
 	for i := range listed {
 		at.offsets[i] = listed[i].Offset
 	}
+	at.issuer.era = eraOf(c.Broker.Catalog()) // a restored cluster changes it before it has leaders
 	return at, err
 }
 
@@ -143,8 +144,8 @@ func (c *call) checkEra(at *cursor) error {
 	if at.issuer.era == eraOf(c.Broker.Catalog()) {
 		return nil
 	}
-	return failf(http.StatusGone, "CLUSTER_RESTORED", "a broker was restored from a copy of its disk after the cursor "+
-		"was issued, so its offsets may stand for other records; use from=start, or a time before that copy was made. "+
+	return failf(http.StatusGone, "CLUSTER_RESTORED", "the cursor is from before a broker was restored from a copy or the "+
+		"catalog was recovered, so its offsets may stand for other records; use from=start, or a time before the copy. "+
 		"If %s has lost no records, use %s", c.subject(), at.query())
 }
 

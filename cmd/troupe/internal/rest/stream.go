@@ -29,7 +29,7 @@ func (r *reader) stream() error {
 	r.start(http.StatusOK)
 	r.out = append(r.out, retryField...)
 	r.appendCursor()
-	for b, flushed := (backoff{}), time.Now(); ; {
+	for b, flushed, readable := (backoff{}), time.Now(), r.Broker.Now().Elapsed; ; {
 		if err := r.appendGroup(g); err != nil {
 			return err
 		}
@@ -41,6 +41,11 @@ func (r *reader) stream() error {
 				return err
 			}
 			flushed = time.Now()
+		}
+		if now := r.Broker.Now().Elapsed; g.stalled == nil || len(g.partitions) > 0 {
+			readable = now
+		} else if now-readable > retryTimeout {
+			return g.stalled // this broker may be cut off, so let the client try another
 		}
 		if g.stalled == nil || g.records > 0 {
 			b.delay = 0
