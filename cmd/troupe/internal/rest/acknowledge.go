@@ -4,6 +4,7 @@ import (
 	"errors"
 	"fmt"
 	"net/http"
+	"slices"
 	"strconv"
 	"strings"
 
@@ -143,9 +144,16 @@ func (c *call) acknowledge() error {
 
 // sendAcks repeats acknowledgements until their results are known. That is safe, because each names its lock.
 func (c *call) sendAcks(acks []receipt) ([]protocol.AckResult, error) {
+	here := issuerOf(c.Broker.Catalog())
+	if slices.ContainsFunc(acks, func(a receipt) bool { return a.issuer.cluster == here.cluster && a.issuer != here }) {
+		if err := c.refresh(); err != nil { // this broker may be the one that is behind
+			return nil, err
+		}
+		here = issuerOf(c.Broker.Catalog())
+	}
 	results, maybeApplied := make([]protocol.AckResult, len(acks)), make([]bool, len(acks))
 	var pending []int
-	for i, here := 0, issuerOf(c.Broker.Catalog()); i < len(acks); i++ {
+	for i := range acks {
 		switch by := acks[i].issuer; {
 		case by == here:
 			pending = append(pending, i)

@@ -387,6 +387,9 @@ func TestReadAcrossAReadmission(t *testing.T) {
 
 	behind.afterRefresh.Store(current.skipped.Load())
 	listen(t, behind).want(200, `"value":"b"`, get+"?from="+p.page("limit=1").Cursor, "")
+	behind.afterRefresh.Store(behind.skipped.Swap(0))
+	p.want(200, "", post, "c")
+	listen(t, behind).want(200, "", acknowledge, acks(p.acquire("topic=t")[0].Receipt, "accept"))
 }
 
 func TestGapsAreReported(t *testing.T) {
