@@ -28,7 +28,6 @@ type call struct {
 	name      string // the topic or queue in the path
 	partition string // the partition in the path, or ""
 	query     url.Values
-	arrived   time.Time // by the broker's clock; set only for a stream
 
 	body, response hold
 	contentType    string
@@ -42,9 +41,6 @@ func (c *call) serve() error {
 		return err
 	}
 	route, err := c.findRoute()
-	if c.contentType == eventsType {
-		c.arrived = c.now()
-	}
 	if c.conn.rejected {
 		return failf(http.StatusTooManyRequests, "THROTTLED", "this broker has reached its limit of %d HTTP "+
 			"connections; retry later, or at another broker", c.Connections)
@@ -62,8 +58,6 @@ func (c *call) serve() error {
 	}
 	return route.serve(c)
 }
-
-func (c *call) now() time.Time { return time.UnixMilli(int64(c.Broker.Now().Time)) }
 
 func (c *call) finish() {
 	c.body.resize(0)

@@ -84,7 +84,8 @@ func (c *call) reply(status int, value any) error {
 // fail sends an error, unless another response has begun.
 func (c *call) fail(f *failure) {
 	if c.contentType == eventsType {
-		if _, canRestart := c.restartID(); c.started || f.retriable() && canRestart {
+		// Without a cursor, a client would take the stream for open, and reconnect at a later position.
+		if c.started || f.retriable() && c.hasCursor() {
 			c.failStream(f)
 			return
 		}

@@ -254,29 +254,12 @@ func TestConnectionLimit(t *testing.T) {
 	if refused.fails("limit of 1 HTTP connections"); refused.lastID != first.lastID {
 		t.Errorf("the error event has the ID %q, want %q", refused.lastID, first.lastID)
 	}
-	p.want(200, "event: error", get, "", events)
-}
+	p.want(200, "event: error", get+"?from="+first.lastID, "", events)
 
-func TestFailedStartKeepsItsPosition(t *testing.T) {
-	t.Parallel()
-	b := troupetest.Start(t, troupetest.WithTopic("t", 1))
-	free, full := listen(t, b.Inside()), listen(t, b.Inside(), func(o *Options) { o.Connections = 1 })
-	full.stream("").next("cursor")
-	free.want(200, "", post, "before")
-
-	// After a 200, EventSource would report the stream as open, and reconnect at a later end.
-	full.want(429, "THROTTLED", get+"?from=end", "", events)
-
-	refused := full.stream("from=-15m")
-	refused.fails("THROTTLED")
-	if at, err := time.Parse(time.RFC3339, refused.lastID); err != nil || time.Since(at) < 15*time.Minute {
-		t.Errorf("got the ID %q for -15m", refused.lastID)
+	// After a 200, EventSource would report these as open, and look their position up again later.
+	for _, query := range []string{"", "?from=start", "?from=end", "?from=-15m", "?from=2030-05-17T09:00:00Z", "?from=0:0"} {
+		p.want(429, "THROTTLED", get+query, "", events)
 	}
-	s := free.stream("from=end", "Last-Event-ID: "+refused.lastID)
-	if s.next("cursor"); s.value() != "before" {
-		t.Errorf("the ID %s does not override from", refused.lastID)
-	}
-	free.want(400, "not a cursor", get, "", events, "Last-Event-ID: end")
 }
 
 func TestSlowAndLargeBodies(t *testing.T) {

@@ -32,14 +32,13 @@ func (c *call) startCursor() (at cursor, err error) {
 			return at, invalidf("the cursor is for other partitions than the parameter partition names")
 		}
 		return given, c.checkCursor(&given)
-	} else if last == "" && !c.query.Has("from") {
+	} else if last != "" {
+		return at, invalidf("the header Last-Event-ID is not a cursor: %.64q", last)
+	} else if !c.query.Has("from") {
 		from = "start"
 	}
 	offsets, explicit := parseOffsets(from)
-	start, ok := parseStart(from, c.now())
-	if last != "" && (!ok || start.At != protocol.OffsetAtTime) { // see restartID
-		return at, invalidf("the header Last-Event-ID is not a cursor: %.64q", last)
-	}
+	start, ok := parseStart(from, time.UnixMilli(int64(c.Broker.Now().Time)))
 	if !explicit && !ok {
 		return at, invalidf("invalid value %.64q for from: must be a cursor, start, end, a time such as "+
 			"2030-05-17T09:00:00Z or -15m, or offsets such as 0:120,1:45", from)
@@ -60,7 +59,7 @@ func (c *call) startCursor() (at cursor, err error) {
 			at.offsets[i], used = offset, used || given
 		}
 		if !used {
-			return at, invalidf("from has no offset for any partition that the parameter partition names; to read "+
+			return at, invalidf("from has no offset for any partition that the parameter partition names; to read " +
 				"those from their first records, use from=start")
 		}
 		return at, nil
@@ -73,20 +72,10 @@ func (c *call) startCursor() (at cursor, err error) {
 	return at, err
 }
 
-// restartID returns the event ID with which a stream that fails before its first cursor can reconnect, or ""
-// if it needs none. ok is false if it would start at a later end, and so skip records.
-func (c *call) restartID() (text string, ok bool) {
-	if last := c.r.Header.Get("Last-Event-ID"); last != "" {
-		return last, true
-	}
-	switch start, valid := parseStart(c.query.Get("from"), c.arrived); {
-	case !valid || start.At == protocol.OffsetEarliest:
-		return "", true
-	case start.At == protocol.OffsetLatest:
-		return "", false
-	default: // the time may be relative
-		return time.UnixMilli(int64(start.Time)).UTC().Format("2006-01-02T15:04:05.000Z"), true
-	}
+// hasCursor reports whether a read begins at a cursor. Any other position depends on when it is looked up.
+func (c *call) hasCursor() bool {
+	_, ok := parseCursor(cmp.Or(c.r.Header.Get("Last-Event-ID"), c.query.Get("from")))
+	return ok
 }
 
 // parseStart parses start, end, a time with its zone, or a negative duration.

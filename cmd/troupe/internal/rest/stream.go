@@ -108,16 +108,16 @@ func (r *reader) appendComment(stalled error) {
 	r.out = append(r.out, comment+"\n"...)
 }
 
-// failStream ends a stream with an error event. A temporary error has the status 200 even at the start,
-// because EventSource never reconnects after another.
+// failStream ends a stream with an error event. A temporary error at a cursor has the status 200 even at
+// the start, because EventSource never reconnects after another.
 func (c *call) failStream(f *failure) {
 	event := retryField + "event: error\n"
 	if !c.started {
 		c.start(http.StatusOK)
 		// Some clients take a first event without an ID for an empty ID, and would reconnect at another
 		// position. A header's value has no line breaks.
-		if at, _ := c.restartID(); at != "" {
-			event += "id: " + at + "\n"
+		if last := c.r.Header.Get("Last-Event-ID"); last != "" {
+			event += "id: " + last + "\n"
 		}
 	}
 	data, _ := json.Marshal(f)                                    // cannot fail
