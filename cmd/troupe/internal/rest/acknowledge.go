@@ -142,6 +142,8 @@ func (c *call) acknowledge() error {
 	return c.reply(http.StatusOK, map[string][]ackResult{"acks": results})
 }
 
+var errOtherEra = protocol.NewError(protocol.CodeLockLost, "the cluster was restored or recovered after this delivery")
+
 // sendAcks repeats acknowledgements until their results are known. That is safe, because each names its lock.
 func (c *call) sendAcks(acks []receipt) ([]protocol.AckResult, error) {
 	here := issuerOf(c.Broker.Catalog())
@@ -160,13 +162,19 @@ func (c *call) sendAcks(acks []receipt) ([]protocol.AckResult, error) {
 		case here.cluster == 0:
 			return nil, protocol.NewError(protocol.CodeNotReady, "this broker has not joined its cluster yet")
 		case by.cluster == here.cluster:
-			results[i].Err = protocol.NewError(protocol.CodeLockLost, "the cluster was restored or recovered after this delivery")
+			results[i].Err = errOtherEra
 		default:
 			results[i].Err = protocol.NewError(protocol.CodeLockLost, "the receipt is from cluster %v, but this is cluster %v",
 				by.cluster, here.cluster)
 		}
 	}
 	for b := newBackoff(); len(pending) > 0; {
+		if eraOf(c.Broker.Catalog()) != here.era { // the leader that they have waited for may reuse their locks
+			for _, i := range pending {
+				results[i].Err = errOtherEra
+			}
+			break
+		}
 		req, resp := &protocol.AcknowledgeRequest{Queue: c.name}, new(protocol.AcknowledgeResponse)
 		for _, i := range pending {
 			req.Acks = append(req.Acks, acks[i].Ack)

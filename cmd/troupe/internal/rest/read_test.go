@@ -23,6 +23,7 @@ import (
 	"troupe/partitions/batch"
 	"troupe/partitions/catalog"
 	"troupe/partitions/id"
+	"troupe/partitions/queues"
 )
 
 // eventStream reads server-sent events.
@@ -357,6 +358,16 @@ func TestReadDuringADeletion(t *testing.T) {
 type skippingBroker struct {
 	exchange.FullBroker
 	skipped, afterRefresh atomic.Uint64
+	afterRefusal          atomic.Uint64 // if it is set, the next queue request fails
+}
+
+func (b *skippingBroker) Queue(p id.Partition, q queues.Request, done func(queues.Answer)) func() {
+	if n := b.afterRefusal.Swap(0); n != 0 {
+		b.skipped.Add(n)
+		done(queues.Answer{Err: partitions.ErrNotReady})
+		return func() {}
+	}
+	return b.FullBroker.Queue(p, q, done)
 }
 
 func (b *skippingBroker) Catalog() *catalog.State {
@@ -390,6 +401,11 @@ func TestReadAcrossAReadmission(t *testing.T) {
 	behind.afterRefresh.Store(behind.skipped.Swap(0))
 	p.want(200, "", post, "c")
 	listen(t, behind).want(200, "", acknowledge, acks(p.acquire("topic=t")[0].Receipt, "accept"))
+
+	p.want(200, "", post, "d")
+	waiting := acks(p.acquire("")[0].Receipt, "accept")
+	current.afterRefusal.Store(catalog.MinSkippedIDs)
+	p.want(409, "LOCK_LOST", acknowledge, waiting)
 }
 
 func TestGapsAreReported(t *testing.T) {
