@@ -116,7 +116,7 @@ func checkAck(seen exchange.CatalogView, queue string, a *protocol.Ack) (id.Part
 	case err != nil:
 		return id.Partition{}, err
 	case seen.QueueID(queue, t.ID) != queues.ID(a.QueueID):
-		// Lock numbers begin again with each ID, so the acknowledgement could match another delivery.
+		// Lock numbers are unique only within an ID, so the acknowledgement could match another delivery.
 		err = unlessStale(seen, fmt.Errorf("the queue or the topic was deleted or replaced after this delivery: %w", queues.ErrUnknown))
 	case a.DelayMillis > queues.MaxDelay.Milliseconds():
 		err = fmt.Errorf("a delay of %d ms exceeds the limit of %v: %w", a.DelayMillis, queues.MaxDelay, queues.ErrInvalid)

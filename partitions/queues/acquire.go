@@ -159,8 +159,7 @@ func (q *queue) newDelivery(c *call, want int) delivery {
 	if c.WholeBatches {
 		d.extra = MaxLocks - int(q.records[Locked]) - want
 	}
-	// The term keeps the numbers unique even if a recovery has lost the end of the log.
-	lock := max(q.LastLock+1, Lock(q.leader.term)<<32)
+	lock := max(q.LastLock+1, q.firstLock)
 	d.lock = q.timed(Range{Phase: Locked, Lock: lock, Holder: c.Holder}, q.config.LockDuration)
 	return d
 }

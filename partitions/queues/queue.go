@@ -19,6 +19,8 @@ type queue struct {
 	// delayedUnder has the back-off of the delayed records. It follows config in applyBackoff.
 	delayedUnder *Config
 
+	firstLock Lock // the lowest number of a lock in this term
+
 	// expiry is at most the earliest deadline in Ranges.
 	expiry time.Duration
 
@@ -50,7 +52,7 @@ type queue struct {
 }
 
 func newQueue(l *Leader, s State) *queue {
-	return &queue{State: s, leader: l, expiry: Never, proposedNext: s.Next}
+	return &queue{State: s, leader: l, firstLock: l.firstLock(s.LastLock), expiry: Never, proposedNext: s.Next}
 }
 
 // idleTime is how long a queue without requests keeps its window and key index.

@@ -1,0 +1,61 @@
+package queues
+
+import (
+	"fmt"
+	"testing"
+	"time"
+
+	"troupe/partitions/id"
+)
+
+// A sole replica that starts on an older copy of its log repeats its terms and offsets.
+func TestLocksDoNotRepeatAfterARestore(t *testing.T) {
+	for name, prepare := range map[string]func(*rig){
+		"no lock before the copy": func(*rig) {},
+		"locks have passed the term": func(r *rig) {
+			r.table.States[0].LastLock = 100 << 32
+		},
+	} {
+		t.Run(name, func(t *testing.T) {
+			var earlier []Lock
+			for start := range 200 {
+				r := newRig(t, nil)
+				prepare(r)
+				// Either clock may show the same time at each start.
+				if start%2 == 0 {
+					r.view.Time += id.Timestamp(start)
+				} else {
+					r.view.Now += time.Duration(start)
+				}
+				r.elect()
+				r.produceN(3)
+				var locks []Lock
+				for offset := range 3 {
+					locks = append(locks, r.take(1, fmt.Sprint(offset)).Lock)
+				}
+				for _, old := range earlier {
+					wantError(t, r.ack(old, 1, 1, AckAccept), ErrLockLost)
+				}
+				r.mustAck(locks[1], 1, 1, AckAccept)
+				earlier = append(earlier, locks...)
+			}
+		})
+	}
+}
+
+// A recovery can lose the end of the log, but it raises the term.
+func TestLocksIncreaseWithTheTerm(t *testing.T) {
+	var last Lock
+	for term := range id.Term(200) {
+		r := newRig(t, nil)
+		r.term += term
+		r.view.Now += time.Duration(term)
+		r.elect()
+		r.produceN(1)
+		lock := r.take(1, "0").Lock
+		if lock <= last+1<<31 {
+			t.Fatalf("term %d begins with lock %d, and the previous one with %d", r.term, lock, last)
+		}
+		last = lock
+	}
+}
