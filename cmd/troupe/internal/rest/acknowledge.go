@@ -4,7 +4,6 @@ import (
 	"errors"
 	"fmt"
 	"net/http"
-	"slices"
 	"strconv"
 	"strings"
 
@@ -16,14 +15,14 @@ import (
 
 // receipt identifies one delivery of a record. Its text is:
 //
-//	<topic>:<partition>:<queue ID>:<lock>:<offset>:<issuer>
+//	<topic>:<partition>:<queue ID>:<lock>:<offset>:<cluster, hex>
 type receipt struct {
 	protocol.Ack
-	issuer issuer
+	cluster id.Cluster
 }
 
 func (a receipt) String() string {
-	return fmt.Sprintf("%s:%d:%d:%d:%d:%v", a.Topic, a.Partition, a.QueueID, a.Lock, a.Offset, a.issuer)
+	return fmt.Sprintf("%s:%d:%d:%d:%d:%v", a.Topic, a.Partition, a.QueueID, a.Lock, a.Offset, a.cluster)
 }
 
 func parseReceipt(text string) (a receipt, ok bool) {
@@ -31,11 +30,12 @@ func parseReceipt(text string) (a receipt, ok bool) {
 	if len(fields) != 6 || fields[0] == "" || len(fields[0]) > catalog.MaxNameBytes {
 		return a, false
 	}
-	if a.issuer, ok = parseIssuer(fields[5]); !ok {
+	cluster, err := strconv.ParseUint(fields[5], 16, 64)
+	if err != nil {
 		return a, false
 	}
+	a.cluster = id.Cluster(cluster)
 	var numbers [4]uint64
-	var err error
 	for i, bits := range [...]int{31, 63, 63, 62} {
 		if numbers[i], err = strconv.ParseUint(fields[i+1], 10, bits); err != nil {
 			return a, false
@@ -116,9 +116,6 @@ func (c *call) acknowledge() error {
 	if err != nil {
 		return err
 	}
-	if err := c.awaitEra(); err != nil {
-		return err
-	}
 	outcomes, err := c.sendAcks(acks)
 	if err != nil {
 		return err
@@ -142,39 +139,23 @@ func (c *call) acknowledge() error {
 	return c.reply(http.StatusOK, map[string][]ackResult{"acks": results})
 }
 
-var errOtherEra = protocol.NewError(protocol.CodeLockLost, "the cluster was restored or recovered after this delivery")
-
 // sendAcks repeats acknowledgements until their results are known. That is safe, because each names its lock.
 func (c *call) sendAcks(acks []receipt) ([]protocol.AckResult, error) {
-	here := issuerOf(c.Broker.Catalog())
-	if slices.ContainsFunc(acks, func(a receipt) bool { return a.issuer.cluster == here.cluster && a.issuer != here }) {
-		if err := c.refresh(); err != nil { // this broker may be the one that is behind
-			return nil, err
-		}
-		here = issuerOf(c.Broker.Catalog())
-	}
+	here := c.Broker.Catalog().Cluster
 	results, maybeApplied := make([]protocol.AckResult, len(acks)), make([]bool, len(acks))
 	var pending []int
 	for i := range acks {
-		switch by := acks[i].issuer; {
+		switch by := acks[i].cluster; {
 		case by == here:
 			pending = append(pending, i)
-		case here.cluster == 0:
+		case here == 0:
 			return nil, protocol.NewError(protocol.CodeNotReady, "this broker has not joined its cluster yet")
-		case by.cluster == here.cluster:
-			results[i].Err = errOtherEra
 		default:
 			results[i].Err = protocol.NewError(protocol.CodeLockLost, "the receipt is from cluster %v, but this is cluster %v",
-				by.cluster, here.cluster)
+				by, here)
 		}
 	}
 	for b := newBackoff(); len(pending) > 0; {
-		if eraOf(c.Broker.Catalog()) != here.era { // the leader that they have waited for may reuse their locks
-			for _, i := range pending {
-				results[i].Err = errOtherEra
-			}
-			break
-		}
 		req, resp := &protocol.AcknowledgeRequest{Queue: c.name}, new(protocol.AcknowledgeResponse)
 		for _, i := range pending {
 			req.Acks = append(req.Acks, acks[i].Ack)

@@ -35,9 +35,6 @@ func (c *call) acquire() error {
 	// The request must complete even if the client leaves, so that its records can be returned.
 	defer c.endWaitsOnStop()()
 	defer context.AfterFunc(c.r.Context(), c.session.EndWaits)()
-	if err := c.awaitEra(); err != nil {
-		return err
-	}
 	req := &protocol.AcquireRequest{
 		Queue: c.name, Topics: c.query["topic"], MaxRecords: int32(limit), MaxBytes: pageBytes,
 		Existing: true, // a mistyped topic must not send its records to the queue's other workers
@@ -120,15 +117,15 @@ func returns(d *protocol.Delivery) (acks []protocol.Ack) {
 
 // handout builds the response to an acquire.
 type handout struct {
-	issuer issuer
-	out    []byte
+	cluster id.Cluster
+	out     []byte
 	// sent and left are the records in out and the others, as acknowledgements that return them.
 	sent, left []protocol.Ack
 }
 
 // deliver responds with the records, and returns those to the queue that the client does not get.
 func (c *call) deliver(deliveries []protocol.Delivery) (err error) {
-	h := handout{issuer: issuerOf(c.Broker.Catalog()), out: []byte(`{"records":[`)}
+	h := handout{cluster: c.Broker.Catalog().Cluster, out: []byte(`{"records":[`)}
 	for i := range deliveries {
 		c.session.config.Shared.Inflate.With(func(d *batch.Decompressor) {
 			err = cmp.Or(h.add(d, &deliveries[i], c.session.config.Limits.DecompressedBytes), err)
@@ -191,7 +188,7 @@ func (h *handout) append(d *protocol.Delivery, ack protocol.Ack, deliveries int3
 		h.out = append(h.out, ',')
 	}
 	h.sent = append(h.sent, ack)
-	h.out = fmt.Appendf(h.out, "\n{\"receipt\":%q,\"deliveries\":%d,\"lock_ms\":%d,\"suspect\":%t", receipt{ack, h.issuer},
+	h.out = fmt.Appendf(h.out, "\n{\"receipt\":%q,\"deliveries\":%d,\"lock_ms\":%d,\"suspect\":%t", receipt{ack, h.cluster},
 		deliveries, d.LockMillis, d.Suspect)
 	rec := client.Record{
 		Topic: d.Topic, Partition: d.Partition, Offset: r.Offset, Timestamp: time.UnixMilli(int64(r.Timestamp)),

@@ -9,9 +9,9 @@ import (
 	"troupe/partitions/id"
 )
 
-// issuer identifies the history of a cluster in which a cursor or a receipt is valid. Offsets, topic IDs,
-// queue IDs and locks repeat in other clusters. Offsets and locks also repeat in the same one, after a broker
-// has been readmitted with an older copy of its disk. Its text is:
+// issuer identifies the history of a cluster in which a cursor is valid. Offsets and topic IDs repeat in
+// other clusters. Offsets also repeat in the same one, after a broker has been readmitted with an older copy
+// of its disk. Its text is:
 //
 //	<cluster, hex>             if no broker was ever readmitted
 //	<cluster, hex>-<era, hex>
@@ -44,8 +44,6 @@ func (c *call) awaitEra() error {
 		return nil
 	})
 }
-
-func issuerOf(s *catalog.State) issuer { return issuer{s.Cluster, eraOf(s)} }
 
 func (i issuer) String() string {
 	if i.era == 0 {

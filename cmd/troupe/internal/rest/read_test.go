@@ -23,7 +23,6 @@ import (
 	"troupe/partitions/batch"
 	"troupe/partitions/catalog"
 	"troupe/partitions/id"
-	"troupe/partitions/queues"
 )
 
 // eventStream reads server-sent events.
@@ -358,16 +357,6 @@ func TestReadDuringADeletion(t *testing.T) {
 type skippingBroker struct {
 	exchange.FullBroker
 	skipped, afterRefresh atomic.Uint64
-	afterRefusal          atomic.Uint64 // if it is set, the next queue request fails
-}
-
-func (b *skippingBroker) Queue(p id.Partition, q queues.Request, done func(queues.Answer)) func() {
-	if n := b.afterRefusal.Swap(0); n != 0 {
-		b.skipped.Add(n)
-		done(queues.Answer{Err: partitions.ErrNotReady})
-		return func() {}
-	}
-	return b.FullBroker.Queue(p, q, done)
 }
 
 func (b *skippingBroker) Catalog() *catalog.State {
@@ -398,14 +387,6 @@ func TestReadAcrossAReadmission(t *testing.T) {
 
 	behind.afterRefresh.Store(current.skipped.Load())
 	listen(t, behind).want(200, `"value":"b"`, get+"?from="+p.page("limit=1").Cursor, "")
-	behind.afterRefresh.Store(behind.skipped.Swap(0))
-	p.want(200, "", post, "c")
-	listen(t, behind).want(200, "", acknowledge, acks(p.acquire("topic=t")[0].Receipt, "accept"))
-
-	p.want(200, "", post, "d")
-	waiting := acks(p.acquire("")[0].Receipt, "accept")
-	current.afterRefusal.Store(catalog.MinSkippedIDs)
-	p.want(409, "LOCK_LOST", acknowledge, waiting)
 }
 
 func TestGapsAreReported(t *testing.T) {
@@ -472,7 +453,7 @@ func TestStreamLeavesABrokerThatIsCutOff(t *testing.T) {
 	s.fails("NOT_READY")
 }
 
-func TestRequestsWaitUntilABrokerHasRejoined(t *testing.T) {
+func TestReadWaitsUntilABrokerHasRejoined(t *testing.T) {
 	t.Parallel()
 	b := &skippingBroker{FullBroker: troupetest.Start(t, troupetest.WithTopic("t", 1)).Inside().(exchange.FullBroker)}
 	var rejoining atomic.Bool
@@ -489,14 +470,4 @@ func TestRequestsWaitUntilABrokerHasRejoined(t *testing.T) {
 	cursor := p.page("limit=1").Cursor
 	rejoining.Store(true)
 	p.want(410, "CLUSTER_RESTORED", get+"?from="+cursor, "")
-
-	receipt := p.acquire("topic=t")[0].Receipt
-	rejoining.Store(true)
-	p.want(409, "LOCK_LOST", acknowledge, acks(receipt, "accept"))
-
-	rejoining.Store(true)
-	p.want(200, "", acknowledge, acks(p.acquire("")[0].Receipt, "accept"))
-	if rejoining.Load() {
-		t.Error("no request has waited")
-	}
 }
