@@ -70,15 +70,15 @@ var ackTypes = map[string]protocol.AckType{
 
 func parseAcks(body []byte) ([]receipt, error) {
 	const shape = `{"acks":[{"receipt":"...","type":"accept"}]}`
-	var req ackRequest
+	req := ackRequest{Acks: boundedList[givenAck]{limit: maxAcks}}
 	if err := decodeJSON(body, &req, shape); err != nil {
 		return nil, err
 	}
-	if req.Acks == nil {
+	if req.Acks.elements == nil {
 		return nil, invalidf(`the body has no "acks"; expected %s`, shape)
 	}
-	acks, seen := make([]receipt, len(req.Acks)), map[receipt]bool{}
-	for i, given := range req.Acks {
+	acks, seen := make([]receipt, len(req.Acks.elements)), map[receipt]bool{}
+	for i, given := range req.Acks.elements {
 		a, ok := parseReceipt(given.Receipt)
 		if !ok {
 			return nil, invalidf("acknowledgement %d: %.64q is not a receipt", i+1, given.Receipt)

@@ -59,6 +59,7 @@ func TestQueueAcrossBrokers(t *testing.T) {
 	}
 	a.want(409, "LOCK_LOST", acknowledge, acks(got[1].Receipt, "release"))
 	a.want(409, `"acks":[{},{"error":"RECORD_FINISHED"}]`, acknowledge, acks(again[0].Receipt, "accept", got[0].Receipt, "accept"))
+	a.want(413, "10000 records", acknowledge, `{"acks":[{}`+strings.Repeat(",{}", maxAcks)+"]}")
 	if rest := a.acquire("wait=1"); len(rest) > 0 {
 		t.Errorf("acquired %+v", rest)
 	}

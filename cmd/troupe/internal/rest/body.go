@@ -146,23 +146,26 @@ func arrayLength(array []byte) int {
 	return len(elements)
 }
 
-// boundedList is a JSON array of up to maxRecords elements. Millions of empty objects would otherwise take
+// boundedList is a JSON array of up to limit elements. Millions of empty objects would otherwise take
 // many times the memory of their text.
-type boundedList[T any] []T
+type boundedList[T any] struct {
+	limit    int
+	elements []T // nil if the array is missing
+}
 
 // UnmarshalJSON implements json.Unmarshaler.
 func (l *boundedList[T]) UnmarshalJSON(array []byte) error {
-	if *l != nil { // encoding/json would let the second list replace the first
+	if l.elements != nil { // encoding/json would let the second list replace the first
 		return invalidf("the body has its list twice; put all elements into one")
 	}
-	if len(array) > 2*maxRecords && arrayLength(array) > maxRecords {
-		return errTooManyRecords()
+	if len(array) > 2*l.limit && arrayLength(array) > l.limit {
+		return errTooMany(l.limit)
 	}
-	return strictJSON(array, (*[]T)(l))
+	return strictJSON(array, &l.elements)
 }
 
-func errTooManyRecords() *failure {
-	return tooLargef("the request exceeds the limit of %d records; send fewer at a time", maxRecords)
+func errTooMany(limit int) *failure {
+	return tooLargef("the request exceeds the limit of %d records; send fewer at a time", limit)
 }
 
 // parse calls f, which converts a body to records. If that is expensive, it waits for its turn, which

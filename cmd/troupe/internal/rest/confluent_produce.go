@@ -70,9 +70,8 @@ func (c *call) produceV2() (err error) {
 	if err != nil {
 		return err
 	}
-	err = c.parse(len(body) > smallBytes, func() (err error) {
-		w.records, err = parseV2(body, binary, partition, c.Broker.Now().Time)
-		return err
+	err = w.load(len(body) > smallBytes, func() ([]record, error) {
+		return parseV2(body, binary, partition, c.Broker.Now().Time)
 	})
 	if err == nil && missing {
 		w.topic, err = c.createTopic()
@@ -85,10 +84,10 @@ func (c *call) produceV2() (err error) {
 	}
 	f := w.run()
 	if f == nil {
-		return c.reply(http.StatusOK, v2Response{Offsets: v2Results(w.records)})
+		return c.reply(http.StatusOK, v2Response{Offsets: v2Results(w.reported())})
 	}
 	if f.status == http.StatusServiceUnavailable {
-		f.Offsets = v2Results(w.records)
+		f.Offsets = v2Results(w.reported())
 	}
 	return f
 }
@@ -114,15 +113,15 @@ func v2Format(mediaType string) (binary bool, err error) {
 
 func parseV2(body []byte, binary bool, partition int32, now id.Timestamp) ([]record, error) {
 	const shape = `{"records":[{"key":...,"value":...,"partition":0}]}`
-	var req v2Request
+	req := v2Request{Records: boundedList[*v2Record]{limit: maxWriteRecords}}
 	if err := decodeJSON(body, &req, shape); err != nil {
 		return nil, err
 	}
-	if len(req.Records) == 0 {
+	if len(req.Records.elements) == 0 {
 		return nil, failf(http.StatusUnprocessableEntity, "INVALID_REQUEST", "the body has no records; expected %s", shape)
 	}
-	records := make([]record, len(req.Records))
-	for i, given := range req.Records {
+	records := make([]record, len(req.Records.elements))
+	for i, given := range req.Records.elements {
 		if given == nil {
 			return nil, invalidf("record %d is null; expected %s", i+1, shape)
 		}

@@ -107,8 +107,8 @@ func (in *input) records(body []byte) (records []record, err error) {
 		if line = bytes.TrimSuffix(bytes.TrimSuffix(line, []byte("\n")), []byte("\r")); len(bytes.TrimSpace(line)) == 0 {
 			continue
 		}
-		if len(records) == maxRecords {
-			return nil, errTooManyRecords()
+		if len(records) == maxWriteRecords {
+			return nil, errTooMany(maxWriteRecords)
 		}
 		r, err := in.parseLine(line, format)
 		if r.line = number; err != nil {

@@ -8,7 +8,9 @@ import (
 // The bounds, as listed in docs/reference/REST.md.
 const (
 	maxBodyBytes        = 8 << 20 // of a request, also after decompression
-	maxRecords          = 10_000  // of a write or a page
+	maxWriteRecords     = 250_000 // Fluent Bit cannot split its chunks of 2 MB, which may hold 100,000
+	maxPageRecords      = 10_000
+	maxAcks             = 10_000
 	maxAcquireRecords   = 1000
 	maxCursorPartitions = 256
 	maxConnections      = 4096

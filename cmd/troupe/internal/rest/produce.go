@@ -43,10 +43,7 @@ func (c *call) produce() error {
 	if err := in.loadSchemas(); err != nil {
 		return err
 	}
-	err = c.parse(len(body) > smallBytes || in.hasSchema(), func() (err error) {
-		w.records, err = in.records(body)
-		return err
-	})
+	err = w.load(len(body) > smallBytes || in.hasSchema(), func() ([]record, error) { return in.records(body) })
 	if err == nil {
 		err = w.prepare()
 	}
@@ -54,8 +51,8 @@ func (c *call) produce() error {
 		return err
 	}
 	f := w.run()
-	results := make([]produced, len(w.records))
-	for i := range w.records {
+	results := make([]produced, len(w.reported()))
+	for i := range results {
 		r := &w.records[i]
 		if results[i].Partition = r.partition; r.err == nil {
 			results[i].Offset = &r.offset

@@ -65,7 +65,7 @@ type group struct {
 
 // read serves GET /v1/topics/T/records.
 func (c *call) read() error {
-	limit, wait, err := c.limitAndWait(defaultPageRecords, maxRecords, 0)
+	limit, wait, err := c.limitAndWait(defaultPageRecords, maxPageRecords, 0)
 	if err != nil {
 		return err
 	}

@@ -40,15 +40,20 @@ func (c *call) setWriteDeadline(t time.Time) {
 	_ = http.NewResponseController(c.w).SetWriteDeadline(t) // if it fails, so does the write
 }
 
-// evictIfStalled fails a blocked write of a large response once other clients lack memory, until stop is called.
+// evictIfStalled fails a blocked write once other clients lack the memory that the call holds, until stop is
+// called.
 func (c *call) evictIfStalled() (stop func()) {
-	if c.response.bytes == 0 {
+	held := &c.response
+	if held.bytes == 0 {
+		held = &c.body // the response to a write grows with its records
+	}
+	if held.bytes == 0 {
 		return func() {}
 	}
-	done, ended, refusals := make(chan struct{}), make(chan struct{}), c.responses.refusals.Load()
+	done, ended, refusals := make(chan struct{}), make(chan struct{}), held.of.refusals.Load()
 	timer := time.AfterFunc(shortWriteTimeout, func() {
 		defer close(ended)
-		for c.responses.refusals.Load() == refusals {
+		for held.of.refusals.Load() == refusals {
 			select {
 			case <-done:
 				return

@@ -296,6 +296,8 @@ func TestSlowAndLargeBodies(t *testing.T) {
 
 	h.bodies.used.Add(maxBytesInAll)
 	p.want(429, "128 MiB", post, strings.Repeat("x", 2*smallBytes))
+	p.want(429, "128 MiB", post+"?format=lines", strings.Repeat("x\n", 500)) // records take more than their text
+	p.want(429, "128 MiB", "POST /topics/t", `{"records":[{}`+strings.Repeat(",{}", 500)+"]}", v2JSON)
 	p.want(200, `"offset":0`, post, "small bodies pass, and nothing else was written")
 	h.bodies.used.Add(-maxBytesInAll)
 	p.want(200, "", post, strings.Repeat("x", 2*smallBytes))

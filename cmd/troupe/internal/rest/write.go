@@ -8,6 +8,7 @@ import (
 	"math/rand/v2"
 	"net/http"
 	"slices"
+	"strings"
 
 	"troupe/gateway/access"
 	"troupe/gateway/exchange"
@@ -57,6 +58,28 @@ type pendingBatch struct {
 
 // errNotSent is the result of a record that was not sent.
 var errNotSent = protocol.NewError(protocol.CodeUnavailable, "not written, because an earlier record has failed")
+
+// recordMemory is about the size of a record without its data.
+const recordMemory = 128
+
+// load sets the records to the result of convert, and takes memory for them. See parse for expensive.
+func (w *write) load(expensive bool, convert func() ([]record, error)) error {
+	return w.parse(expensive, func() (err error) {
+		if w.records, err = convert(); err == nil && !w.body.resize(w.body.bytes+len(w.records)*recordMemory) {
+			w.records, err = nil, errBudget("request bodies")
+		}
+		return err
+	})
+}
+
+// reported returns the records whose results the response lists. Fluent Bit gets none: it ignores them,
+// takes a response above 4 KiB for a failure, and then writes the records again.
+func (w *write) reported() []record {
+	if strings.HasPrefix(w.r.UserAgent(), "Fluent-Bit") {
+		return nil
+	}
+	return w.records
+}
 
 // prepare builds the batches, and applies every check that does not need the leader. A client that retries
 // after an error would otherwise repeat the records that were valid.

@@ -3,6 +3,7 @@ package rest
 import (
 	"errors"
 	"fmt"
+	"net/http"
 	"net/http/httptest"
 	"strings"
 	"sync/atomic"
@@ -81,7 +82,7 @@ func TestRefusedRequestsWriteNothing(t *testing.T) {
 		{422, "1799161200 looks like seconds", post, good + `{"value":1,"time":1799161200}`, jsonLines},
 		{422, "line 2: the topic is compacted", "POST /v1/topics/compacted/records", good + `{"value":1}`, jsonLines},
 		{413, "line 2: batch is", post, good + `{"key":"a","value":"` + strings.Repeat("x", 2<<20) + `"}`, jsonLines},
-		{413, "10000 records", post + "?format=lines", strings.Repeat("x\n", maxRecords+1), curl},
+		{413, "250000 records", post + "?format=lines", strings.Repeat("x\n", maxWriteRecords+1), curl},
 		{413, "16 MiB", post + "?format=lines&key=" + strings.Repeat("k", 20_000), strings.Repeat("x\n", 1000), curl},
 		{413, "one batch", post + "?format=lines&partition=0&expect_end=0", strings.Repeat(strings.Repeat("x", 600<<10)+"\n", 2), curl},
 		{400, "requires the parameter partition", post + "?expect_end=0", good, jsonLines},
@@ -99,7 +100,7 @@ func TestRefusedRequestsWriteNothing(t *testing.T) {
 		{404, "40402", "POST /topics/t", v2Good + `{"partition":7}]}`, v2JSON},
 		{400, "after the object", "POST /topics/t", v2Good + `{}]}{}`, v2JSON},
 		{400, "max depth", "POST /topics/t", v2Good + `{"value":` + deep + "}]}", v2JSON},
-		{413, "10000 records", "POST /topics/t", v2Good + strings.Repeat("{},", maxRecords) + "{}]}", v2JSON},
+		{413, "250000 records", "POST /topics/t", v2Good + strings.Repeat("{},", maxWriteRecords) + "{}]}", v2JSON},
 		{422, "no records", "POST /topics/t", `{"records":[]}`, v2JSON},
 		{404, "40401", "POST /topics/other", v2Good + "{}]}", v2JSON},
 	} {
@@ -217,6 +218,38 @@ func TestWriteFinishesDuringShutdown(t *testing.T) {
 		return nil
 	}}))
 	p.Load().want(200, "", post, "x")
+}
+
+// Fluent Bit sends a whole chunk at once, and drops it after a 413. It reads 4 KiB of a response.
+func TestFluentBitChunk(t *testing.T) {
+	p, _ := start(t, 1)
+	const count, record = 100_000, `{"@timestamp":1799161200.123456,"log":"x"}`
+	for _, request := range [][3]string{
+		{"POST /topics/t", `{"records":[` + strings.Repeat(`{"value":`+record+"},", count-1) + `{"value":1}]}`, v2JSON},
+		{post + "?format=lines", strings.Repeat(record+"\n", count), jsonLines},
+	} {
+		if body := p.want(200, `"offsets":[]`, request[0], request[1], request[2], "User-Agent: Fluent-Bit"); len(body) > 100 {
+			t.Errorf("%s: the response has %d bytes", request[0], len(body))
+		}
+	}
+	p.want(200, `"end_offset":200000`, "GET /topics/t/partitions/0/offsets", "")
+}
+
+func TestStalledWriterGivesUpItsMemory(t *testing.T) {
+	p, _ := start(t, 1)
+	h := p.server.Handler.(*handler)
+	body := `{"records":[{}` + strings.Repeat(",{}", maxWriteRecords-1) + "]}" // its response exceeds the sockets' buffers
+	h.bodies.used.Add(maxBytesInAll - 3*maxWriteRecords*recordMemory/2)        // room for one such request
+	stalled := p.open("POST /topics/t", body, v2JSON)
+	defer stalled.Body.Close()
+	poll, deadline := time.NewTicker(100*time.Millisecond), time.Now().Add(writeTimeout/2)
+	defer poll.Stop()
+	for status := 0; status != http.StatusOK; <-poll.C {
+		resp := p.open("POST /topics/t", body, v2JSON)
+		if status = resp.StatusCode; resp.Body.Close() != nil || status != http.StatusOK && time.Now().After(deadline) {
+			t.Fatalf("another write still gets %s", resp.Status)
+		}
+	}
 }
 
 func TestRecordTime(t *testing.T) {
