@@ -79,7 +79,7 @@ func (a *Admin) place(name string, partitions int32, replicas int, done func(*To
 		// After the faults end, a draining broker may stay that way, and accepts no new replica.
 		attempts++
 		if !a.world.load && attempts > 20 {
-			replicas = min(replicas, 3)
+			replicas = min(replicas, 3, maxReplicas(max(a.world.operator.activeBrokers(), 1)))
 		}
 		return a.placements(partitions, replicas)
 	}, done)
