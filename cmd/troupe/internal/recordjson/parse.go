@@ -23,9 +23,8 @@ type Parsed struct {
 	KeySchema, ValueSchema *Decoded
 	Headers                []client.Header
 	Time                   time.Time // zero if the line has none
-	// TimeLikeSeconds is set if the time is a number that would be from this century in seconds.
-	TimeLikeSeconds bool
-	Partition       int32 // -1 if the line has none
+	TimeIsNumber           bool
+	Partition              int32 // -1 if the line has none
 }
 
 // input accepts every line that Append prints.
@@ -79,9 +78,7 @@ func ParseWithAdvice(line []byte, advice string) (p Parsed, err error) {
 	if p.Time, err = parseTime(j.Time); err != nil {
 		return p, err
 	}
-	if millis := p.Time.UnixMilli(); millis >= 1e9 && millis < 4e9 {
-		p.TimeLikeSeconds = j.Time[0] != '"'
-	}
+	p.TimeIsNumber = !isNull(j.Time) && j.Time[0] != '"'
 	p.Headers, err = j.headers()
 	return p, err
 }

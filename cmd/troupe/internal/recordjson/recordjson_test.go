@@ -112,7 +112,7 @@ func TestSQLTimes(t *testing.T) {
 func TestParseKcatAndRpk(t *testing.T) {
 	const start = `{"topic":"t","partition":2,"offset":7,"key":"k",`
 	want := Parsed{
-		Key: []byte("k"), Value: []byte("v"), Time: time.UnixMilli(5), Partition: 2,
+		Key: []byte("k"), Value: []byte("v"), Time: time.UnixMilli(5), TimeIsNumber: true, Partition: 2,
 		Headers: []client.Header{{Key: "a", Value: []byte("1")}, {Key: "a"}},
 	}
 	for _, rest := range []string{

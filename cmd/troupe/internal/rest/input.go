@@ -150,9 +150,10 @@ func (in *input) parseLine(line []byte, format string) (r record, err error) {
 		r.headers = append(r.headers, batch.RecordHeader(h))
 	}
 	if r.headers = append(r.headers, in.common.headers...); !parsed.Time.IsZero() && !in.due {
-		if r.time = id.Timestamp(parsed.Time.UnixMilli()); parsed.TimeLikeSeconds { // retention would delete it at once
-			return r, fmt.Errorf(`"time" is in milliseconds, but %d looks like seconds; multiply it by 1000, or write `+
-				`%q if you mean that`, r.time, parsed.Time.UTC().Format(time.RFC3339Nano))
+		r.time = id.Timestamp(parsed.Time.UnixMilli())
+		if utc := parsed.Time.UTC(); parsed.TimeIsNumber && utc.Year() == 1970 { // retention would delete it at once
+			return r, fmt.Errorf(`"time" is in milliseconds, so %d is in 1970; multiply seconds by 1000, omit it for `+
+				`the current time, or write %q if you mean that`, r.time, utc.Format(time.RFC3339Nano))
 		}
 	}
 	return r, in.finish(&r, parsed)

@@ -231,8 +231,8 @@ func timeProblem(e *exchange.TimesError) string {
 			"allows; times are in milliseconds", formatTime(e.First), formatTime(e.Earliest))
 	}
 	return fmt.Sprintf("its time %s is after %s, the latest that the topic's message.timestamp.after.max.ms allows; "+
-		"for a later due time, run `troupe queue alter QUEUE --max-delay DURATION`", formatTime(e.First),
-		formatTime(e.Latest))
+		"times are in milliseconds; for a later due time, run `troupe queue alter QUEUE --max-delay DURATION`",
+		formatTime(e.First), formatTime(e.Latest))
 }
 
 // position names a record in a message.

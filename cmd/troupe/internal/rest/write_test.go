@@ -79,7 +79,9 @@ func TestRefusedRequestsWriteNothing(t *testing.T) {
 		{422, "max depth", post, good + `{"value":` + deep + "}", jsonLines},
 		{422, "at most 1024 headers", post, good + `{"value":1,"headers":[{}` + strings.Repeat(",{}", 50_000) + "]}", jsonLines},
 		{422, "line 2: its time 2200-01-01", post, good + `{"key":"b","value":1,"time":"2200-01-01T00:00:00Z"}`, jsonLines},
-		{422, "1799161200 looks like seconds", post, good + `{"value":1,"time":1799161200}`, jsonLines},
+		{422, "0 is in 1970", post, good + `{"value":1,"time":0}`, jsonLines},
+		{422, "times are in milliseconds", post, good + `{"value":1,"time":1799161200000000}`, jsonLines},
+		{422, "1799161200 is in 1970", post, good + `{"value":1,"time":1799161200}`, jsonLines},
 		{422, "line 2: the topic is compacted", "POST /v1/topics/compacted/records", good + `{"value":1}`, jsonLines},
 		{413, "line 2: batch is", post, good + `{"key":"a","value":"` + strings.Repeat("x", 2<<20) + `"}`, jsonLines},
 		{413, "250000 records", post + "?format=lines", strings.Repeat("x\n", maxWriteRecords+1), curl},
@@ -255,8 +257,8 @@ func TestStalledWriterGivesUpItsMemory(t *testing.T) {
 func TestRecordTime(t *testing.T) {
 	p, _ := start(t, 1)
 	for given, want := range map[string]string{
-		"0": "1970-01-01T00:00:00.000Z", "1431857103000": "2015-05-17T10:05:03.000Z",
-		`"1970-01-21T19:46:01.2Z"`: "1970-01-21T19:46:01.200Z", // as a number, it would look like seconds
+		"1431857103000":            "2015-05-17T10:05:03.000Z",
+		`"1970-01-21T19:46:01.2Z"`: "1970-01-21T19:46:01.200Z", // refused only as a number
 	} {
 		p.want(200, "", post, `{"value":1,"time":`+given+"}", jsonLines)
 		p.want(200, want, get, "")
