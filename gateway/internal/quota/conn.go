@@ -37,6 +37,8 @@ type Conn struct {
 	heartbeat time.Duration // when the last heartbeat was read
 	unpaused  int           // pauses that were skipped since then
 
+	prepaid bool // AdmitWrite charges the connection's writes, so ChargeProduce does not
+
 	// Requests use these on any goroutine.
 	member      atomic.Bool  // the connection has carried a heartbeat
 	pausedUntil atomic.Int64 // a time.Duration, or 0
@@ -62,6 +64,20 @@ func (c *Conn) Debt(s *catalog.Security, user, clientID string, k catalog.QuotaK
 	}
 	debt, _ := c.limiter.tables[k].charge(&r.limits[k], 0, unconditional, c.limiter.now())
 	return debt
+}
+
+// AdmitWrite charges a write that takes several Produce requests, so that the quota cannot stop it halfway.
+// If the client is overdrawn, it charges nothing and returns the debt. Otherwise it returns 0. A connection
+// that uses it must do so for every write, because its Produce requests are then free.
+func (c *Conn) AdmitWrite(s *catalog.Security, user, clientID string, bytes int) time.Duration {
+	if c == nil {
+		return 0
+	}
+	c.prepaid = true
+	if c.request(s, user, clientID).charge(catalog.ProducerByteRate, float64(bytes), maxDebt) {
+		return 0
+	}
+	return max(c.Debt(s, user, clientID, catalog.ProducerByteRate), maxDebt)
 }
 
 func (c *Conn) request(s *catalog.Security, user, clientID string) *Request {

@@ -42,6 +42,25 @@ func (b *broker) produce(user, clientID string, bytes int) int32 {
 	return r.ThrottleMillis()
 }
 
+func TestAdmitWrite(t *testing.T) {
+	q := catalog.Quota{Entity: catalog.QuotaEntity{DefaultUser: true}}
+	q.Values[catalog.ProducerByteRate] = 1000
+	s, limiter := &catalog.Security{Quotas: []catalog.Quota{q}}, NewLimiter(func() time.Duration { return 0 })
+	first, second := limiter.NewConn(), limiter.NewConn()
+	if debt := first.AdmitWrite(s, "ann", "app", 61_000); debt != 0 {
+		t.Fatalf("the first write is refused for %v", debt)
+	}
+	r := first.Begin(s, "ann", "app")
+	if r.ChargeProduce(1000); r.Deferred() {
+		t.Error("a request of the admitted write is deferred")
+	}
+	for range 2 { // a refusal adds no debt
+		if debt := second.AdmitWrite(s, "ann", "app", 1000); debt != time.Minute {
+			t.Errorf("got a debt of %v, want 1m", debt)
+		}
+	}
+}
+
 func TestBucketsAreSharedAsInKafka(t *testing.T) {
 	for _, c := range []struct {
 		entity                 catalog.QuotaEntity

@@ -90,7 +90,7 @@ func (r *Request) exceeded(k catalog.QuotaKind, wait time.Duration) error {
 
 // ChargeProduce charges a Produce request on receipt, unless the client is overdrawn.
 func (r *Request) ChargeProduce(bytes int) {
-	if !r.charge(catalog.ProducerByteRate, float64(bytes), maxDebt) {
+	if r != nil && !r.conn.prepaid && !r.charge(catalog.ProducerByteRate, float64(bytes), maxDebt) {
 		r.deferred = true
 	}
 }

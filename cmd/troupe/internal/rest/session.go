@@ -121,9 +121,13 @@ func (c *call) checkQuotas(r *route) error {
 	if pause <= maxQuotaPause || r.patient {
 		return nil
 	}
+	return errQuota(pause)
+}
+
+func errQuota(debt time.Duration) *failure {
 	f := failf(http.StatusTooManyRequests, "THROTTLED", "this client has exceeded a quota; retry in %v",
-		pause.Round(time.Millisecond))
-	f.retryAfter = pause
+		debt.Round(time.Millisecond))
+	f.retryAfter = debt
 	return f
 }
 

@@ -250,6 +250,9 @@ func (w *write) position(r *record) string {
 
 // run writes the records, and returns nil if all are durable. Otherwise each has its own result.
 func (w *write) run() *failure {
+	if f := w.admit(); f != nil {
+		return f
+	}
 	var first *protocol.Error // of a partition that was given up
 	for b := newBackoff(); len(w.lanes) > 0; {
 		sent := w.sendRound()
@@ -273,6 +276,21 @@ func (w *write) run() *failure {
 	return w.failure(first)
 }
 
+// admit charges all batches to the client's quota at once.
+func (w *write) admit() *failure {
+	_ = w.awaitQuota() // a client that has only closed its sending side still gets the result
+	s, bytes := w.session, 0
+	for _, l := range w.lanes {
+		for _, b := range l.batches {
+			bytes += len(b.data)
+		}
+	}
+	if debt := s.config.Quota.AdmitWrite(s.security, s.config.Identity.User(), s.clientID, bytes); debt > 0 {
+		return errQuota(debt)
+	}
+	return nil
+}
+
 // sendRound sends the next batch of as many partitions as fit one request, and returns their lanes.
 func (w *write) sendRound() []*lane {
 	req := &protocol.ProduceRequest{Topic: w.name, TopicID: w.topic.ID, Acks: protocol.AcksQuorum}
@@ -287,7 +305,6 @@ func (w *write) sendRound() []*lane {
 	}
 	var resp protocol.ProduceResponse
 	// A client that has only closed its sending side still gets the result.
-	_ = w.awaitQuota()
 	err := w.session.Request(context.WithoutCancel(w.r.Context()), req, &resp)
 	all, ok := errors.AsType[*protocol.Error](err)
 	if errors.Is(err, access.ErrSessionExpired) {
@@ -317,8 +334,6 @@ func (w *write) mayRetry(l *lane) bool {
 	case err.Code == protocol.CodeOffsetMismatch && err.Details.LogEnd < w.expectEnd:
 		end, confirmErr := w.confirmedEnd(w.topic.ID, l.partition) // a deposed leader may have answered
 		return confirmErr == nil && end == w.expectEnd
-	case err.Code == protocol.CodeThrottled && err.Details.Limit == catalog.ProducerByteRate.String():
-		return w.count().written > 0 // otherwise the client can retry without repeating records
 	}
 	return temporary(err)
 }

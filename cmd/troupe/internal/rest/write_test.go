@@ -5,6 +5,7 @@ import (
 	"fmt"
 	"net/http"
 	"net/http/httptest"
+	"strconv"
 	"strings"
 	"sync/atomic"
 	"testing"
@@ -328,6 +329,20 @@ func TestQuota(t *testing.T) {
 	p.want(200, "", post, "x", clientIDHeader+": eager")
 	p.client.CloseIdleConnections()
 	p.want(429, "quota", post, "x", clientIDHeader+": eager")
+}
+
+// A write that waited for the quota between its batches would fail halfway, and so would each retry.
+func TestQuotaAdmitsAWholeWrite(t *testing.T) {
+	p, native := start(t, 1)
+	const rate, lines = 1000, 3000 // three batches
+	check(t, native.AlterQuotas(t.Context(), client.QuotaChange{
+		Entity: client.QuotaEntity{ClientID: defaultClientID}, Set: map[string]float64{client.ProducerByteRate: rate},
+	}))
+	p.want(200, `"offset":2999`, post+"?format=lines", strings.Repeat(strings.Repeat("x", rate-1)+"\n", lines))
+	resp := p.open(post, "refused")
+	if wait, _ := strconv.Atoi(resp.Header.Get("Retry-After")); wait < lines-100 || wait > lines+100 {
+		t.Errorf("got %s with %v, want the debt of all batches", resp.Status, resp.Header)
+	}
 }
 
 func FuzzBody(f *testing.F) {
