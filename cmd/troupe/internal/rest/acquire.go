@@ -136,7 +136,7 @@ func (c *call) deliver(deliveries []protocol.Delivery) (err error) {
 		err = expired
 	case len(h.sent) == 0 && err != nil:
 	case !c.response.resize(len(h.out)):
-		err = errBudget("responses")
+		err = c.responses.exceeded()
 	case c.r.Context().Err() != nil:
 		err = c.r.Context().Err()
 	default:

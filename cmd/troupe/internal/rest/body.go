@@ -52,7 +52,7 @@ func (c *call) readBody() ([]byte, error) {
 		if len(body) == cap(body) {
 			next := min(max(2*len(body), 4<<10), size+1) // one more, to see the end
 			if !c.body.resize(next) {
-				return nil, errBudget("request bodies")
+				return nil, c.bodies.exceeded()
 			}
 			body = slices.Grow(body, next-len(body))
 		}

@@ -66,9 +66,9 @@ func unsupportedf(format string, args ...any) *failure {
 	return failf(http.StatusUnsupportedMediaType, "UNSUPPORTED_MEDIA_TYPE", format, args...)
 }
 
-func errBudget(of string) *failure {
+func (b *budget) exceeded() *failure {
 	return failf(http.StatusTooManyRequests, "THROTTLED", "the %s in progress exceed this broker's limit of %d MiB; "+
-		"retry later", of, maxBytesInAll>>20)
+		"retry later", b.of, b.limit>>20)
 }
 
 func (f *failure) Error() string { return f.Message }

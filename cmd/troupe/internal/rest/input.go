@@ -188,7 +188,7 @@ func (in *input) finish(r *record, from recordjson.Parsed) error {
 		return tooLargef("the records exceed the limit of %d MiB; send fewer at a time", maxRecordsBytes>>20)
 	}
 	if !in.body.resize(max(in.body.bytes, in.bytes)) {
-		return errBudget("request bodies")
+		return in.bodies.exceeded()
 	}
 	return nil
 }

@@ -18,6 +18,7 @@ const (
 	maxRejecting = 256
 
 	// maxBytesInAll bounds the request bodies, and separately the responses, that are above smallBytes.
+	// Options.ClientBytes may lower it.
 	maxBytesInAll = 128 << 20
 	smallBytes    = 32 << 10
 
@@ -39,8 +40,11 @@ const (
 	maxQuotaPause = time.Second
 )
 
-// budget counts the bytes that requests hold, up to maxBytesInAll.
+// budget counts the bytes that requests hold, up to a limit. A single request may exceed that, or it could
+// never be served.
 type budget struct {
+	of       string // for messages
+	limit    int64
 	used     atomic.Int64
 	refusals atomic.Int64
 }
@@ -58,7 +62,7 @@ func (h *hold) resize(n int) bool {
 		n = 0
 	}
 	more := int64(n - h.bytes)
-	if more != 0 && h.of.used.Add(more) > maxBytesInAll && more > 0 {
+	if more != 0 && h.of.used.Add(more) > max(h.of.limit, int64(n)) && more > 0 {
 		h.of.used.Add(-more)
 		h.of.refusals.Add(1)
 		return false

@@ -208,7 +208,7 @@ func (r *reader) advance(g group) (moved bool) {
 // fetch reads from all partitions, and waits if none has records. It does not move the cursor.
 func (r *reader) fetch(wait time.Duration) (g group, err error) {
 	if !r.response.resize(r.needed) {
-		return group{stalled: errBudget("responses")}, nil
+		return group{stalled: r.responses.exceeded()}, nil
 	}
 	r.needed = 0
 	if t := r.Broker.Catalog().Topics.At(r.at.topic); t != nil {
@@ -220,7 +220,7 @@ func (r *reader) fetch(wait time.Duration) (g group, err error) {
 		MinBytes: 1, MaxBytes: r.maxBytes, WaitMillis: ceilMillis(wait), Form: protocol.FormRecords,
 		Partitions: make([]protocol.FetchPartition, len(r.at.partitions)),
 	}
-	if r.responses.used.Load() > maxBytesInAll/2 {
+	if r.responses.used.Load() > r.responses.limit/2 {
 		req.MaxBytes = smallBytes / 2 // so that clients that do not read cannot stop this one
 	}
 	// Each fetch begins with another partition, or one with a backlog could fill every response.
@@ -291,7 +291,7 @@ func (r *reader) accept(partitions []protocol.FetchedPartition) (g group, err er
 		if g.records == 1 {
 			r.needed = bytes
 		}
-		return group{stalled: errBudget("responses")}, nil
+		return group{stalled: r.responses.exceeded()}, nil
 	}
 	return g, nil
 }

@@ -24,6 +24,9 @@ type Options struct {
 	CreateTopics bool
 	// Connections lowers the limit on connections, if it is positive.
 	Connections int
+	// ClientBytes is the memory for requests and responses on the other ports. If it is positive, this port
+	// allows at most half as much for each.
+	ClientBytes int
 	// Rejoining reports whether the broker was readmitted, and its catalog does not show that yet. It may be nil.
 	Rejoining func() bool
 }
@@ -57,6 +60,11 @@ func NewServer(o Options) *http.Server {
 	}
 	stopping, stop := context.WithCancel(context.Background())
 	h := &handler{Options: o, stopping: stopping, parsers: make(chan struct{}, max(2, runtime.GOMAXPROCS(0)/2))}
+	limit := int64(maxBytesInAll)
+	if o.ClientBytes > 0 {
+		limit = min(limit, int64(o.ClientBytes/2))
+	}
+	h.bodies, h.responses = budget{of: "request bodies", limit: limit}, budget{of: "responses", limit: limit}
 	server := o.Port.NewServer(h)
 	server.ConnContext, server.ConnState = h.connected, h.connectionChanged
 	server.Protocols = new(http.Protocols)

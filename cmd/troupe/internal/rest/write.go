@@ -59,14 +59,14 @@ type pendingBatch struct {
 // errNotSent is the result of a record that was not sent.
 var errNotSent = protocol.NewError(protocol.CodeUnavailable, "not written, because an earlier record has failed")
 
-// recordMemory is about the size of a record without its data.
-const recordMemory = 128
+// recordMemory is about the size of a record and its result, without its data.
+const recordMemory = 256
 
 // load sets the records to the result of convert, and takes memory for them. See parse for expensive.
 func (w *write) load(expensive bool, convert func() ([]record, error)) error {
 	return w.parse(expensive, func() (err error) {
 		if w.records, err = convert(); err == nil && !w.body.resize(w.body.bytes+len(w.records)*recordMemory) {
-			w.records, err = nil, errBudget("request bodies")
+			w.records, err = nil, w.bodies.exceeded()
 		}
 		return err
 	})

@@ -255,6 +255,17 @@ func TestStalledWriterGivesUpItsMemory(t *testing.T) {
 	}
 }
 
+func TestSmallBrokerServesLargeRequestsInTurn(t *testing.T) {
+	t.Parallel()
+	b := troupetest.Start(t, troupetest.WithTopic("t", 1))
+	p := listen(t, b.Inside(), func(o *Options) { o.ClientBytes = 2 << 20 })
+	body := strings.Repeat(strings.Repeat("x", 999_999)+"\n", 3)
+	p.want(200, `"offset":2`, post+"?format=lines", body)
+	p.want(200, `"offset":0`, get, "")
+	p.server.Handler.(*handler).bodies.used.Add(2 * smallBytes) // another request
+	p.want(429, "limit of 1 MiB", post+"?format=lines", body)
+}
+
 func TestRecordTime(t *testing.T) {
 	p, _ := start(t, 1)
 	for given, want := range map[string]string{
