@@ -8,6 +8,8 @@ import (
 	"strings"
 	"time"
 
+	"github.com/twmb/franz-go/pkg/kerr"
+
 	"troupe/cmd/internal/task"
 	"troupe/cmd/troupe/internal/migrate/compare"
 	"troupe/cmd/troupe/internal/mirror"
@@ -207,7 +209,7 @@ func (r *verifier) addTopic(ctx context.Context, t Topic, target client.Exported
 	if err != nil {
 		return err
 	}
-	originals := r.Source.Offsets(ctx, []Topic{t})
+	originals := r.sourceOffsets(ctx, t)
 	for _, copied := range copies[:min(len(copies), len(t.Partitions))] {
 		original := originals[TopicPartition{t.Name, copied.Partition}]
 		if original.Err != nil {
@@ -230,6 +232,19 @@ func (r *verifier) addTopic(ctx context.Context, t Topic, target client.Exported
 		r.result.Partitions = append(r.result.Partitions, p)
 	}
 	return nil
+}
+
+// sourceOffsets lists a topic's offsets. Like the reads, it waits for a change of leader to end.
+func (r *verifier) sourceOffsets(ctx context.Context, t Topic) map[TopicPartition]Offsets {
+	for deadline := time.Now().Add(verifyTimeout); ; {
+		all, again := r.Source.Offsets(ctx, []Topic{t}), false
+		for _, o := range all {
+			again = again || kerr.IsRetriable(o.Err)
+		}
+		if !again || time.Now().After(deadline) || task.Sleep(ctx, 100*time.Millisecond) != nil {
+			return all
+		}
+	}
 }
 
 func (r *verifier) chooseOffsets(target client.ExportedTopic, original Offsets,
