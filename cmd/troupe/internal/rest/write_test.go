@@ -241,14 +241,18 @@ func TestFluentBitChunk(t *testing.T) {
 func TestStalledWriterGivesUpItsMemory(t *testing.T) {
 	p, _ := start(t, 1)
 	h := p.server.Handler.(*handler)
-	body := `{"records":[{}` + strings.Repeat(",{}", maxWriteRecords-1) + "]}" // its response exceeds the sockets' buffers
-	h.bodies.used.Add(maxBytesInAll - 3*maxWriteRecords*recordMemory/2)        // room for one such request
+	// Its response exceeds the sockets' buffers, and it leaves no room for another large body.
+	body := `{"records":[{}` + strings.Repeat(",{}", maxWriteRecords-1) + "]}"
+	h.bodies.used.Add(int64(maxBytesInAll - maxWriteRecords*recordMemory - len(body) - smallBytes))
 	stalled := p.open("POST /topics/t", body, v2JSON)
 	defer stalled.Body.Close()
+	if stalled.StatusCode != http.StatusOK {
+		t.Fatalf("the first write got %s", stalled.Status)
+	}
 	poll, deadline := time.NewTicker(100*time.Millisecond), time.Now().Add(writeTimeout/2)
 	defer poll.Stop()
 	for status := 0; status != http.StatusOK; <-poll.C {
-		resp := p.open("POST /topics/t", body, v2JSON)
+		resp := p.open(post, strings.Repeat("x", 2*smallBytes))
 		if status = resp.StatusCode; resp.Body.Close() != nil || status != http.StatusOK && time.Now().After(deadline) {
 			t.Fatalf("another write still gets %s", resp.Status)
 		}
