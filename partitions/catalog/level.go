@@ -106,6 +106,8 @@ const (
 	Scheduling id.Level = 29
 	// StreamsGroups adds the group protocol of Kafka Streams, and cluster-wide defaults for its settings.
 	StreamsGroups id.Level = 30
+	// SafeDefaults adds the state that keeps default settings from losing, skipping or revealing records.
+	SafeDefaults id.Level = 31
 )
 
 // levels summarizes the features of each level.
@@ -143,6 +145,7 @@ var levels = [...]string{
 	Sleep:               "sleeping of idle partitions, and shorter reports between brokers",
 	Scheduling:          "scheduled queues",
 	StreamsGroups:       "streams groups",
+	SafeDefaults:        "keeping exhausted jobs, and the other state behind safe defaults",
 }
 
 // NewestLevel is the highest feature level that this release supports.
