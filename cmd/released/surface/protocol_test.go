@@ -21,6 +21,7 @@ func TestProtocolSurface(t *testing.T) {
 		holdProtocol(t, "-9")
 		holdProtocol(t, "-15")
 		holdProtocol(t, "-19")
+		holdProtocol(t, "-25")
 	}
 }
 
