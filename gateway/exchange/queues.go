@@ -23,8 +23,8 @@ type Queues struct {
 }
 
 // NewQueues returns the operations for a client. defaultStart applies to the queues that it opens, unless
-// they have share.auto.offset.reset: StartLatest for Kafka's clients, and StartEarliest for native ones.
-// A queue that a native client creates also reads only committed records by default.
+// they have share.auto.offset.reset. Both protocols pass StartEarliest, with which a new queue also reads
+// only committed records by default.
 func NewQueues(b Broker, defaultStart queues.StartPolicy) *Queues {
 	return &Queues{broker: withAllRoles(b), start: defaultStart}
 }

@@ -202,6 +202,7 @@ func groupConfigs(state *catalog.State, group string) (all []config) {
 		if o.sources == nil && !catalog.KafkaHas(o.Name) {
 			continue // Kafka would reject it from a tool that copies the settings there
 		}
+		o.Default = state.GroupDefault(group, setting)
 		synonym := groupSynonym(o.Name)
 		o.fromStored(kmsg.ConfigSourceDynamicDefaultBrokerConfig, synonym, state.ClusterSettings)
 		o.from(kmsg.ConfigSourceDefaultConfig, synonym, o.Default)

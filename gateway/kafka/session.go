@@ -82,7 +82,7 @@ func NewSession(t exchange.ConnConfig, l Protocol) *Session {
 	return &Session{
 		cfg: t, apis: apis, numbers: l.Numbers, createsTopics: l.CreatesTopics, parking: exchange.NewParking(t.Shared, t.Limits), order: replyOrder{send: t.Send},
 		backlog: exchange.NewBacklog(t.Broker, t.Run), pipeline: exchange.NewPipeline(t.Broker), fetchSessions: l.FetchSessions,
-		queues: exchange.NewQueues(t.Broker, queues.StartLatest), shareSessions: l.ShareSessions,
+		queues: exchange.NewQueues(t.Broker, queues.StartEarliest), shareSessions: l.ShareSessions,
 		redirector: newRedirector(t.Broker, l.Numbers),
 		stale:      staleMetadata{opened: t.Broker.Now().Time, undeletions: t.Broker.Catalog().Undeletions},
 	}

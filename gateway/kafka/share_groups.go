@@ -284,7 +284,8 @@ func (s *Session) deleteGroup(c *call, seen exchange.CatalogView, name string, d
 		case a.Err != nil:
 			done(a.Err)
 		default:
-			s.queues.Delete(catalog.DeleteQueue{Name: name}, false, done)
+			command := catalog.DeleteQueue{Name: name, DropSettings: s.cfg.Broker.Catalog().HasOnlyCreationSettings(name)}
+			s.queues.Delete(command, false, done)
 		}
 	})
 }

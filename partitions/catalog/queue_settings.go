@@ -46,12 +46,12 @@ var queueSettings = []Setting{
 	heartbeatInterval("share", "heartbeat interval of Kafka share consumers"),
 	assignmentInterval("share", "not needed: a share consumer gets its partitions with its first heartbeat"),
 	Setting{
-		Name: QueueOffsetReset, Type: TypeString, Unit: "name", Range: offsetResets, Default: "latest",
-		Description: "where a queue starts in a partition that it has not read yet; if this setting is unset, " +
-			"scheduled queues and workers that use Troupe's own protocol start at the earliest record",
-		check: checkStartPolicy, since: KafkaParity,
+		Name: QueueOffsetReset, Type: TypeString, Unit: "name", Range: offsetResets, Default: "earliest",
+		Description: "where a queue starts in a partition that it has not read yet",
+		check:       checkStartPolicy, since: KafkaParity,
 	}.revisedAt(Queues, func(old *Setting) { old.check = checkOffsetReset }),
-	choice(QueueIsolationLevel, "with `read_committed`, a queue skips aborted records and waits for open transactions",
+	choice(QueueIsolationLevel, "with `read_committed`, a queue skips aborted records and waits for open transactions; "+
+		"a queue that is created without this setting gets that value",
 		"read_uncommitted", "read_committed"),
 	integer(QueueDeliveryLimit, "count", 5, 1, queues.MaxDeliveries,
 		"max delivery attempts per record; if all of them fail, the record goes to the dead-letter topic, "+

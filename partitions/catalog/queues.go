@@ -126,7 +126,7 @@ type DeleteQueue struct {
 	Name   string
 	Topics []id.TopicID // in any order; those that the queue does not read are ignored
 	// DropSettings removes the group's settings with the whole queue. Kafka keeps the settings of a
-	// deleted group, so the Kafka port leaves it false.
+	// deleted group, so the Kafka port sets it only if State.HasOnlyCreationSettings.
 	DropSettings bool
 }
 

@@ -77,7 +77,7 @@ type StartPolicy uint8
 
 // The start policies.
 const (
-	// StartDefault is StartLatest for Kafka's clients, and StartEarliest for native ones.
+	// StartDefault is the policy that the catalog stored when the queue was opened for the topic.
 	StartDefault StartPolicy = iota
 	StartEarliest
 	StartLatest

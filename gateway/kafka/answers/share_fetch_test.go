@@ -228,8 +228,8 @@ func shareFailing(g *shareGroup, a, _ *shareMember) []step {
 
 func shareStart(g *shareGroup, a, b *shareMember) []step {
 	return []step{
-		g.create(3), g.lag(), a.join(), g.lag(), a.fetch(adding(0)), g.write(0, 2), b.fetch(adding(0)),
-		noting(" after the first fetch", g.lag()), g.reset(0),
+		g.create(3), g.lag(), a.join(), g.lag(), noting(" in a new group", a.fetch(adding(0))),
+		g.write(0, 2), b.fetch(adding(0)), noting(" after the first fetch", g.lag()), g.reset(0),
 		g.configure("share.auto.offset.reset", "earliest"), g.write(1, 2), a.fetch(adding(1)),
 	}
 }

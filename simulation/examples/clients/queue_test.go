@@ -33,7 +33,6 @@ func TestQueue(t *testing.T) {
 // TestShareGroup reads a queue through the Kafka protocol.
 func TestShareGroup(t *testing.T) {
 	simtest.Run(t, fixture.Cluster, func(s *simtest.Sim) error {
-		// A share group that a Kafka client creates starts at the end of the topic, so create it first.
 		created := make(chan error, 1)
 		s.Go("admin", func(p *simtest.Process) {
 			c := connect(p)
