@@ -44,7 +44,7 @@ func TestDamageIsToldAndTheRestServed(t *testing.T) {
 
 	must(t, "", "partition", "recover", "hurt/0", "--accept-loss", "--wait", "--broker", p.Gateway)
 	must(t, "fifth\n", "produce", "hurt", "--broker", p.Gateway)
-	if r := troupe(t, "", "consume", "hurt", "--until", "end", "--broker", p.Gateway); r.out != "first\nthird\nfourth\nfifth\n" {
+	if r := troupe(t, "", "consume", "hurt", "--until", "end", "--accept-gaps", "--broker", p.Gateway); r.out != "first\nthird\nfourth\nfifth\n" {
 		t.Errorf("after the recovery: read %q\n%s", r.out, r.problems)
 	}
 }

@@ -80,7 +80,7 @@ func TestLogCommandsOnCompactedTopic(t *testing.T) {
 
 	p = brokerAt(t, directory, "127.0.0.1:0")
 	must(t, "eve:owl\n", "produce", "pets", "--key-delimiter", ":", "--broker", p.Gateway)
-	r := troupe(t, "", "consume", "pets", "--until", "end", "--format", `%o %k %v\n`, "--broker", p.Gateway)
+	r := troupe(t, "", "consume", "pets", "--until", "end", "--accept-gaps", "--format", `%o %k %v\n`, "--broker", p.Gateway)
 	if r.out != "4 eve owl\n" || !strings.Contains(r.problems, "resuming at offset 4") {
 		t.Errorf("exit %d\n%s%s", r.code, r.out, r.problems)
 	}

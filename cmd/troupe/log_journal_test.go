@@ -42,7 +42,7 @@ func TestLostJournal(t *testing.T) {
 
 	p = brokerAt(t, directory, "127.0.0.1:0")
 	must(t, "new\n", "produce", "hurt", "--broker", p.Gateway)
-	r := troupe(t, "", "consume", "hurt", "--from", "0", "--until", "end", "--format", `%o %v\n`, "--broker", p.Gateway)
+	r := troupe(t, "", "consume", "hurt", "--accept-gaps", "--from", "0", "--until", "end", "--format", `%o %v\n`, "--broker", p.Gateway)
 	rest, kept := strings.CutPrefix(r.out, want)
 	var offset int64
 	// A journal holds up to 3 million entries, and each may have used 2³¹ offsets.
@@ -50,7 +50,7 @@ func TestLostJournal(t *testing.T) {
 		t.Errorf("got %q, want %q and a record at an offset that cannot have been used\n%s", r.out, want, r.problems)
 	}
 
-	must(t, "", "consume", "hurt", "--group", "g", "--from", "0", "-n", "1", "--broker", p.Gateway)
+	must(t, "", "consume", "hurt", "--accept-gaps", "--group", "g", "--from", "0", "-n", "1", "--broker", p.Gateway)
 	must(t, "", "queue", "create", "q", "--topic", "hurt", "--broker", p.Gateway)
 	records := strings.Count(want, "\n") + 1
 	for command, count := range map[string]string{

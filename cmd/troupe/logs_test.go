@@ -125,7 +125,7 @@ func TestLogCommands(t *testing.T) {
 
 	p := brokerAt(t, directory, "127.0.0.1:0")
 	for from, want := range map[string]string{"0": "0 first\n2 third\n3 fourth\n", "1": "2 third\n3 fourth\n"} {
-		r := troupe(t, "", "consume", "hurt", "--from", from, "--until", "end", "--format", `%o %v\n`, "--broker", p.Gateway)
+		r := troupe(t, "", "consume", "hurt", "--accept-gaps", "--from", from, "--until", "end", "--format", `%o %v\n`, "--broker", p.Gateway)
 		if r.out != want || r.code != cli.ExitOK || !strings.Contains(r.problems, "records starting at offset 1 may have been "+
 			"lost to corruption or permanent broker failure; resuming at offset 2\n") {
 			t.Errorf("from %s: exit %d\n%s%s", from, r.code, r.out, r.problems)
@@ -177,13 +177,13 @@ func TestLossAtTheEnd(t *testing.T) {
 			}
 		}
 		p := brokerAt(t, directory, "127.0.0.1:0")
-		r := troupe(t, "", "consume", "hurt", "--until", "end", "--broker", p.Gateway)
+		r := troupe(t, "", "consume", "hurt", "--accept-gaps", "--until", "end", "--broker", p.Gateway)
 		if want := "first\nsecond\nthird\nfourth\n"; !strings.HasPrefix(want,
 			r.out) || r.code != cli.ExitOK || !strings.Contains(r.problems, "may have been lost") {
 			t.Errorf("%s: read %q, exit %d\n%s", name, r.out, r.code, r.problems)
 		}
 		must(t, "fifth\n", "produce", "hurt", "--broker", p.Gateway)
-		r = troupe(t, "", "consume", "hurt", "--until", "end", "--format", `%o\n`, "--broker", p.Gateway)
+		r = troupe(t, "", "consume", "hurt", "--accept-gaps", "--until", "end", "--format", `%o\n`, "--broker", p.Gateway)
 		lines := strings.Fields(r.out)
 		if last, err := strconv.Atoi(lines[len(lines)-1]); err != nil || last < 4 {
 			t.Errorf("%s: the next record got an offset that was used: %q (%v)", name, lines, err)

@@ -198,6 +198,7 @@ func exitCodesTopic() *cobra.Command {
       problem (tier repair, clean and takeover).
   11  The backup is incomplete: it can be restored, but it lacks acknowledged records (backup, backup verify).
       The target of a migration lacks records of the source, or has other ones (migrate).
+      A reader has stopped before deleted or lost records, or at an open transaction (consume, topic get).
 
 After SIGTERM or SIGINT, a broker exits 0 if it shuts down cleanly. It exits 1 if the shutdown timed out and it had
 to close client connections or logs by force. Commands that are normally stopped with Ctrl-C, such as consume and

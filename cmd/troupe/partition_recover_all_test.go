@@ -84,10 +84,10 @@ func TestRecoverAllAfterLosingEveryJournal(t *testing.T) {
 		t.Fatalf("exit %d\n%s%s", r.code, r.out, r.problems)
 	}
 	must(t, "cow\n", "produce", "pets", "--partition", "0", "--broker", at)
-	if got := troupe(t, "", "consume", "pets", "--partition", "0", "--until", "end", "--broker", at); got.out != "cat\ndog\ncow\n" {
+	if got := troupe(t, "", "consume", "pets", "--accept-gaps", "--partition", "0", "--until", "end", "--broker", at); got.out != "cat\ndog\ncow\n" {
 		t.Errorf("read %q\n%s", got.out, got.problems)
 	}
-	if got := troupe(t, "", "consume", "pets", "--group", "vets", "--from", "start", "-n", "1", "--broker", at); got.out != "cow\n" {
+	if got := troupe(t, "", "consume", "pets", "--accept-gaps", "--group", "vets", "--from", "start", "-n", "1", "--broker", at); got.out != "cow\n" {
 		t.Errorf("the group read %q\n%s", got.out, got.problems)
 	}
 }

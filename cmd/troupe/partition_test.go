@@ -75,7 +75,7 @@ func TestPartitionRecover(t *testing.T) {
 	must(t, "cow\n", "produce", "pets", "--broker", lacks[1].Gateway)
 	read := func(m *member) {
 		t.Helper()
-		got := troupe(t, "", "consume", "pets", "--until", "end", "--broker", m.Gateway)
+		got := troupe(t, "", "consume", "pets", "--accept-gaps", "--until", "end", "--broker", m.Gateway)
 		if got.code != cli.ExitOK || got.out != "cat\ndog\ncow\n" || !strings.Contains(got.problems,
 			"records starting at offset 2 may have been lost") {
 			t.Errorf("read %q, exit %d\n%s", got.out, got.code, got.problems)

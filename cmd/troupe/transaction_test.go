@@ -143,11 +143,11 @@ func testOpenTransaction(t *testing.T, c transactionTest) {
 
 func checkHeldPartition(t *testing.T, c transactionTest, broker *client.Client) {
 	c.run("behind\n", "produce open", cli.ExitOK)
-	c.prints("consume open --until end", "before\n")
 	const blocked = `the open transaction of "payments" holds back partition 0 at offset 1`
-	c.run("", "consume open --until end", cli.ExitOK, "warning: newer records were not read: "+blocked)
-	c.run("", "topic get open ann --output json", cli.ExitKeyMissing, "warning: the result may be outdated: "+blocked,
-		`"transactional_id": "payments"`)
+	if got := c.run("", "consume open --no-wait", cli.ExitIncomplete, "newer records were not read: "+blocked); got != "before\n" {
+		t.Errorf("printed %q", got)
+	}
+	c.prints("consume open --until 1 --no-wait", "before\n")
 	c.prints("consume open --until end --uncommitted", "before\naborted\nbehind\n")
 	c.run("", "topic describe open", cli.ExitOK, "HELD BY NUMBER OPEN FOR 0 1 1 payments")
 	c.run("", "transaction list --open", cli.ExitOK, "payments Ongoing")

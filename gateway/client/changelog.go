@@ -58,6 +58,7 @@ func newChangelog(c *Client, t *topic, partitions []int32, state changelogState)
 	}
 	l.ctx, l.stop = context.WithCancelCause(c.closing)
 	l.reader.done, l.reader.isolation, l.reader.holes = l.ctx.Done(), protocol.ReadCommitted, true
+	l.reader.crossGaps = true
 	l.reader.rack = "" // a follower's end offset may be outdated
 	l.addCursors(t, t.numbers(partitions))
 	return l
@@ -222,6 +223,9 @@ func (l *changelog) reloadForTombstones(c *cursor) {
 func (l *changelog) apply(c *cursor, f *Fetched, s cursorStep) {
 	l.state.apply(f.Records)
 	c.advance(s, f.HighWatermark)
+	if n := len(f.Gaps); n > 0 {
+		c.lastGap = f.Gaps[n-1]
+	}
 	l.endLoadIfComplete(c)
 	if f.Err != nil {
 		c.reload = errors.Is(f.Err, protocol.CodeOffsetOutOfRange)

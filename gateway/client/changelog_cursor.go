@@ -27,6 +27,7 @@ type cursor struct {
 	target  Offset // the state is complete when next has reached it
 	settled Offset // the leader's Settled before the load began
 	loadEnd Offset // the high watermark before the load began
+	lastGap Gap    // of those that the load has passed; zero if none
 
 	loading  bool // target has not been reached since the load began
 	fetching bool // the reader is fetching the partition
@@ -46,7 +47,7 @@ func (c *cursor) beginLoad(p *protocol.DescribedPartition) {
 	if p.Compaction != nil {
 		c.settled = p.Compaction.Settled
 	}
-	c.loading, c.reload = true, false
+	c.loading, c.reload, c.lastGap = true, false, Gap{}
 }
 
 // reached reports whether the state is complete and includes all records below end.

@@ -31,14 +31,14 @@ type Fetched struct {
 	// record, because markers and aborted records have offsets too. The consumer has caught up if Next
 	// is at least HighWatermark; if only such offsets were missing, Records is empty.
 	Next id.Offset
-	// Gaps lists, in order, offset ranges that were skipped because their records were lost. A gap
-	// results from "troupe log repair" after corruption, or from "troupe partition recover" after
-	// the loss of a majority of the replicas. It can span far more offsets than the number of lost
-	// records. Consumption continues after the gap. Records that compaction removed are not a gap,
-	// and neither are markers and aborted records.
+	// Gaps has the range of offsets that follows Records, if its records were lost. Err is then a
+	// [*GapError], and the next poll continues after the gap. A gap results from "troupe log repair"
+	// after corruption, or from "troupe partition recover" after the loss of a majority of the
+	// replicas. It can span far more offsets than the number of lost records. Records that compaction
+	// removed are not a gap, and neither are markers and aborted records.
 	Gaps []Gap
-	// Err is the error that followed Records, if any. If it is not Retriable, the client stops
-	// consuming the partition until Consume is called for it again. An example is
+	// Err is the error that followed Records, if any. If it is neither Retriable nor a gap, the client
+	// stops consuming the partition until Consume is called for it again. An example is
 	// OFFSET_OUT_OF_RANGE, whose details include the valid offset range.
 	Err error
 }

@@ -196,8 +196,10 @@ func (g *Group) action(what string) string { return what + " group " + g.name }
 //
 // Partition errors are reported in [Fetched], as with [Client.Poll], and consumption continues
 // where possible. OFFSET_OUT_OF_RANGE means that records were deleted before the group consumed
-// them; the member resumes at the [GroupFrom] position. If a topic is deleted, its partitions are
-// revoked without an error.
+// them, and a [*GapError] that they were lost. The group stays before those records until the member
+// polls again, which accepts the loss and continues with the first remaining record. If the group's
+// offset is beyond the end instead, the member resumes at the [GroupFrom] position. If a topic is
+// deleted, its partitions are revoked without an error.
 func (g *Group) Poll(ctx context.Context) Fetches {
 	if err := g.checkNoTransaction("poll"); err != nil {
 		return Fetches{err: err}

@@ -220,6 +220,10 @@ func (g *Group) startPositions(t *topic, all []*progress, numbers []int32) ([]st
 		return nil, err
 	}
 	for k, i := range at {
+		if deleted := all[i].deleted; deleted != NoOffset && deleted < listed[k].LogStart {
+			positions[i].next = listed[k].LogStart // any later position would skip records that remain
+			continue
+		}
 		positions[i].next = listed[k].Offset
 		if from.kind == atOffset && from.offset > all[i].deleted {
 			positions[i].next = from.offset

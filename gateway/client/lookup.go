@@ -4,8 +4,6 @@ import (
 	"context"
 	"errors"
 	"time"
-
-	"troupe/gateway/protocol"
 )
 
 // Lookup returns the last record of a key in each partition that has one, newest first. The first
@@ -22,6 +20,9 @@ import (
 //
 // Like [Table.Sync], Lookup waits for open transactions that may hide committed records, and returns
 // a [*BlockedError] if they do not end in time. [Client.LookupStale] returns the older records instead.
+//
+// If a partition has lost records after the key's last one, or if the key is missing and any partition
+// has lost records, Lookup returns its result together with a [*GapError].
 //
 // Lookup fails if a partition makes no progress for the request timeout, or if six consecutive reads
 // of it take longer than delete.retention.ms and may have missed a tombstone. Error codes:
@@ -40,20 +41,7 @@ func (c *Client) LookupStale(ctx context.Context, topic string, key []byte, maxW
 
 func (c *Client) lookup(ctx context.Context, topic string, key []byte, partitions []int32, maxWait time.Duration,
 	allowStale bool) (records []Record, blocked []BlockedPartition, err error) {
-	known, err := c.topics.learn(ctx, topic)
-	if err != nil {
-		return nil, nil, err
-	}
-	for _, n := range partitions {
-		if n < 0 || int(n) >= len(known.producers) {
-			return nil, nil, wrapError("read topic "+topic, protocol.NewError(protocol.CodeUnknownTopic,
-				"partition %d of topic %s does not exist (the partition count is %d)", n, topic, len(known.producers)))
-		}
-	}
-	ends, err := c.listOffsetsAs(ctx, protocol.ReadCommitted, known, FromEnd(), known.numbers(partitions))
-	if err == nil {
-		err = c.awaitStable(ctx, known, ends, maxWait)
-	}
+	known, err := c.awaitTransactions(ctx, topic, maxWait, partitions)
 	if e := (*BlockedError)(nil); allowStale && errors.As(err, &e) && e.cause == nil {
 		blocked = e.Partitions
 	} else if err != nil {
@@ -68,5 +56,5 @@ func (c *Client) lookup(ctx context.Context, topic string, key []byte, partition
 	for _, row := range t.rows.list(string(key)) {
 		records = append(records, row.record(topic, t.rows.only))
 	}
-	return records, blocked, nil
+	return records, blocked, t.changelog.gapAfter(records)
 }

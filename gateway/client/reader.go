@@ -22,6 +22,7 @@ type reader struct {
 	isolation protocol.Isolation
 	rack      string // where to prefer a follower; empty to fetch only from leaders
 	holes     bool   // collect also returns progress past offsets that have no record
+	crossGaps bool   // collect does not stop at a gap
 
 	mu         sync.Mutex
 	partitions []*partitionReader    // in the order of Consume
@@ -114,7 +115,9 @@ func (r *reader) collect() ([]Fetched, <-chan struct{}) {
 	defer r.mu.Unlock()
 	var partitions []Fetched
 	for _, x := range r.partitions {
-		if f, ok := x.polled(r.holes); ok {
+		if len(x.ready.Gaps) > 0 && !r.crossGaps {
+			partitions = append(partitions, x.polledToGap())
+		} else if f, ok := x.polled(r.holes); ok {
 			partitions = append(partitions, f)
 		}
 	}

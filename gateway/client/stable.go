@@ -31,7 +31,7 @@ func (b BlockedPartition) String() string {
 	return fmt.Sprintf("%s holds back partition %d at offset %d", name, b.Partition, b.StableOffset)
 }
 
-// A BlockedError reports that [Table.Sync] or [Client.Lookup] stopped waiting for open
+// A BlockedError reports that a call such as [Table.Sync] stopped waiting for open
 // transactions. The call can be retried, and succeeds once they have ended.
 type BlockedError struct {
 	Topic      string
@@ -77,6 +77,33 @@ type pendingPartition struct {
 	end       *protocol.ListedOffset // the caller's; updated by every poll
 	barrier   Offset                 // the log end when the wait began
 	inspected bool                   // at the current StableOffset
+}
+
+// AwaitTransactions waits until every record that was committed before the call can be read, in the
+// given partitions of a topic or in all. An open transaction hides the later records of its partitions.
+// If one still does after maxWait, the error is a [*BlockedError]. See [Table.Sync] for the details.
+func (c *Client) AwaitTransactions(ctx context.Context, topic string, maxWait time.Duration, partitions ...int32) error {
+	_, err := c.awaitTransactions(ctx, topic, maxWait, partitions)
+	return err
+}
+
+// awaitTransactions also returns the topic, at least with a nil error or a *BlockedError.
+func (c *Client) awaitTransactions(ctx context.Context, name string, maxWait time.Duration, partitions []int32) (*topic, error) {
+	t, err := c.topics.learn(ctx, name)
+	if err != nil {
+		return nil, err
+	}
+	for _, n := range partitions {
+		if n < 0 || int(n) >= len(t.producers) {
+			return nil, wrapError("read topic "+name, protocol.NewError(protocol.CodeUnknownTopic,
+				"partition %d of topic %s does not exist (the partition count is %d)", n, name, len(t.producers)))
+		}
+	}
+	ends, err := c.listOffsetsAs(ctx, protocol.ReadCommitted, t, FromEnd(), t.numbers(partitions))
+	if err != nil {
+		return nil, err
+	}
+	return t, c.awaitStable(ctx, t, ends, maxWait)
 }
 
 // awaitStable waits for open transactions, at most for maxWait. ends must have been listed with

@@ -75,7 +75,7 @@ func TestOfflineRepair(t *testing.T) {
 	r.offline(n, "log", "repair", dataDirectory, "--partition=sole/0", "--accept-loss")
 	r.setMaintenance()
 	r.awaitHealthy(3)
-	if got := r.troupe("consume", "sole", "--until=end"); got != "before\nafter\n" || survivors(pods, r.brokers()) != 3 {
+	if got := r.troupe("consume", "sole", "--until=end", "--accept-gaps"); got != "before\nafter\n" || survivors(pods, r.brokers()) != 3 {
 		t.Errorf("the topic has %q, and %d pods were kept", got, survivors(pods, r.brokers()))
 	}
 	r.checkRecords(stop())

@@ -3,7 +3,6 @@ package rest
 import (
 	"cmp"
 	"errors"
-	"fmt"
 	"math/rand/v2"
 	"net/http"
 	"slices"
@@ -30,29 +29,6 @@ type reader struct {
 	// needed is the memory that the last fetch lacked. The next one takes it first, so as not to read in vain.
 	needed int
 	out    []byte // the part of the response that is not written yet
-	gaps   []gap  // that the cursor has passed, and the response does not have yet
-}
-
-// gap is a range of offsets that a repair, a recovery or a restore has left without records.
-type gap struct {
-	partition int32
-	id.Gap
-}
-
-func (g gap) appendTo(b []byte) []byte {
-	return fmt.Appendf(b, `{"partition":%d,"first":%d,"next":%d}`, g.partition, g.First, g.Next)
-}
-
-// noteGaps records the gaps of a group below the cursor.
-func (r *reader) noteGaps(g group) {
-	for i := range g.partitions {
-		p := &g.partitions[i]
-		for _, skipped := range p.Gaps {
-			if skipped.Next <= *r.offset(p.Partition) {
-				r.gaps = append(r.gaps, gap{p.Partition, skipped})
-			}
-		}
-	}
 }
 
 // group is the result of one fetch.
@@ -90,6 +66,9 @@ func (c *call) read() error {
 func (r *reader) page(limit int, wait time.Duration) error {
 	for until, b := time.Now().Add(wait), readBackoff(wait); ; {
 		g, err := r.fetch(time.Until(until))
+		if err == nil {
+			err = r.stopAtGaps(&g)
+		}
 		switch {
 		case err != nil:
 			return err
@@ -97,7 +76,6 @@ func (r *reader) page(limit int, wait time.Duration) error {
 			return r.sendPage(g, limit)
 		}
 		moved := r.advance(g) || r.grown()
-		r.noteGaps(g)
 		switch {
 		case g.stalled != nil && !r.sleep(&b):
 			return g.stalled
@@ -120,17 +98,7 @@ func (r *reader) sendPage(g group, limit int) error {
 	if err != nil {
 		return err
 	}
-	if g.records > 0 {
-		r.noteGaps(g)
-	}
 	r.out = append(r.out, "\n]"...)
-	if len(r.gaps) > 0 {
-		separator = `,"gaps":[`
-		for _, skipped := range r.gaps {
-			r.out, separator = skipped.appendTo(append(r.out, separator...)), ","
-		}
-		r.out = append(r.out, ']')
-	}
 	end := "false"
 	if r.atEnd(g) {
 		end = "true"
@@ -142,7 +110,7 @@ func (r *reader) sendPage(g group, limit int) error {
 // atEnd reports whether the cursor has reached the end of every partition.
 func (r *reader) atEnd(g group) bool {
 	return g.stalled == nil && !r.grown() && !slices.ContainsFunc(g.partitions, func(p protocol.FetchedPartition) bool {
-		return *r.offset(p.Partition) < p.HighWatermark
+		return *r.offset(p.Partition) < p.HighWatermark || len(p.Gaps) > 0
 	})
 }
 
@@ -176,6 +144,9 @@ func (r *reader) each(g group, limit int, visit func(*client.Record) error) erro
 		p := &g.partitions[i]
 		next := r.offset(p.Partition)
 		for rec := range p.Records.All() {
+			if rec.Offset >= p.NextOffset {
+				break // see stopAtGaps
+			}
 			if limit--; limit < 0 {
 				return nil
 			}

@@ -2,7 +2,6 @@ package rest
 
 import (
 	"bufio"
-	"encoding/json"
 	"errors"
 	"fmt"
 	"io"
@@ -412,20 +411,28 @@ func TestGapsAreReported(t *testing.T) {
 	}
 	for _, limit := range []string{"1", "2", "10"} {
 		var got []string
-		for from, end := "start", false; !end; {
+		for from, end := "start", false; !end && len(got) < 10; {
+			resp := p.open(get+"?limit="+limit+"&from="+from, "")
+			body, err := io.ReadAll(resp.Body)
+			check(t, err)
 			page := decode[struct {
-				page
-				Gaps []json.RawMessage
-			}](t, p.want(200, "", get+"?limit="+limit+"&from="+from, ""))
-			for _, g := range page.Gaps {
-				got = append(got, string(g))
+				Records        []struct{ Value string }
+				Cursor, Resume string
+				End            bool
+			}](t, string(body))
+			for _, r := range page.Records {
+				got = append(got, r.Value)
 			}
-			from, end = page.Cursor, page.End
+			if from, end = page.Cursor, page.End; resp.StatusCode != 200 {
+				from = page.Resume
+				got = append(got, fmt.Sprintf("%d to %s", resp.StatusCode, from[strings.LastIndex(from, ".")+1:]))
+			}
 		}
-		if !slices.Equal(got, gaps) {
-			t.Errorf("pages of %s: got %v, want %v", limit, got, gaps)
+		if want := []string{"0", "410 to 5", "5", "410 to 7", "7", "410 to 9"}; !slices.Equal(got, want) {
+			t.Errorf("pages of %s: got %q, want %q", limit, got, want)
 		}
 	}
+	p.want(410, "offsets 3 to 4 of partition 0", get+"?from=0:1", "")
 	s := p.stream("from=0:6")
 	s.next("cursor")
 	atEnd := p.stream("from=0:8")

@@ -180,7 +180,7 @@ func pollRecordAges(ctx context.Context, broker *client.Client, waiting map[stri
 	for left > 0 && ctx.Err() == nil {
 		for _, f := range broker.Poll(ctx).Partitions {
 			r := waiting[f.Topic][f.Partition]
-			if r == nil || len(f.Records) == 0 && f.Err == nil {
+			if r == nil || len(f.Records) == 0 && (f.Err == nil || len(f.Gaps) > 0) {
 				continue
 			}
 			if len(f.Records) > 0 {

@@ -7,6 +7,7 @@ import (
 	"troupe/cmd/troupe/internal/position"
 	"troupe/cmd/troupe/terminal"
 	"troupe/gateway/client"
+	"troupe/gateway/protocol"
 	"troupe/partitions/id"
 )
 
@@ -35,6 +36,18 @@ func parseBound(text string, noWait bool, now time.Time) (Bound, error) {
 	}
 	noWait = noWait || p.Kind == position.Time
 	return Bound{End: p.Kind == position.End, at: p.Time, Offset: p.Offset, noWait: noWait}, nil
+}
+
+// hides reports whether an open transaction keeps a partition from the bound, and the scan would not
+// wait for it. at is the result of resolveTime.
+func (b Bound) hides(l protocol.ListedOffset, at id.Offset) bool {
+	return b.stopsAtEnd(l, at) && max(l.StableOffset, l.HighWatermark) < l.LogEnd &&
+		(b.End || !b.at.IsZero() || b.Offset > l.StableOffset)
+}
+
+// stopsAtEnd reports whether a partition is read to its current end.
+func (b Bound) stopsAtEnd(l protocol.ListedOffset, at id.Offset) bool {
+	return b.End || b.noWait && max(b.Offset, at) >= l.HighWatermark
 }
 
 // resolveTime returns the offset of the bound's time in each partition, or nil if it has no time.

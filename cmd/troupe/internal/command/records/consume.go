@@ -4,7 +4,6 @@ import (
 	"bufio"
 	"cmp"
 	"context"
-	"fmt"
 	"time"
 
 	"github.com/spf13/cobra"
@@ -24,7 +23,7 @@ type consumeFlags struct {
 	partition           int32
 	maxRecords          int64
 	uncommitted, decode bool
-	noWait              bool
+	noWait, acceptGaps  bool
 }
 
 func (f consumeFlags) clientOptions() []client.Option {
@@ -52,8 +51,12 @@ In a compacted topic, offsets whose records were removed are skipped. A tombston
 offsets that it saw at startup, so it can miss a key that is updated and then compacted while it runs. To look up a
 key reliably, use "troupe topic get".
 
-Records of open and aborted transactions are not printed, and --until end stops before the oldest open transaction,
-with a warning. Use --uncommitted to print the records of those transactions too.
+Records of open and aborted transactions are printed only with --uncommitted. An open transaction also hides all later
+records of its partitions, so --until waits for those that are open at startup. If one is still open after 61 minutes,
+or 2 seconds with --no-wait, the command prints the records before it and exits with 11.
+
+The command stops with 11 before a gap: records that retention or a trim deleted before they were read, or that a repair
+or recovery gave up. With --accept-gaps, it reports the gap and continues.
 
 If tiered records cannot be downloaded, the command waits for the object store, and says why on standard error.
 
@@ -108,6 +111,7 @@ func ConsumeCommand(s *cli.Session) *cobra.Command {
 	f.StringVar(&flags.until, "until", "",
 		"stop position: end (the current end of each partition), or an offset or time (exclusive)")
 	f.BoolVar(&flags.noWait, "no-wait", false, "stop at the current end of each partition, even before --until")
+	f.BoolVar(&flags.acceptGaps, "accept-gaps", false, "continue after records that were deleted or lost before they were read")
 	f.StringVar(&flags.filter, "filter", "", "print only the records that match this expression")
 	f.StringVar(&flags.group, "group", "", "consumer group to join")
 	f.StringVar(&flags.rack, "rack", "", "rack or availability zone to read from, where a partition has a replica in it")
@@ -154,13 +158,9 @@ func consume(ctx context.Context, s *cli.Session, topic string, flags consumeFla
 		})
 		flush := func() error { return cmp.Or(out.Flush(), printer.failure) }
 		scan.maxRecords, scan.onIdle, scan.selects = flags.maxRecords, flush, printer.selects
-		scan.onGap = func(f *client.Fetched, lost client.Gap) {
-			// The cause and the number of lost records are unknown: a gap is larger than the
-			// records it can have held.
-			fmt.Fprintf(s.Problems, "troupe: topic %s, partition %d: "+
-				"records starting at offset %d may have been lost to corruption or permanent broker failure; "+
-				"resuming at offset %d\n",
-				f.Topic, f.Partition, lost.First, lost.Next)
+		scan.onGap = s.OnGap(flags.acceptGaps)
+		scan.awaitTransactions = func(partitions []int32) ([]client.BlockedPartition, error) {
+			return s.AwaitTransactions(ctx, broker, topic, flags.noWait, partitions)
 		}
 		if err := scan.Begin(ctx, broker, topic, from, until, chosen); err != nil {
 			return err
@@ -169,7 +169,7 @@ func consume(ctx context.Context, s *cli.Session, topic string, flags consumeFla
 			return err
 		}
 		if flags.maxRecords == 0 || scan.records < flags.maxRecords {
-			s.WarnBlocked("newer records were not read", topic, cli.NameTransactions(ctx, broker, topic, scan.blocked))
+			return cmp.Or(cli.BlockedExit(topic, scan.blocked), printer.result())
 		}
 		return printer.result()
 	}, append(flags.clientOptions(), s.WithStoreNotice())...)

@@ -69,11 +69,37 @@ func consumeGroup(ctx context.Context, s *cli.Session, topics []string, flags co
 			case ctx.Err() != nil:
 				return nil
 			}
-			if err := fetches.Err(); err != nil && !errors.Is(err, protocol.CodeOffsetOutOfRange) {
+			if err := passGaps(s, fetches, flags.acceptGaps); errors.As(err, new(*cli.ExitError)) {
+				return errors.Join(err, member.Commit(ctx)) // what was printed, which ends before the gap
+			} else if err != nil {
 				return err
 			}
 		}
 	}, append(flags.clientOptions(), s.WithStoreNotice())...)
+}
+
+// passGaps returns the errors of a poll, except for accepted gaps. The next poll continues after those.
+func passGaps(s *cli.Session, fetches client.Fetches, accepted bool) error {
+	for i := range fetches.Partitions {
+		f := &fetches.Partitions[i]
+		gap, isGap := cli.GapIn(f)
+		switch {
+		case isGap:
+			f.Err = s.OnGap(accepted)(gap)
+		case !errors.Is(f.Err, protocol.CodeOffsetOutOfRange):
+		case accepted:
+			fmt.Fprintf(s.Problems, "troupe: %s; resuming at the position of --from\n", beyondEnd(f))
+			f.Err = nil
+		default:
+			f.Err = cli.Exitf(cli.ExitIncomplete, "%s; move it with `troupe group reset`, or pass --accept-gaps to "+
+				"continue at the position of --from", beyondEnd(f))
+		}
+	}
+	return fetches.Err()
+}
+
+func beyondEnd(f *client.Fetched) string {
+	return fmt.Sprintf("topic %s, partition %d: the group's offset %d is beyond the end", f.Topic, f.Partition, f.Next)
 }
 
 // topicLookupTimeout limits how long warnOfMissingTopics delays consuming.

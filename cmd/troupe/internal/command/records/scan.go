@@ -8,6 +8,7 @@ import (
 	"slices"
 	"time"
 
+	"troupe/cmd/troupe/internal/cli"
 	"troupe/cmd/troupe/internal/position"
 	"troupe/gateway/client"
 	"troupe/gateway/protocol"
@@ -16,12 +17,15 @@ import (
 
 // topicScan reads a topic once, from a position until a bound.
 type topicScan struct {
-	each       func(*client.Record)
-	selects    func(*client.Record) bool // if set, other records are neither delivered nor counted
-	onIdle     func() error              // called after each poll's records have been delivered
-	onGap      func(f *client.Fetched, lost client.Gap)
-	maxRecords int64               // 0 for no limit
-	until      map[int32]id.Offset // by partition, exclusive; finished partitions are removed
+	each    func(*client.Record)
+	selects func(*client.Record) bool // if set, other records are neither delivered nor counted
+	onIdle  func() error              // called after each poll's records have been delivered
+	onGap   func(cli.Gap) error       // an error stops the scan before the gap
+	// awaitTransactions, if set, is called once with the partitions in which an open transaction hides
+	// records before the bound. It returns those in which one still does.
+	awaitTransactions func(partitions []int32) ([]client.BlockedPartition, error)
+	maxRecords        int64               // 0 for no limit
+	until             map[int32]id.Offset // by partition, exclusive; finished partitions are removed
 	// awaited has the partitions whose bound was above the last stable offset, each with the offset
 	// that has been reached. Markers and aborted records can pass the bound without waking Poll.
 	awaited map[int32]id.Offset
@@ -37,7 +41,7 @@ type topicScan struct {
 // NewTopicScan returns a scan that passes every record to each, which may keep it.
 func NewTopicScan(each func(*client.Record)) *topicScan {
 	return &topicScan{
-		each: each, onIdle: func() error { return nil }, onGap: func(*client.Fetched, client.Gap) {}, until: map[int32]id.Offset{},
+		each: each, onIdle: func() error { return nil }, onGap: cli.Gap.Stop, until: map[int32]id.Offset{},
 		awaited: map[int32]id.Offset{},
 	}
 }
@@ -49,7 +53,7 @@ func (scan *topicScan) Begin(ctx context.Context, broker *client.Client, topic s
 	if scan.endless && chosen == nil && from.Kind != position.Offset {
 		return broker.Consume(ctx, topic, from.Client()) // includes partitions that are added later
 	}
-	partitions, err := broker.ListOffsets(ctx, topic, from.Client(), chosen...)
+	partitions, stops, err := scan.resolve(ctx, broker, topic, from, until, chosen)
 	if err != nil {
 		return err
 	}
@@ -58,42 +62,34 @@ func (scan *topicScan) Begin(ctx context.Context, broker *client.Client, topic s
 			return err
 		}
 	}
-	stops, err := until.resolveTime(ctx, broker, topic, chosen)
-	if err != nil {
-		return err
-	}
 	scan.topic = topic
 	// Partitions that start at the same offset are consumed together, so that they share fetches.
 	together := map[id.Offset][]int32{}
 	for _, l := range partitions {
-		first := l.Offset
-		if from.Kind == position.Offset {
-			// Partitions differ in length. When all are read, each contributes its part of the
-			// range.
-			first = from.Offset
-			if chosen == nil {
-				first = max(first, l.LogStart)
-				if first > l.LogEnd {
-					first = l.HighWatermark
-				}
-			} else if first < l.LogStart || first > l.LogEnd {
-				return fmt.Errorf("--from %d is out of range: partition %d of topic %s has start offset %d and end "+
-					"offset %d; use --from start to read from the first record",
-					first, l.Partition, topic, l.LogStart, l.LogEnd)
-			}
+		first, last := l.Offset, max(until.Offset, stops[l.Partition])
+		if until.stopsAtEnd(l, stops[l.Partition]) {
+			last = l.HighWatermark
 		}
-		if !scan.endless {
-			last := max(until.Offset, stops[l.Partition])
-			if until.End || until.noWait && last >= l.HighWatermark {
-				last = l.HighWatermark
-				if max(l.StableOffset, last) < l.LogEnd {
-					scan.blocked = append(scan.blocked,
-						client.BlockedPartition{Partition: l.Partition, StableOffset: l.StableOffset})
-				}
+		if from.Kind == position.Offset {
+			first = from.Offset
+		}
+		switch {
+		case from.Kind != position.Offset:
+		case first > l.LogEnd && chosen == nil: // partitions differ in length
+			first = l.HighWatermark
+		case first > l.LogEnd:
+			return fmt.Errorf("--from %d is out of range: partition %d of topic %s has start offset %d and end "+
+				"offset %d; use --from start to read from the first record",
+				first, l.Partition, topic, l.LogStart, l.LogEnd)
+		case first < l.LogStart && (scan.endless || first < last):
+			deleted := client.Gap{First: first, Next: l.LogStart}
+			if err := scan.onGap(cli.Gap{Topic: topic, Partition: l.Partition, Gap: deleted, Deleted: true}); err != nil {
+				return err
 			}
-			if !scan.bound(l, first, last) {
-				continue
-			}
+			first = l.LogStart
+		}
+		if !scan.endless && !scan.bound(l, first, last) {
+			continue
 		}
 		together[first] = append(together[first], l.Partition)
 	}
@@ -103,6 +99,32 @@ func (scan *topicScan) Begin(ctx context.Context, broker *client.Client, topic s
 		}
 	}
 	return nil
+}
+
+// resolve returns each partition's offset for from, and for until if that is a time. It looks them up
+// again after a wait for open transactions.
+func (scan *topicScan) resolve(ctx context.Context, broker *client.Client, topic string, from position.Position, until Bound,
+	chosen []int32) (partitions []protocol.ListedOffset, stops map[int32]id.Offset, err error) {
+	for waited := scan.awaitTransactions == nil; ; waited = true {
+		if partitions, err = broker.ListOffsets(ctx, topic, from.Client(), chosen...); err != nil {
+			return nil, nil, err
+		}
+		if stops, err = until.resolveTime(ctx, broker, topic, chosen); err != nil {
+			return nil, nil, err
+		}
+		var hidden []int32
+		for _, l := range partitions {
+			if until.hides(l, stops[l.Partition]) {
+				hidden = append(hidden, l.Partition)
+			}
+		}
+		if waited || len(hidden) == 0 {
+			return partitions, stops, nil
+		}
+		if scan.blocked, err = scan.awaitTransactions(hidden); err != nil {
+			return nil, nil, err
+		}
+	}
 }
 
 // bound sets where a partition stops, and reports whether there is anything to read from next on.
@@ -172,6 +194,9 @@ func (scan *topicScan) Run(ctx context.Context, broker *client.Client) error {
 			if done := scan.deliver(f); done {
 				return nil
 			}
+			if gap, ok := cli.GapIn(f); ok {
+				f.Err = scan.pass(ctx, broker, gap)
+			}
 			if scan.endless || !errors.Is(f.Err, protocol.CodeDamaged) {
 				continue
 			}
@@ -194,14 +219,24 @@ func (scan *topicScan) Run(ctx context.Context, broker *client.Client) error {
 	return scan.damaged
 }
 
+// pass continues after a gap, unless the gap lies before the bound and onGap objects.
+func (scan *topicScan) pass(ctx context.Context, broker *client.Client, gap cli.Gap) error {
+	if _, wanted := scan.until[gap.Partition]; !wanted && !scan.endless {
+		return nil
+	}
+	if err := scan.onGap(gap); err != nil {
+		return err
+	}
+	scan.reach(gap.Partition, gap.Next)
+	if !gap.Deleted {
+		return nil
+	}
+	return broker.Consume(ctx, gap.Topic, client.FromOffset(gap.Next), gap.Partition)
+}
+
 // deliver passes on the records of one partition, and reports whether the record limit was reached.
 func (scan *topicScan) deliver(f *client.Fetched) (done bool) {
 	until, bounded := scan.until[f.Partition]
-	end := f.Next // of what was read, including markers and aborted records
-	for _, lost := range f.Gaps {
-		scan.onGap(f, lost)
-		end = max(end, lost.Next)
-	}
 	for i := range f.Records {
 		r := &f.Records[i]
 		if !scan.endless && (!bounded || r.Offset >= until) {
@@ -216,15 +251,17 @@ func (scan *topicScan) deliver(f *client.Fetched) (done bool) {
 			return true
 		}
 	}
-	if n := len(f.Records); n > 0 {
-		end = max(end, f.Records[n-1].Offset+1)
-	}
-	if _, awaited := scan.awaited[f.Partition]; awaited {
-		scan.awaited[f.Partition] = end
-	}
-	if bounded && end >= until {
-		delete(scan.until, f.Partition)
-		delete(scan.awaited, f.Partition)
-	}
+	scan.reach(f.Partition, f.Next)
 	return false
+}
+
+// reach records that a partition has been read up to an offset, including markers and aborted records.
+func (scan *topicScan) reach(partition int32, next id.Offset) {
+	if _, awaited := scan.awaited[partition]; awaited {
+		scan.awaited[partition] = next
+	}
+	if until, bounded := scan.until[partition]; bounded && next >= until {
+		delete(scan.until, partition)
+		delete(scan.awaited, partition)
+	}
 }

@@ -97,7 +97,7 @@ func deleteKey(ctx context.Context, broker *client.Client, topic string, key []b
 			"its cleanup.policy must include compact", topic)
 	}
 	found, err := broker.Lookup(ctx, topic, key)
-	if err != nil {
+	if err != nil && !errors.As(err, new(*client.GapError)) { // a lost record needs no tombstone
 		return nil, fmt.Errorf("key not deleted: %w", err)
 	}
 	result := &keyDeletion{Topic: topic, Found: len(found) > 0, Partitions: []int32{}, DryRun: dryRun}

@@ -1,15 +1,16 @@
 package topic
 
 import (
+	"cmp"
 	"context"
 	"encoding/base64"
 	"encoding/hex"
 	"encoding/json"
+	"errors"
 	"fmt"
 	"slices"
 	"strconv"
 	"strings"
-	"time"
 
 	"github.com/spf13/cobra"
 
@@ -24,6 +25,7 @@ import (
 type getFlags struct {
 	partition           int32
 	keyEncoding, format string
+	acceptGaps          bool
 }
 
 func topicGetCommand(s *cli.Session) *cobra.Command {
@@ -38,8 +40,9 @@ Clients map keys to partitions in different ways, so the command reads all parti
 If the key is in several partitions, the command takes the key's last record from each, and prints the one with the
 latest timestamp. A tie goes to the higher partition number. A warning on standard error lists the other partitions.
 
-An open transaction hides all later records of its partitions. The command waits up to 2 seconds for it to end. It
-then prints the last value before the transaction, with a warning that names the transaction.
+An open transaction hides all later records of its partitions, so the command waits for those that are open when it
+starts. It exits with 11 if one is still open after 61 minutes. It also does if a repair or recovery has left a gap
+after the key's last record, or anywhere if the key is missing, unless you pass --accept-gaps.
 
 The exit code is 3 if the topic has no record with the key, and 4 if the newest record is a tombstone. Compaction
 removes a tombstone after delete.retention.ms, and the exit code then changes from 4 to 3.`,
@@ -60,6 +63,7 @@ removes a tombstone after delete.retention.ms, and the exit code then changes fr
 	f.Int32VarP(&flags.partition, "partition", "p", -1, "partition to read; -1 reads all partitions")
 	f.StringVar(&flags.keyEncoding, "key-encoding", "text", "encoding of KEY: text, hex or base64")
 	f.StringVar(&flags.format, "format", `%v\n`, view.FormatHelp)
+	f.BoolVar(&flags.acceptGaps, "accept-gaps", false, "print the last remaining value even if a newer one may have been lost")
 	return command
 }
 
@@ -100,9 +104,6 @@ func chosenPartition(flag int32) ([]int32, error) {
 	return []int32{flag}, nil
 }
 
-// getTransactionWait is how long topic get waits for open transactions to end.
-const getTransactionWait = 2 * time.Second
-
 func getKey(ctx context.Context, s *cli.Session, topic, keyText string, flags getFlags) error {
 	key, err := decodeKey(keyText, flags.keyEncoding)
 	if err != nil {
@@ -119,27 +120,33 @@ func getKey(ctx context.Context, s *cli.Session, topic, keyText string, flags ge
 	var found []client.Record
 	var blocked []client.BlockedPartition
 	err = s.WithClient(ctx, func(broker *client.Client) error {
-		found, blocked, err = broker.LookupStale(ctx, topic, key, getTransactionWait, chosen...)
+		if blocked, err = s.AwaitTransactions(ctx, broker, topic, false, chosen); err != nil {
+			return err
+		}
+		found, _, err = broker.LookupStale(ctx, topic, key, 0, chosen...) // later transactions do not count
+		if lost, ok := errors.AsType[*client.GapError](err); ok {
+			return s.OnGap(flags.acceptGaps)(cli.Gap{Topic: topic, Partition: lost.Partition, Gap: lost.Gap})
+		}
 		return err
 	})
 	if err != nil {
 		return err
 	}
-	s.WarnBlocked("the result may be outdated", topic, blocked)
 	status, absent := keyStatus(topic, keyText, chosen, found)
+	outcome := cmp.Or(cli.BlockedExit(topic, blocked), absent)
 	if len(found) > 1 {
 		fmt.Fprintln(s.Problems, severalPartitionsWarning(keyText, found))
 	}
 	switch {
 	case s.Output == "json":
 		err = s.JSON(jsonLookupOf(topic, status, found, blocked))
-	case absent == nil:
+	case outcome == nil:
 		_, err = s.Out.Write(print(nil, &found[0]))
 	}
 	if err != nil {
 		return err
 	}
-	return absent
+	return outcome
 }
 
 // keyStatus returns "found", "deleted" or "missing", and an error for the last two.
