@@ -143,8 +143,8 @@ func (t *kafkaTranslator) produce(k *call, r *protocol.ProduceRequest, timeout t
 		return &r.(*kmsg.ProduceResponse).Topics[0].Partitions[0]
 	}
 	t.send(at, &kafkaCall{request: request, emitted: func(response kmsg.Response) {
-		if result := only(response); result.ErrorCode == 0 {
-			t.client.world.cluster.checkDurable(t.client.name, r.Acks, p, id.Offset(result.BaseOffset), k.batches[0])
+		if result := only(response); result.ErrorCode == 0 { // whatever the request's acks
+			t.client.world.cluster.checkDurable(t.client.name, protocol.AcksQuorum, p, id.Offset(result.BaseOffset), k.batches[0])
 		}
 	}, done: func(response kmsg.Response, err error) {
 		if err != nil {

@@ -37,7 +37,24 @@ var plantedInKafka = []bug{
 			change{"gateway/kafka/produce.go", "p.turn.last = p.failed()", "p.turn.last = false"}),
 		found: []string{"dropped"},
 	},
+	{
+		name:    "acks=1 waits only for the leader",
+		changes: []change{acknowledgeAtLeader},
+		found:   []string{"ack-before-durable"},
+		nodes:   "3",
+	},
+	{
+		name: "acks=1 waits only for the leader, seen only by clients",
+		changes: []change{
+			acknowledgeAtLeader, {"simulation/kafka_translator.go", "result.ErrorCode == 0 {", "result.ErrorCode == 0 && false {"},
+		},
+		found: []string{"lost-write", "inconsistent-offsets"},
+		nodes: "3",
+	},
 }
+
+var acknowledgeAtLeader = change{"gateway/kafka/produce.go", "\tif header.Transactional() {\n",
+	"\tif p.request.Acks == 1 && !header.Idempotent() {\n\t\ta.Produce.Acks = partitions.AcksLeader\n\t}\n\tif header.Transactional() {\n"}
 
 // refuseAndGoOn returns changes that reject a batch for a busy partition instead of waiting, and
 // that close the connection after a failed batch only if the condition closes holds.

@@ -21,7 +21,7 @@ const (
 	producingOnce
 	// producingRepeats retries without idempotence.
 	producingRepeats
-	// producingLeader uses acks=leader and never retries.
+	// producingLeader uses acks=leader, or acks=1 on the Kafka port, and never retries.
 	producingLeader
 	// producingQuiet uses acks=none and never retries.
 	producingQuiet

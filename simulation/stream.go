@@ -60,7 +60,7 @@ func (s *stream) send() {
 	p, w := s.producer, s.producer.world
 	b := &sending{Send: &oracle.Send{
 		Client: p.number, Partition: id.Partition{Topic: s.topic.ID, Number: s.number}, Invoked: w.scheduler.Now(), Base: -1,
-		Quiet: p.kind == producingQuiet || p.kind == producingLeader && w.several(), Repeats: p.kind == producingRepeats, Producer: p.id, Sequence: s.next,
+		Quiet: p.quiet(), Repeats: p.kind == producingRepeats, Producer: p.id, Sequence: s.next,
 		Expected: s.expected(),
 	}}
 	builder := batch.NewBuilder(p.codec)
@@ -145,6 +145,12 @@ func (p *Producer) acks() protocol.Acks {
 		return protocol.AcksNone
 	}
 	return protocol.AcksQuorum
+}
+
+// quiet reports whether the producer's acknowledged batches may be lost. On the Kafka port, acks=1
+// promises as much as acks=all.
+func (p *Producer) quiet() bool {
+	return p.kind == producingQuiet || p.kind == producingLeader && p.client.kafka == nil && p.world.several()
 }
 
 // handleResult handles the result of one attempt.

@@ -259,7 +259,8 @@ func (p *produceCall) authorizeTransaction() (int16, error) {
 // do that too, but only once the partition has a first one.
 func needsFence(h batch.Header) bool { return !h.Idempotent() || h.FirstSequence == 0 }
 
-// batch returns how a batch of the request is appended.
+// batch returns how a batch of the request is appended. Even with acks=1 it waits for a quorum: several
+// clients send that by default, and a change of leader would lose records that they saw acknowledged.
 func (p *produceCall) batch(partition id.Partition, records []byte, header batch.Header) exchange.Append {
 	a := exchange.Append{
 		Partition: partition, Deadline: p.deadline, LeaderWait: leaderWait,
@@ -277,13 +278,9 @@ func (p *produceCall) batch(partition id.Partition, records []byte, header batch
 		// If the leader moves while the batch is queued, nothing else keeps later batches behind it.
 		a.Guard = p.session.redirector.guard
 	}
-	switch {
-	case p.request.Acks == 0:
+	if p.request.Acks == 0 {
 		// It waits for a quorum too, so that its loss in a change of leader closes the connection.
 		a.Detached, a.LeaderWait = true, maxRequestWait
-	case p.request.Acks == 1 && !header.Idempotent():
-		// An idempotent batch needs a quorum, or a new leader could miss its sequence.
-		a.Produce.Acks = partitions.AcksLeader
 	}
 	return a
 }

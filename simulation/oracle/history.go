@@ -50,7 +50,7 @@ type Send struct {
 	Partition id.Partition
 	Values    []Value
 	// Quiet is set if an acknowledgement guarantees nothing: the batch was sent with acks=none, or
-	// with acks=leader to a replicated partition.
+	// with the native acks=leader to a replicated partition.
 	Quiet bool
 	// Repeats is set if the log may have the batch several times, because the client retries
 	// without idempotence.

@@ -11,7 +11,6 @@ import (
 	"troupe/simulation/simtest"
 )
 
-// Watermill's default publisher has acks=1, which fails with acknowledged-lost. saramaConfig has acks=all.
 func TestWatermill(t *testing.T) { atLeastOnce(t, produceWithWatermill, consumeWithWatermill) }
 
 func produceWithWatermill(p *simtest.Process) {
