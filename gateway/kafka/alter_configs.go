@@ -20,7 +20,7 @@ type alteration struct {
 	of      kmsg.ConfigResourceType
 	name    string
 	edits   []edit
-	replace bool // settings that edits does not name return to their defaults
+	replace bool // settings that edits does not name return to their defaults, except for guards
 }
 
 // edit is one operation on one setting.
@@ -122,7 +122,7 @@ func (s *Session) alterTopic(seen exchange.CatalogView, a alteration, validateOn
 func (a alteration) topicCommand(t *catalog.Topic, state *catalog.State) (command catalog.AlterTopic, err error) {
 	own := t.KafkaSettings()
 	command.Topic = t.ID
-	if command.Set, command.Unset, err = a.changes(t.Values(), own); err != nil {
+	if command.Set, command.Unset, err = a.changes(t.Values(), own, t.IsGuard); err != nil {
 		return command, err
 	}
 	if state.Level < catalog.KafkaParity || t.LegacyPolicy && !a.choosesPolicy(command, own) {
@@ -156,7 +156,8 @@ func (a alteration) scopedCommand(seen exchange.CatalogView) (command catalog.Al
 		return command, seen.Doubt
 	}
 	own := seen.Stored(command.Scope, a.name)
-	if command.Set, command.Unset, err = a.changes(seen.ScopedValues(command.Scope, a.name), own); err != nil {
+	isGuard := func(setting string) bool { return seen.IsGuard(command.Scope, a.name, setting) }
+	if command.Set, command.Unset, err = a.changes(seen.ScopedValues(command.Scope, a.name), own, isGuard); err != nil {
 		return command, err
 	}
 	if command, err = seen.Identity.AuthorizeSettings(command, own); err != nil {
@@ -174,8 +175,10 @@ func (a alteration) scopedCommand(seen exchange.CatalogView) (command catalog.Al
 }
 
 // changes resolves the edits against the resource's current values and the settings that are set
-// on it. As in Kafka, deleting a setting that is not set, or does not exist, does nothing.
-func (a alteration) changes(current []catalog.Value, own map[string]string) (set map[string]string, unset []string, err error) {
+// on it. As in Kafka, deleting a setting that is not set, or does not exist, does nothing. Unlike in
+// Kafka, omitting a setting does not reset it if that would delete more.
+func (a alteration) changes(current []catalog.Value, own map[string]string, isGuard func(name string) bool,
+) (set map[string]string, unset []string, err error) {
 	set, named := map[string]string{}, map[string]bool{}
 	for _, e := range a.edits {
 		switch {
@@ -197,16 +200,11 @@ func (a alteration) changes(current []catalog.Value, own map[string]string) (set
 		named[e.name] = true
 	}
 	for _, name := range slices.Sorted(maps.Keys(own)) {
-		if a.replace && !named[name] && !guards(name, own[name]) {
+		if a.replace && !named[name] && !isGuard(name) {
 			unset = append(unset, name)
 		}
 	}
 	return set, unset, nil
-}
-
-// guards reports whether a stored setting prevents deletions. Omitting it does not reset it.
-func guards(name, value string) bool {
-	return name == catalog.DeletionProtection && value == "true" || name == catalog.DeleteTopicEnable && value == "false"
 }
 
 // applyToList appends to, or subtracts from, the value that a list has now.

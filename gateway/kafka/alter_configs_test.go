@@ -64,6 +64,8 @@ func TestAlterTopicSettings(t *testing.T) {
 			edits: []edit{setTo(policySetting, "compact"), setTo("flush.ms", "1")}, want: topicSettings{sizeSetting: maxInt64Text, "flush.ms": "1"}},
 		{about: "retention stays idle beside the sentinel", created: old, altered: now, has: legacy,
 			edits: []edit{setTo(ageSetting, "5"), setTo(sizeSetting, "5")}, want: legacy},
+		{about: "the policy is omitted", created: old, altered: now, has: topicSettings{sizeSetting: maxInt64Text, ageSetting: "5"},
+			replace: true, want: legacy},
 		{about: "the policy is confirmed", created: old, altered: now, has: legacy,
 			edits: []edit{setTo(policySetting, "compact")}, want: topicSettings{policySetting: "compact"}},
 		{about: "the policy is replaced", created: old, altered: now, has: legacy, replace: true,

@@ -168,7 +168,7 @@ func (res *resource) reset() step {
 			}
 			req := alterConfigs(false, newConfigs(res.kind, res.name))
 			b.awaitConfigs()
-			o.addError("ErrorCode", b.must(req).(*kmsg.AlterConfigsResponse).Resources[0].ErrorCode)
+			o.addError("ErrorCode", res.replace(b, req))
 		}
 		b.awaitConfigs()
 		res.baseline, _ = b.configs(res.kind, res.name)
@@ -201,10 +201,26 @@ func (res *resource) createSibling(name string) step {
 func (res *resource) alter(validateOnly bool, pairs ...string) step {
 	return step{res.stepName("AlterConfigs", validateOnly, formatPairs(pairs)), func(b *broker) outcome {
 		return res.change(b, func() int16 {
-			req := versioned(2, alterConfigs(validateOnly, newConfigs(res.kind, res.name, pairs...)))
-			return b.must(req).(*kmsg.AlterConfigsResponse).Resources[0].ErrorCode
+			return res.replace(b, versioned(2, alterConfigs(validateOnly, newConfigs(res.kind, res.name, pairs...))))
 		})
 	}}
+}
+
+// replace sends an AlterConfigs request and returns its error code. Troupe keeps an omitted topic setting
+// whose reset would delete more. So that both brokers go on from the same state, replace then deletes
+// those settings by name, which does nothing in Kafka.
+func (res *resource) replace(b *broker, req *kmsg.AlterConfigsRequest) int16 {
+	code := b.must(req).(*kmsg.AlterConfigsResponse).Resources[0].ErrorCode
+	if code != 0 || req.ValidateOnly || res.kind != ofTopic {
+		return code
+	}
+	omitted := changeConfigs(false, ofTopic, res.name)
+	for _, name := range []string{"cleanup.policy", "delete.retention.ms", "min.compaction.lag.ms", "retention.ms"} {
+		if !slices.ContainsFunc(req.Resources[0].Configs, func(c kmsg.AlterConfigsRequestResourceConfig) bool { return c.Name == name }) {
+			omitted.Resources[0].Configs = append(omitted.Resources[0].Configs, change(unset, name, ""))
+		}
+	}
+	return b.must(omitted).(*kmsg.IncrementalAlterConfigsResponse).Resources[0].ErrorCode
 }
 
 func (res *resource) alterIncrementally(validateOnly bool, changes ...kmsg.IncrementalAlterConfigsRequestResourceConfig) step {
