@@ -52,6 +52,10 @@ func (r *Router) coordinate(q groups.Request, g guard, done func(groups.Answer))
 			catalog.Interoperability, r.shared.level(), catalog.ErrLevel)))
 		return func() {}
 	}
+	if _, subscribes := q.(*groups.FetchSubscriptions); subscribes && r.shared.level() < catalog.SafeDefaults {
+		done(q.Refuse(nil)) // none are stored
+		return func() {}
+	}
 	return groupKind.sendGuarded(r, q, g, done)
 }
 
@@ -182,7 +186,7 @@ func createsGroup(req groups.Request) bool {
 
 func responseWithoutGroups(req groups.Request) groups.Answer {
 	switch req.(type) {
-	case *groups.List, *groups.FetchOffsets:
+	case *groups.List, *groups.FetchOffsets, *groups.FetchSubscriptions:
 		return req.Refuse(nil)
 	case *groups.ClassicSync, *groups.ClassicBeat:
 		return req.Refuse(groups.ErrUnknownMember)

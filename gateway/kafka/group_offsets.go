@@ -244,7 +244,7 @@ func (s *Session) fetchOffsets(c *call, seen exchange.CatalogView, req *kmsg.Off
 			s.cfg.Activity.MissedOffsets(req.Group, name)
 		}
 	}
-	coordinate(c, req.Group, q, func(a *groups.Fetched) {
+	respond := func(a *groups.Fetched) {
 		bytes := commitBytes * len(a.Unstable)
 		for i := range a.Offsets {
 			bytes += commitBytes + len(a.Offsets[i].Metadata)
@@ -263,7 +263,8 @@ func (s *Session) fetchOffsets(c *call, seen exchange.CatalogView, req *kmsg.Off
 			result.Topics = requestedCommits(seen, c.version, req.Topics, a)
 		}
 		done()
-	})
+	}
+	coordinate(c, req.Group, q, func(a *groups.Fetched) { exchange.StartUncommitted(s.cfg.Broker, q, c.client, a, respond) })
 }
 
 // requestedCommits lists the requested partitions in request order, with offset -1 where nothing is

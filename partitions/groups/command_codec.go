@@ -41,6 +41,7 @@ const (
 	kindChangeRacks   commandKind = 15
 	kindChangeStreams commandKind = 16
 	kindShutDown      commandKind = 17
+	kindSubscribe     commandKind = 18
 )
 
 func encodeCommand(k command) []byte {
@@ -59,7 +60,7 @@ func decodeCommand(b []byte) (command, error) {
 		for _, k := range []command{
 			new(change), new(assign), new(commit), new(remove), new(removeOffsets), new(expire), new(removeTopics), new(convert), new(commitAny),
 			new(pend), new(end), &change{Kind: Share}, new(discard), new(copyCommits),
-			&change{Put: []Member{{Rack: expectRack}}}, &change{Kind: Streams}, new(shutDown),
+			&change{Put: []Member{{Rack: expectRack}}}, &change{Kind: Streams}, new(shutDown), new(subscribe),
 		} {
 			if byte(k.kind()) != b[1] {
 				continue

@@ -32,7 +32,7 @@ func commands() []command {
 	fill(reflect.ValueOf(streams.Put[0].Thread).Elem())
 	return append(all, &share, &discard{Group: "g"},
 		&copyCommits{"g", 3, true, []copiedCommit{{Commit{Partition: first, Offset: 7, Metadata: "m"}, true}}},
-		streams, &shutDown{"g", "a"})
+		streams, &shutDown{"g", "a"}, &subscribe{"g", []Subscription{{Topic: 16, Partitions: 3}}})
 }
 
 // pinned compares text with a file in testdata.
@@ -66,7 +66,7 @@ func TestCommandsKeepTheirBytes(t *testing.T) {
 		}
 	}
 	pinned(t, "commands.txt", text.String())
-	for _, newer := range []string{"\x02\x01", "\x01\x12"} {
+	for _, newer := range []string{"\x02\x01", "\x01\x13"} {
 		if _, err := decodeCommand([]byte(newer)); !errors.Is(err, partitions.ErrNewer) {
 			t.Errorf("%q: %v", newer, err)
 		}

@@ -222,6 +222,7 @@ func (c *removeOffsets) apply(f *StateMachine, _ id.Timestamp) error {
 			f.deleteCommits(g, i, i+1)
 		}
 		f.dropPending(offsetKey{c.Group, p})
+		f.unsubscribe(c.Group, p.Topic)
 	}
 	return nil
 }
@@ -243,6 +244,7 @@ func (c *removeTopics) apply(f *StateMachine, _ id.Timestamp) error {
 			from, _ := g.committed(id.Partition{Topic: t})
 			until, _ := g.committed(id.Partition{Topic: t + 1})
 			f.deleteCommits(g, from, until)
+			f.unsubscribe(g.Name, t)
 		}
 	}
 	f.dropPendingTopics(c.Topics)

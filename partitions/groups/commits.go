@@ -67,6 +67,7 @@ func (f *StateMachine) create(name string) *Group {
 func (f *StateMachine) deleteGroup(g *Group) {
 	f.deleteCommits(g, 0, len(g.Commits))
 	delete(f.groups, g.Name)
+	delete(f.subscriptions, g.Name)
 }
 
 // mayCommit returns an error if a member at an epoch, or a client that is not a member, may not
@@ -135,6 +136,9 @@ func (c *Coordinator) commitOffsets(req *pendingRequest, q *CommitOffsets) {
 	c.propose(c.commitCommand(k), func(err error) {
 		if errors.Is(err, ErrStaleEpoch) && c.machine.Group(q.Group) == nil && c.atLevel(catalog.KafkaParity) {
 			err = fmt.Errorf("%w: %w", err, ErrUnknownGroup)
+		}
+		if err == nil {
+			c.subscribeToCommitted(q.Group, k.Offsets)
 		}
 		c.respond(req, &Committed{Outcome{err}, errs})
 	})
@@ -254,5 +258,8 @@ func (c *Coordinator) deleteOffsets(req *pendingRequest, q *DeleteOffsets) {
 	if len(k.Partitions) == len(errs) {
 		errs = nil
 	}
-	c.propose(k, func(err error) { c.respond(req, &Committed{Outcome{err}, errs}) })
+	c.propose(k, func(err error) {
+		c.subscribeGroup(q.Group) // the topics that keep some commits count from now
+		c.respond(req, &Committed{Outcome{err}, errs})
+	})
 }

@@ -131,7 +131,7 @@ func NewCoordinator(f *StateMachine, l Limits) *Coordinator {
 
 func (c *Coordinator) clear() {
 	c.term, c.idsIssued, c.numTaskOffsets = 0, 0, 0
-	c.groups, c.numSessions, c.timers, c.sweep = map[string]*activeGroup{}, 0, timers{}, sweep{}
+	c.groups, c.numSessions, c.timers, c.sweep = map[string]*activeGroup{}, 0, timers{}, sweep{loading: map[id.TopicID]bool{}}
 	c.open, c.gathered = map[partitions.Request]*pendingRequest{}, nil
 	c.proposed.Clear()
 	c.readers, c.removing = map[id.Producer][]*offsetReader{}, map[string][]*pendingRequest{}
@@ -189,6 +189,7 @@ func (c *Coordinator) Resign(why error) {
 func (c *Coordinator) Know(s *catalog.State) {
 	c.topics, c.limits = s, c.configured.withSettings(s)
 	c.forgetTopics()
+	c.subscribeIfDue()
 	c.reassignAll()
 }
 
@@ -247,6 +248,8 @@ func (c *Coordinator) handle(req *pendingRequest) {
 		c.endTransaction(req, q)
 	case *FetchOffsets:
 		c.fetchOffsets(req, q)
+	case *FetchSubscriptions:
+		c.fetchSubscriptions(req, q)
 	case *DeleteOffsets:
 		c.deleteOffsets(req, q)
 	case *Describe:

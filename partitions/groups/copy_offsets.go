@@ -182,7 +182,12 @@ func (c *Coordinator) copyOffsets(req *pendingRequest, q *CopyOffsets) {
 		respond(err)
 		return
 	}
-	c.propose(k, respond)
+	c.propose(k, func(err error) {
+		if err == nil {
+			c.subscribeToCommitted(q.Group, valid)
+		}
+		respond(err)
+	})
 }
 
 func (c *Coordinator) isMirroring(topic id.TopicID) bool {

@@ -27,6 +27,9 @@
 // arrives, and keep their group from being deleted. pending.go has their state, enlist.go the
 // leader's part, and fetch_offsets.go their effect on readers.
 //
+// A group remembers since when it reads each topic, so that it skips no partition without a commit:
+// see subscribed_since.go.
+//
 // Offsets of empty groups expire (expiry.go). Groups that hold nothing are removed sooner
 // (discard.go).
 //

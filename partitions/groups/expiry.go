@@ -22,6 +22,9 @@ type sweep struct {
 	clockSuspect bool
 	purges       []id.TopicID // for the next Outbox
 	expiring     []Group      // likewise
+	// subscribed is set once subscribeAll has run in this term. loading has the topics that it must run again for.
+	subscribed bool
+	loading    map[id.TopicID]bool
 }
 
 // DoubtClock sets whether the local wall clock may be wrong. While it may be, no group expires.
@@ -33,6 +36,7 @@ func (c *Coordinator) startSweep() {
 	first := true
 	c.sweep.next.call = func() {
 		c.measure()
+		c.subscribeAll()
 		if !first {
 			c.expireGroups()
 		}
@@ -87,15 +91,20 @@ func (c *Coordinator) requestPurges() {
 	}
 }
 
-// forgetTopics removes the commits in purged topics. Topic ids only increase, so an id from
-// NextTopic on belongs to a new topic that is not known here yet.
+// isPurged reports whether a topic is gone for good. Topic ids only increase, so an id from NextTopic on
+// belongs to a new topic that is not known here yet.
+func (c *Coordinator) isPurged(t id.TopicID) bool {
+	return c.topics.StoredTopic(t) == nil && t < c.topics.NextTopic
+}
+
+// forgetTopics removes the commits in purged topics.
 func (c *Coordinator) forgetTopics() {
 	if c.term == 0 || c.topics == nil || c.sweep.removingTopics {
 		return
 	}
 	k := &removeTopics{}
 	for _, t := range sorted(c.machine.topics) {
-		if c.topics.StoredTopic(t) == nil && t < c.topics.NextTopic {
+		if c.isPurged(t) {
 			k.Topics = append(k.Topics, t)
 		}
 	}

@@ -21,6 +21,11 @@ func (f *StateMachine) Check() {
 		}
 	}
 	f.checkPending(topics)
+	for name, all := range f.subscriptions { // any order: independent
+		if f.groups[name] == nil || len(all) == 0 {
+			panic(&partitions.InvariantError{Invariant: "subscriptions must belong to a group that exists", Got: name, Want: nil})
+		}
+	}
 	for topic, n := range topics { // any order: independent
 		if f.topics[topic] != n {
 			panic(&partitions.InvariantError{Invariant: fmt.Sprintf("the cached count of committed offsets for topic "+

@@ -40,6 +40,8 @@ const (
 	kindBeatWithRack kind = 18
 	// This needs feature level catalog.StreamsGroups.
 	kindStreamsBeat kind = 19
+	// This needs feature level catalog.SafeDefaults.
+	kindFetchSubscriptions kind = 20
 
 	kindDone            kind = 32
 	kindClassicJoined   kind = 33
@@ -54,6 +56,7 @@ const (
 	kindOffsetsCopied   kind = 42
 	kindDescribedRacks  kind = 43 // only after a kindBeatWithRack
 	kindStreamsBeaten   kind = 44
+	kindSubscriptions   kind = 45
 )
 
 // EncodeRequest returns the bytes of a request.
@@ -71,7 +74,7 @@ func DecodeRequest(b []byte) (Request, error) {
 		new(FetchOffsets), new(Describe), new(List), new(Delete), new(DeleteOffsets),
 		new(CommitInTransaction), new(EndTransaction), new(ShareBeat), new(CopyOffsets),
 		&FetchOffsets{Pending: ReportPending}, &FetchOffsets{Pending: IgnorePending}, &Beat{Rack: expectRack},
-		new(StreamsBeat),
+		new(StreamsBeat), new(FetchSubscriptions),
 	} {
 		if len(b) > 0 && kind(b[0]) == q.kind() {
 			return q, decodeFields(q, b)

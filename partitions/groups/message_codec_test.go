@@ -15,7 +15,7 @@ import (
 var requests = []Request{
 	new(ClassicJoin), new(ClassicSync), new(ClassicBeat), new(Beat), new(Leave), new(CommitOffsets), new(FetchOffsets), new(Describe), new(List),
 	new(Delete), new(DeleteOffsets), new(CommitInTransaction), new(EndTransaction), new(ShareBeat), new(CopyOffsets),
-	new(StreamsBeat),
+	new(StreamsBeat), new(FetchSubscriptions),
 }
 
 // fill sets every field that is not an error, so that a codec that omits one is caught.

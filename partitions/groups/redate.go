@@ -13,6 +13,11 @@ func (f *StateMachine) Redate(at id.Timestamp) {
 			g.Emptied = at
 		}
 	}
+	for _, all := range f.subscriptions { // any order: independent
+		for i := range all {
+			all[i].Since = min(all[i].Since, at)
+		}
+	}
 	for _, t := range f.pending.transactions { // any order: independent
 		t.Started = min(t.Started, at)
 	}

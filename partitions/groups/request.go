@@ -19,14 +19,14 @@ type Request interface {
 	code(c *codec.Coder)
 }
 
-// Reads reports whether a request only reads applied state. For such a request, the coordinator's
+// Reads reports whether a request may be answered from applied state alone. For such a request, the coordinator's
 // owner first confirms with a quorum that its replica still leads, as partitions.OffsetLatest does.
 // A deposed leader would otherwise return stale commits.
 func Reads(q Request) bool {
 	switch q := q.(type) {
 	case *CopyOffsets:
 		return q.DryRun
-	case *FetchOffsets, *Describe, *List:
+	case *FetchOffsets, *FetchSubscriptions, *Describe, *List:
 		return true
 	}
 	return false

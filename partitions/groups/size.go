@@ -73,7 +73,7 @@ func (c *Coordinator) measure() {
 	m := measurement{at: c.now.Elapsed}
 	for _, name := range c.machine.names() {
 		g := c.machine.groups[name]
-		size := g.size()
+		size := g.size() + subscriptionBytes*len(c.machine.subscriptions[name])
 		members := usage(partitions.LimitGroupMembers, name, len(g.Members), c.limits.Members)
 		if g.Kind == Share {
 			members = usage(partitions.LimitShareGroupMembers, name, len(g.Members), c.limits.ShareMembers)

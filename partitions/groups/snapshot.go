@@ -19,7 +19,8 @@ import (
 // groups is 1 if open transactions follow, and otherwise 0. With copied offsets the version is 4, which
 // is version 3 followed by the bytes of codeCopies. If a consumer has a rack, the version is 5, which is
 // version 4 followed by the racks of each group: see rack_codec.go. With a streams group the version is
-// 6, which is laid out as version 5: see streams_codec.go.
+// 6, which is laid out as version 5: see streams_codec.go. With a subscription the version is 7, which
+// is version 6 followed by the bytes of codeSubscriptions.
 
 const (
 	plainSnapshotVersion   = 1
@@ -27,14 +28,18 @@ const (
 	shareSnapshotVersion   = 3
 	copiesSnapshotVersion  = 4
 	racksSnapshotVersion   = 5
-	snapshotVersion        = 6
+	streamsSnapshotVersion = 6
+	snapshotVersion        = 7
 )
 
 // snapshotVersion returns the oldest version that can hold the groups.
 func (f *StateMachine) snapshotVersion() byte {
+	if len(f.subscriptions) > 0 {
+		return snapshotVersion
+	}
 	for _, g := range f.groups { // any order: one is enough
 		if g.Kind == Streams {
-			return snapshotVersion
+			return streamsSnapshotVersion
 		}
 	}
 	for _, g := range f.groups { // any order: one is enough
@@ -78,6 +83,9 @@ func (f *StateMachine) Snapshot() []byte {
 	for i := 0; version >= racksSnapshotVersion && i < len(all); i++ {
 		codeConsumerRacks(c, all[i].Kind, all[i].Members)
 	}
+	if version >= snapshotVersion {
+		f.codeSubscriptions(c, all)
+	}
 	return c.Written()
 }
 
@@ -118,6 +126,9 @@ func (f *StateMachine) Restore(snapshot []byte) error {
 	}
 	for i := 0; snapshot[0] >= racksSnapshotVersion && i < len(all); i++ {
 		codeConsumerRacks(c, all[i].Kind, all[i].Members)
+	}
+	if snapshot[0] >= snapshotVersion {
+		restored.codeSubscriptions(c, all)
 	}
 	if !c.Whole() || restored.snapshotVersion() != snapshot[0] {
 		return fmt.Errorf("cannot decode group snapshot of %d bytes: %w", len(snapshot), partitions.ErrMalformed)

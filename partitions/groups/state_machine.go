@@ -23,6 +23,8 @@ type StateMachine struct {
 	topics  map[id.TopicID]int // how many committed and pending offsets there are in each; none with 0
 	pending pending
 	copies  map[offsetKey]lastCopy // each key has a commit
+	// subscriptions has a key only for groups that exist. Each list is ordered by topic, and not empty.
+	subscriptions map[string][]Subscription
 	// clock is the newest record timestamp. It never decreases, so that the writes of a leader with
 	// a slow clock do not look old to the next leader.
 	clock id.Timestamp
@@ -34,6 +36,7 @@ var _ partitions.StateMachine = (*StateMachine)(nil)
 func NewStateMachine() *StateMachine {
 	return &StateMachine{
 		groups: map[string]*Group{}, topics: map[id.TopicID]int{}, pending: newPending(), copies: map[offsetKey]lastCopy{},
+		subscriptions: map[string][]Subscription{},
 	}
 }
 

@@ -1,0 +1,99 @@
+package exchange
+
+import (
+	"cmp"
+	"fmt"
+	"slices"
+
+	"troupe/partitions"
+	"troupe/partitions/catalog"
+	"troupe/partitions/groups"
+	"troupe/partitions/id"
+)
+
+// StartUncommitted completes the response to a consumer's FetchOffsets. A partition without a commit gets
+// its log start as the offset, if all its records were appended since the group subscribed to the topic.
+// That is the right start whether the consumer would fall back to the earliest or to the latest offset.
+// Such an offset has no time. Tools that are no members get no such offsets: see groups.FetchSubscriptions.
+//
+// If a partition cannot be asked, the response becomes a retriable error, because the consumer would
+// otherwise skip its records.
+func StartUncommitted(b Broker, q *groups.FetchOffsets, client string, a *groups.Fetched, done func(*groups.Fetched)) {
+	missing := uncommitted(q, a)
+	if a.Err != nil || len(missing) == 0 || b.Catalog().Level < catalog.SafeDefaults {
+		done(a)
+		return
+	}
+	ask := &groups.FetchSubscriptions{Group: q.Group, Client: client}
+	for _, p := range missing {
+		ask.Topics = append(ask.Topics, p.Topic)
+	}
+	ask.Topics = slices.Compact(ask.Topics)
+	b.Coordinate(ask, func(answer groups.Answer) {
+		if err := answer.Refused(); err != nil {
+			done(q.Refuse(nothingDone(err)).(*groups.Fetched))
+			return
+		}
+		subscriptions := answer.(*groups.Subscriptions).All
+		starts, errs := make([]id.Offset, len(missing)), make([]error, len(missing))
+		each(len(missing), partitionWindow, func(i int, next func()) {
+			findUnreadStart(b, missing[i], subscriptions, func(start id.Offset, err error) {
+				starts[i], errs[i] = start, err
+				next()
+			})
+		}, func() {
+			resp := &groups.Fetched{Offsets: slices.Clip(a.Offsets), Unstable: a.Unstable}
+			for i, start := range starts {
+				if start >= 0 {
+					resp.Offsets = append(resp.Offsets, groups.Commit{Partition: missing[i], Offset: start, LeaderEpoch: -1, At: noTimestamp})
+				}
+			}
+			if err := cmp.Or(errs...); err != nil {
+				resp = q.Refuse(err).(*groups.Fetched)
+			}
+			done(resp)
+		})
+	})
+}
+
+// uncommitted returns the requested partitions that have neither a committed nor a pending offset, in order.
+func uncommitted(q *groups.FetchOffsets, a *groups.Fetched) []id.Partition {
+	if q.All || len(a.Offsets)+len(a.Unstable) == len(q.Partitions) {
+		return nil
+	}
+	known := make(map[id.Partition]bool, len(a.Offsets)+len(a.Unstable))
+	for i := range a.Offsets {
+		known[a.Offsets[i].Partition] = true
+	}
+	for _, p := range a.Unstable {
+		known[p] = true
+	}
+	missing := slices.DeleteFunc(slices.Clone(q.Partitions), func(p id.Partition) bool { return known[p] })
+	slices.SortFunc(missing, id.Partition.Compare)
+	return slices.Compact(missing)
+}
+
+// findUnreadStart finds a partition's log start. It completes with -1 if there is no subscription to the
+// topic, or if the partition has older records.
+func findUnreadStart(b Broker, p id.Partition, subscriptions []groups.Subscription, done func(id.Offset, error)) {
+	i, found := groups.FindSubscription(subscriptions, p.Topic)
+	if !found {
+		done(-1, nil)
+		return
+	}
+	find := partitions.ListOffsets{At: partitions.OffsetAppended, Time: subscriptions[i].Since}
+	if p.Number >= subscriptions[i].Partitions { // all its records are new, whatever the clocks say
+		find = partitions.ListOffsets{At: partitions.OffsetEarliest}
+	}
+	b.ListOffsets(p, find, func(a partitions.OffsetAnswer) {
+		switch {
+		case a.Err != nil:
+			done(-1, fmt.Errorf("cannot find where to start in partition %d, which has no committed offset (%v): %w",
+				p.Number, a.Err, partitions.ErrNotReady))
+		case a.Offset > a.LogStart:
+			done(-1, nil)
+		default:
+			done(a.LogStart, nil)
+		}
+	})
+}

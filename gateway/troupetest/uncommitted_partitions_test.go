@@ -1,0 +1,72 @@
+package troupetest_test
+
+import (
+	"slices"
+	"testing"
+	"time"
+
+	"github.com/twmb/franz-go/pkg/kgo"
+	"github.com/twmb/franz-go/pkg/kmsg"
+
+	"troupe/gateway/troupetest"
+	"troupe/partitions/catalog"
+	"troupe/partitions/id"
+)
+
+// fetchedOffsets returns the offsets that a client is told for group g in the first partitions of topic t.
+func fetchedOffsets(t *testing.T, c *kgo.Client, partitions ...int32) (offsets []int64) {
+	t.Helper()
+	req := kmsg.NewPtrOffsetFetchRequest()
+	req.Group, req.Topics = "g", []kmsg.OffsetFetchRequestTopic{{Topic: "t", Partitions: partitions}}
+	resp, err := req.RequestWith(t.Context(), c)
+	if err != nil || resp.ErrorCode != 0 {
+		t.Fatalf("%+v, %v", resp, err)
+	}
+	for _, p := range resp.Topics[0].Partitions {
+		offsets = append(offsets, p.Offset)
+	}
+	return offsets
+}
+
+// Partition 0 has a commit, 1 was empty when the group subscribed, 2 had a record, and 3 is added.
+func TestGroupSkipsNoPartitionWithoutCommit(t *testing.T) {
+	for _, c := range []struct {
+		name  string
+		level id.Level
+		want  []int64
+	}{{"at the feature level", catalog.SafeDefaults, []int64{1, 0, -1, 0}}, {"below it", catalog.SafeDefaults - 1, []int64{1, -1, -1, -1}}} {
+		t.Run(c.name, func(t *testing.T) {
+			b := troupetest.Start(t, troupetest.WithTopic("t", 3), troupetest.WithFeatureLevel(c.level))
+			seeds := []string{b.KafkaAddr()}
+			write := func(partitions ...int32) {
+				p := franz(t, seeds, kgo.RecordPartitioner(kgo.ManualPartitioner()))
+				for _, n := range partitions {
+					if err := p.ProduceSync(t.Context(), &kgo.Record{Topic: "t", Partition: n}).FirstErr(); err != nil {
+						t.Fatal(err)
+					}
+				}
+			}
+			write(0, 2)
+			for written := time.Now().UnixMilli(); time.Now().UnixMilli() == written; {
+			}
+			member := franz(t, seeds, kgo.ClientID("app"), kgo.ConsumerGroup("g"), kgo.ConsumeTopics("t"), kgo.DisableAutoCommit())
+			records := slices.DeleteFunc(franzReads(t, member, 2), func(r *kgo.Record) bool { return r.Partition != 0 })
+			write(1, 2)
+			if got := fetchedOffsets(t, member, 0, 1, 2); slices.Max(got) >= 0 {
+				t.Errorf("a group that never commits got %v", got)
+			}
+			if err := member.CommitRecords(t.Context(), records...); err != nil {
+				t.Fatal(err)
+			} else if _, err := b.Client(t).AddPartitions(t.Context(), "t", 4); err != nil {
+				t.Fatal(err)
+			}
+			write(3)
+			if got := fetchedOffsets(t, member, 0, 1, 2, 3); !slices.Equal(got, c.want) {
+				t.Errorf("the member got %v, want %v", got, c.want)
+			}
+			if got := fetchedOffsets(t, franz(t, seeds), 0, 1, 2, 3); !slices.Equal(got, []int64{1, -1, -1, -1}) {
+				t.Errorf("a tool got %v", got)
+			}
+		})
+	}
+}

@@ -1,0 +1,236 @@
+package groups
+
+import (
+	"cmp"
+	"fmt"
+	"slices"
+
+	"troupe/partitions"
+	"troupe/partitions/catalog"
+	"troupe/partitions/codec"
+	"troupe/partitions/id"
+)
+
+// Most consumers start at the end of a partition in which their group has no commit. That skips records if
+// the partition was added or was empty while the group already read the topic. So from feature level
+// catalog.SafeDefaults on, a group remembers since when it reads each topic: since a member first asked where
+// to start in it, or since it was first seen to have a commit there. A topic that is still being restored
+// or mirrored does not count yet, because its old records get new append times.
+
+// Subscription says since when a group reads a topic.
+type Subscription struct {
+	Topic      id.TopicID
+	Since      id.Timestamp
+	Partitions int32 // that the topic had then
+}
+
+// subscriptionBytes is the size of a Subscription: see size.go.
+const subscriptionBytes = 16
+
+func (s *Subscription) code(c *codec.Coder) {
+	codec.Uint(c, &s.Topic)
+	codec.Int(c, &s.Since)
+	codec.Int(c, &s.Partitions)
+}
+
+// FindSubscription returns the position of a topic in a list that is ordered by topic.
+func FindSubscription(all []Subscription, topic id.TopicID) (int, bool) {
+	return slices.BinarySearchFunc(all, topic, func(s Subscription, t id.TopicID) int { return cmp.Compare(s.Topic, t) })
+}
+
+// FetchSubscriptions is sent for a consumer that finds no commit in some partitions of Topics. It stores the
+// subscriptions that are new. The response is Subscriptions. It needs feature level catalog.SafeDefaults.
+type FetchSubscriptions struct {
+	Group  string
+	Client string // the client id, which tells a member from a tool that lists offsets
+	Topics []id.TopicID
+}
+
+// Subscriptions is empty if the client is no member, or if the group has no commits: such a group may
+// never commit, and would read the same records at every start.
+type Subscriptions struct {
+	Outcome
+	All []Subscription // ordered by topic
+}
+
+// At returns the group's partition.
+func (q *FetchSubscriptions) At() id.Partition { return PartitionOf(q.Group) }
+
+// Refuse returns a Subscriptions.
+func (q *FetchSubscriptions) Refuse(err error) Answer { return &Subscriptions{Outcome: Outcome{err}} }
+
+func (*FetchSubscriptions) kind() kind { return kindFetchSubscriptions }
+func (*Subscriptions) kind() kind      { return kindSubscriptions }
+
+func (q *FetchSubscriptions) code(c *codec.Coder) {
+	codec.Text(c, &q.Group)
+	codec.Text(c, &q.Client)
+	codec.List(c, &q.Topics, func(e *id.TopicID) { codec.Uint(c, e) })
+}
+
+func (a *Subscriptions) code(c *codec.Coder) {
+	codec.List(c, &a.All, func(e *Subscription) { e.code(c) })
+}
+
+// subscribe stores the subscriptions that a group lacks, with the time of the command.
+type subscribe struct {
+	Group  string
+	Topics []Subscription // Since is ignored
+}
+
+func (*subscribe) kind() commandKind { return kindSubscribe }
+
+func (k *subscribe) code(c *codec.Coder) {
+	codec.Text(c, &k.Group)
+	codec.List(c, &k.Topics, func(e *Subscription) { e.code(c) })
+}
+
+func (k *subscribe) apply(f *StateMachine, at id.Timestamp) error {
+	if f.groups[k.Group] == nil {
+		return unknownGroup(k.Group)
+	}
+	for _, s := range k.Topics {
+		if i, found := FindSubscription(f.subscriptions[k.Group], s.Topic); !found {
+			s.Since = at
+			f.subscriptions[k.Group] = slices.Insert(f.subscriptions[k.Group], i, s)
+		}
+	}
+	return nil
+}
+
+func (f *StateMachine) unsubscribe(group string, topic id.TopicID) {
+	all := f.subscriptions[group]
+	if i, found := FindSubscription(all, topic); found && len(all) == 1 {
+		delete(f.subscriptions, group)
+	} else if found {
+		f.subscriptions[group] = slices.Delete(all, i, i+1)
+	}
+}
+
+// codeSubscriptions codes the last part of a snapshot, for each group in order:
+//
+//	count uvarint | count × { topic uvarint | since varint | partitions varint }
+func (f *StateMachine) codeSubscriptions(c *codec.Coder, all []*Group) {
+	for _, g := range all {
+		if g == nil { // in a truncated list
+			return
+		}
+		list := f.subscriptions[g.Name]
+		codec.List(c, &list, func(e *Subscription) { e.code(c) })
+		for i := 1; i < len(list); i++ {
+			if list[i].Topic <= list[i-1].Topic {
+				c.Refuse()
+			}
+		}
+		if c.Reading() && len(list) > 0 {
+			f.subscriptions[g.Name] = list
+		}
+	}
+}
+
+func (c *Coordinator) fetchSubscriptions(req *pendingRequest, q *FetchSubscriptions) {
+	g := c.machine.Group(q.Group)
+	if g == nil || !slices.ContainsFunc(g.Members, func(m Member) bool { return m.Client == q.Client }) {
+		c.respond(req, &Subscriptions{})
+		return
+	}
+	if c.topics == nil || slices.ContainsFunc(q.Topics, func(t id.TopicID) bool { return t >= c.topics.NextTopic }) {
+		c.reject(req, fmt.Errorf("the group coordinator does not know the topic yet: %w", partitions.ErrNotReady))
+		return
+	}
+	respond := func(err error) {
+		a := &Subscriptions{Outcome: Outcome{err}}
+		if g := c.machine.Group(q.Group); err == nil && g != nil && len(g.Commits) > 0 {
+			a.All = slices.Clone(c.machine.subscriptions[q.Group])
+		}
+		c.respond(req, a)
+	}
+	k := &subscribe{Group: q.Group}
+	for _, topic := range q.Topics {
+		if c.subscribed(g, topic) {
+			c.addSubscription(k, topic)
+		}
+	}
+	// A group that has no room for them has none for commits either, and must still be able to read.
+	if len(k.Topics) == 0 || c.reserveBytes(q.Group, g.size(), subscriptionBytes*len(k.Topics)) != nil {
+		respond(nil)
+		return
+	}
+	c.propose(k, respond)
+}
+
+// addSubscription adds a topic to a command, unless the group has the subscription or cannot have it yet.
+func (c *Coordinator) addSubscription(k *subscribe, topic id.TopicID) {
+	if _, found := FindSubscription(c.machine.subscriptions[k.Group], topic); found {
+		return
+	}
+	switch i, found := FindSubscription(k.Topics, topic); {
+	case found, c.topics.Topics.At(topic) == nil:
+	case c.isLoading(topic):
+		c.sweep.loading[topic] = true
+	default:
+		count := int32(len(c.topics.Topics.At(topic).Partitions))
+		k.Topics = slices.Insert(k.Topics, i, Subscription{Topic: topic, Partitions: count})
+	}
+}
+
+func (c *Coordinator) isLoading(topic id.TopicID) bool {
+	t := c.topics.Topics.At(topic)
+	return t != nil && t.Restore.Phase == catalog.RestoreLoading
+}
+
+// subscribeToCommitted proposes the subscriptions that a group lacks for the topics of some commits. If
+// that fails, the next sweep repeats it.
+func (c *Coordinator) subscribeToCommitted(group string, commits []Commit) {
+	if c.term == 0 || !c.atLevel(catalog.SafeDefaults) {
+		return
+	}
+	k := subscribe{Group: group}
+	for i := range commits {
+		if i == 0 || commits[i].Partition.Topic != commits[i-1].Partition.Topic {
+			c.addSubscription(&k, commits[i].Partition.Topic)
+		}
+	}
+	if len(k.Topics) > 0 {
+		c.propose(&subscribe{group, k.Topics}, func(error) {})
+	}
+}
+
+// subscribeGroup is subscribeToCommitted for all commits of a group, which need not exist.
+func (c *Coordinator) subscribeGroup(name string) {
+	if g := c.machine.Group(name); g != nil {
+		c.subscribeToCommitted(name, g.Commits)
+	}
+}
+
+// subscribeAll is subscribeGroup for all groups. It also removes the subscriptions to purged topics.
+func (c *Coordinator) subscribeAll() {
+	if c.term == 0 || !c.atLevel(catalog.SafeDefaults) {
+		return
+	}
+	c.sweep.subscribed = true
+	clear(c.sweep.loading)
+	purged := map[id.TopicID]bool{}
+	for _, name := range c.machine.names() {
+		c.subscribeGroup(name)
+		for _, s := range c.machine.subscriptions[name] {
+			if c.isPurged(s.Topic) && c.machine.topics[s.Topic] == 0 { // otherwise forgetTopics does it
+				purged[s.Topic] = true
+			}
+		}
+	}
+	if len(purged) > 0 {
+		c.propose(&removeTopics{sorted(purged)}, func(error) {})
+	}
+}
+
+// subscribeIfDue calls subscribeAll once the cluster has the feature level, and when a copy has ended.
+func (c *Coordinator) subscribeIfDue() {
+	due := !c.sweep.subscribed
+	for topic := range c.sweep.loading { // any order: one is enough
+		due = due || !c.isLoading(topic)
+	}
+	if due {
+		c.subscribeAll()
+	}
+}

@@ -1,0 +1,113 @@
+package groups
+
+import (
+	"fmt"
+	"testing"
+	"time"
+
+	"github.com/google/go-cmp/cmp"
+
+	"troupe/partitions/catalog"
+	"troupe/partitions/id"
+)
+
+func (h *host) expectSubscriptions(group string, want ...Subscription) {
+	h.t.Helper()
+	if diff := cmp.Diff(want, h.machine.subscriptions[group]); diff != "" {
+		h.t.Errorf("the subscriptions of %s (-want +got):\n%s", group, diff)
+	}
+}
+
+func TestMemberLearnsSinceWhenItsGroupReads(t *testing.T) {
+	h := newHost(t, Limits{})
+	h.c.Know(atNewestLevel("t:2", "u:1"))
+	join := joinBeat("a")
+	join.Client = "app"
+	epoch := ask[*Beaten](h, join).Epoch
+	fetch := func(client string) []Subscription {
+		a := ask[*Subscriptions](h, &FetchSubscriptions{Group: "g", Client: client, Topics: []id.TopicID{first.Topic, first.Topic + 1}})
+		if a.Err != nil {
+			t.Fatal(a.Err)
+		}
+		return a.All
+	}
+	want := []Subscription{{first.Topic, h.now.Time, 2}}
+	if got := fetch("app"); got != nil {
+		t.Errorf("a group without commits has %v", got)
+	}
+	h.pass(time.Second)
+	ask[*Committed](h, &CommitOffsets{Group: "g", Member: "a", Epoch: epoch, Offsets: []Commit{{Partition: first, Offset: 5}}})
+	h.failOver()
+	h.c.Know(atNewestLevel("t:3", "u:1"))
+	if got := fetch("app"); !cmp.Equal(got, want) {
+		t.Errorf("a member got %v, want %v", got, want)
+	}
+	if got := fetch("tool"); got != nil {
+		t.Errorf("a tool got %v", got)
+	}
+}
+
+func TestCommittedTopicsCountFromUpgradeCutOverAndDeletion(t *testing.T) {
+	h := newHost(t, Limits{})
+	know := func(level id.Level, phase catalog.RestorePhase) {
+		h.pass(time.Second)
+		state := atNewestLevel("t:2")
+		topic := *state.Topic("t")
+		topic.Restore = catalog.RestoreState{Backup: 1, Phase: phase, Mirror: true}
+		state.Level, state.Topics = level, state.Topics.With(topic.ID, &topic)
+		h.c.Know(state)
+		h.run()
+	}
+	both := []Commit{{Partition: first, Offset: 5}, {Partition: id.Partition{Topic: first.Topic, Number: 1}}}
+	know(catalog.SafeDefaults-1, catalog.RestoreConfirmed)
+	ask[*Committed](h, committing("old", both...))
+	h.pass(2 * sweepInterval)
+	h.expectSubscriptions("old")
+	know(catalog.SafeDefaults, catalog.RestoreConfirmed)
+	h.expectSubscriptions("old", Subscription{first.Topic, h.now.Time, 2})
+
+	know(catalog.SafeDefaults, catalog.RestoreLoading)
+	ask[*OffsetsCopied](h, &CopyOffsets{Group: "copied", Offsets: both})
+	h.expectSubscriptions("copied")
+	know(catalog.SafeDefaults, catalog.RestoreLoaded)
+	h.expectSubscriptions("copied", Subscription{first.Topic, h.now.Time, 2})
+
+	h.pass(time.Second)
+	ask[*Committed](h, &DeleteOffsets{Group: "old", Partitions: []id.Partition{first}})
+	h.expectSubscriptions("old", Subscription{first.Topic, h.now.Time, 2})
+	ask[*Committed](h, &DeleteOffsets{Group: "old", Partitions: []id.Partition{both[1].Partition}})
+	h.expectSubscriptions("old")
+}
+
+func TestSubscriptionEndsWithItsTopic(t *testing.T) {
+	h := newHost(t, Limits{Session: time.Minute * 5})
+	state := atNewestLevel("t:2")
+	h.c.Know(state)
+	ask[*Beaten](h, joinBeat("a"))
+	ask[*Subscriptions](h, &FetchSubscriptions{Group: "g", Topics: []id.TopicID{first.Topic}})
+	h.expectSubscriptions("g", Subscription{first.Topic, h.now.Time, 2})
+	purged := *state
+	purged.Topics = state.Topics.Without(first.Topic)
+	h.c.Know(&purged)
+	h.pass(2 * sweepInterval)
+	if h.expectSubscriptions("g"); h.machine.Group("g") == nil {
+		t.Error("the group is gone")
+	}
+}
+
+func TestSnapshotWithSubscriptionsKeepsItsBytes(t *testing.T) {
+	f := everything()
+	if err := (&subscribe{"tool", []Subscription{{Topic: 17, Partitions: 1}, {Topic: 16, Partitions: 3}}}).apply(f, 9); err != nil {
+		t.Fatal(err)
+	}
+	b, restored := f.Snapshot(), NewStateMachine()
+	pinned(t, "snapshot-subscriptions.txt", fmt.Sprintf("%x\n", b))
+	if err := restored.Restore(b); err != nil || !cmp.Equal(restored.subscriptions, f.subscriptions) {
+		t.Errorf("restored %v: %v", restored.subscriptions, err)
+	}
+	for n := range b {
+		if f.Restore(b[:n]) == nil {
+			t.Fatalf("a snapshot that is cut to %d bytes was accepted", n)
+		}
+	}
+}
