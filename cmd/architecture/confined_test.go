@@ -35,6 +35,9 @@ var confined = []struct {
 		"cmd/internal/launch/troupe.go",
 		"simulation/real/broker.go", "simulation/real/run.go", // they cannot import it
 	}, false},
+	{"File.Sync instead of wal.Fsync", syncsFile, []string{
+		"cmd/troupe/bench/environment.go", "cmd/troupe/bench/experiment/backup.go", // they measure the disk
+	}, false},
 	{"the text of an error", matchesErrorText, []string{
 		// A library's error has no type.
 		"actors/remote/outbound.go", "cmd/interop/clients/golang/franz.go", "cmd/troupe/main.go",
@@ -106,6 +109,14 @@ func mentions(words ...string) func(*file) bool {
 			return isName && slices.Contains(words, name.Name) || isLiteral && slices.Contains(words, literal.Value)
 		})
 	}
+}
+
+// syncsFile finds a call of Sync without arguments in the troupe program.
+func syncsFile(f *file) bool {
+	return within(f.path, "cmd/troupe") && has(f.tree, func(c *ast.CallExpr) bool {
+		method, ok := c.Fun.(*ast.SelectorExpr)
+		return ok && method.Sel.Name == "Sync" && len(c.Args) == 0
+	})
 }
 
 // usesUnsafe also finds linkname, which needs the import, and source text that has it.

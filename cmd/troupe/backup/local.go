@@ -12,6 +12,8 @@ import (
 	"slices"
 	"strings"
 	"syscall"
+
+	"troupe/wal"
 )
 
 // maxDepth is the number of elements in the longest key. It ends loops of symbolic links.
@@ -93,7 +95,7 @@ func (l localDir) stage(dir string) (*os.File, error) {
 }
 
 func (l localDir) publish(_ context.Context, f *os.File, key string) error {
-	err := errors.Join(f.Sync(), f.Close())
+	err := errors.Join(wal.Fsync(f), f.Close())
 	if err == nil {
 		err = os.Rename(f.Name(), l.path(key))
 	}
@@ -177,5 +179,5 @@ func syncDir(path string) error {
 		return err
 	}
 	defer f.Close()
-	return f.Sync()
+	return wal.Fsync(f)
 }

@@ -5,6 +5,8 @@ import (
 	"io/fs"
 	"os"
 	"path/filepath"
+
+	"troupe/wal"
 )
 
 // replaceFile replaces a file atomically and durably.
@@ -14,7 +16,7 @@ func replaceFile(name string, text []byte, mode fs.FileMode) error {
 		return err
 	}
 	_, err = next.Write(text)
-	if err := errors.Join(err, next.Sync(), next.Close()); err != nil {
+	if err := errors.Join(err, wal.Fsync(next), next.Close()); err != nil {
 		return err
 	}
 	if err := os.Rename(next.Name(), name); err != nil {
@@ -24,5 +26,5 @@ func replaceFile(name string, text []byte, mode fs.FileMode) error {
 	if err != nil {
 		return err
 	}
-	return errors.Join(directory.Sync(), directory.Close())
+	return errors.Join(wal.Fsync(directory), directory.Close())
 }

@@ -163,5 +163,5 @@ func (e AsideEntry) Delete() error {
 	if err != nil {
 		return err
 	}
-	return errors.Join(aside.Sync(), aside.Close())
+	return errors.Join(wal.Fsync(aside), aside.Close())
 }

@@ -9,6 +9,7 @@ import (
 	"strings"
 
 	"troupe/cmd/troupe/backup"
+	"troupe/wal"
 )
 
 // WriteMetrics writes the metrics of the new backup m in Prometheus's text format. A backup that
@@ -53,7 +54,7 @@ func replaceMetricsFile(path, content string) error {
 		return err
 	}
 	_, err = f.WriteString(content)
-	if err = errors.Join(err, f.Chmod(0o644), f.Sync(), f.Close()); err == nil {
+	if err = errors.Join(err, f.Chmod(0o644), wal.Fsync(f), f.Close()); err == nil {
 		err = os.Rename(f.Name(), path)
 	}
 	if err != nil {
