@@ -21,6 +21,9 @@ func TestAvroIncompatibilitiesNameFieldAndRule(t *testing.T) {
 	const address = `{"name":"home","type":["null",{"type":"record","name":"Address","fields":[
 		{"name":"lines","type":{"type":"array","items":"%s"}}]}]}`
 	const list = `{"name":"v","type":"%s"},{"name":"next","type":["null","R"]}`
+	logical := func(base, name string) string {
+		return `{"name":"a","type":{"type":"` + base + `","logicalType":` + name + `}}`
+	}
 	checkEvolutions(t, Avro, avroRecordOf, []evolution{
 		{"field with default", ``, `{"name":"age","type":"int","default":0}`, ""},
 		{"field without default", ``, `{"name":"age","type":"int"}`,
@@ -34,7 +37,16 @@ func TestAvroIncompatibilitiesNameFieldAndRule(t *testing.T) {
 		{"name", `{"name":"a","type":{"type":"fixed","name":"F","size":1}}`,
 			`{"name":"a","type":{"type":"fixed","name":"G","size":1}}`, "a: NAME_MISMATCH"},
 		{"decimal scale", `{"name":"a","type":{"type":"bytes","logicalType":"decimal","precision":4,"scale":2}}`,
-			`{"name":"a","type":{"type":"bytes","logicalType":"decimal","precision":5,"scale":1}}`, ""},
+			`{"name":"a","type":{"type":"bytes","logicalType":"decimal","precision":5,"scale":1}}`,
+			"a: LOGICAL_TYPE_CHANGED: decimal(5, 1) in the new schema would misread decimal(4, 2) in the old schema"},
+		{"more digits", logical("bytes", `"decimal","precision":4`), logical("bytes", `"decimal","precision":5`), ""},
+		{"fewer digits", logical("bytes", `"decimal","precision":5`), logical("bytes", `"decimal","precision":4`), "a: LOGICAL_TYPE_CHANGED"},
+		{"unit", logical("long", `"timestamp-millis"`), logical("long", `"timestamp-micros"`), "a: LOGICAL_TYPE_CHANGED"},
+		{"promoted date", logical("int", `"date"`), logical("long", `"timestamp-millis"`), "a: LOGICAL_TYPE_CHANGED"},
+		{"unit in a union", logical("long", `"timestamp-millis"`),
+			`{"name":"a","type":["null",{"type":"long","logicalType":"timestamp-nanos"}]}`, "a: LOGICAL_TYPE_CHANGED"},
+		{"logical type added", `{"name":"a","type":"long"}`, logical("long", `"timestamp-millis"`), ""},
+		{"logical type dropped", logical("int", `"date"`), `{"name":"a","type":"int"}`, ""},
 		{"recursive, promoted", fmt.Sprintf(list, "int"), fmt.Sprintf(list, "long"), ""},
 		{"recursive, narrowed", fmt.Sprintf(list, "long"), fmt.Sprintf(list, "int"), "v: TYPE_MISMATCH"},
 	})

@@ -2,6 +2,7 @@ package schema
 
 import (
 	"fmt"
+	"math"
 	"math/rand/v2"
 	"strings"
 	"testing"
@@ -71,7 +72,7 @@ func generateProto(d dice) string {
 	return text
 }
 
-// fillMessage sets random fields. Every scalar is 1 or "1", which all compatible types can hold.
+// fillMessage sets random fields, to values that a narrower type cannot hold.
 func fillMessage(m protoreflect.Message, r *rand.Rand, depth int) {
 	value := func(f protoreflect.FieldDescriptor, empty protoreflect.Value) protoreflect.Value {
 		switch empty.Interface().(type) {
@@ -83,9 +84,12 @@ func fillMessage(m protoreflect.Message, r *rand.Rand, depth int) {
 		case string:
 			return protoreflect.ValueOf("1")
 		case []byte:
-			return protoreflect.ValueOf([]byte("1"))
+			return protoreflect.ValueOf([]byte("\xff"))
 		}
-		for _, one := range []any{int32(1), int64(1), uint32(1), uint64(1), float32(1), float64(1), protoreflect.EnumNumber(1)} {
+		for _, one := range []any{
+			int32(math.MinInt32), int64(math.MinInt64), uint32(math.MaxUint32), uint64(math.MaxUint64),
+			float32(1), float64(1), protoreflect.EnumNumber(1),
+		} {
 			if fmt.Sprintf("%T", one) == fmt.Sprintf("%T", empty.Interface()) {
 				return protoreflect.ValueOf(one)
 			}
@@ -102,13 +106,14 @@ func fillMessage(m protoreflect.Message, r *rand.Rand, depth int) {
 		case f.IsList():
 			list := m.Mutable(f).List()
 			list.Append(value(f, list.NewElement()))
+			list.Append(list.Get(0))
 		default:
 			m.Set(f, value(f, m.NewField(f)))
 		}
 	}
 }
 
-// onlyValue returns a field's value, or the one element of its list, or the one entry of its map.
+// onlyValue returns a field's value, or the first element of its list, or the one entry of its map.
 func onlyValue(m protoreflect.Message, f protoreflect.FieldDescriptor) any {
 	switch v := m.Get(f); {
 	case f.IsList():
@@ -126,6 +131,14 @@ func onlyValue(m protoreflect.Message, f protoreflect.FieldDescriptor) any {
 	}
 }
 
+// scalarText returns the same text for equal values of different types.
+func scalarText(v any) string {
+	if b, ok := v.([]byte); ok {
+		return string(b)
+	}
+	return strings.Replace(fmt.Sprint(v), "true", "1", 1)
+}
+
 // lostValue describes a written value that the reader has a field for, but did not get.
 func lostValue(written, read protoreflect.Message) (problem string) {
 	written.Range(func(wf protoreflect.FieldDescriptor, _ protoreflect.Value) bool {
@@ -133,15 +146,15 @@ func lostValue(written, read protoreflect.Message) (problem string) {
 		if rf == nil {
 			return true
 		}
-		if !read.Has(rf) {
+		if !read.Has(rf) || wf.IsList() && !rf.IsList() && !rf.IsMap() {
 			problem = fmt.Sprintf("%s is lost", wf.FullName())
 			return false
 		}
 		w, wIsMessage := onlyValue(written, wf).(protoreflect.Message)
 		r, rIsMessage := onlyValue(read, rf).(protoreflect.Message)
-		if got := fmt.Sprint(onlyValue(read, rf)); wIsMessage && rIsMessage {
+		if got := scalarText(onlyValue(read, rf)); wIsMessage && rIsMessage {
 			problem = lostValue(w, r)
-		} else if wIsMessage || !strings.Contains(" 1 true [49] ", " "+got+" ") {
+		} else if wIsMessage || got != scalarText(onlyValue(written, wf)) {
 			problem = fmt.Sprintf("%s reads as %s", wf.FullName(), got)
 		}
 		return problem == ""

@@ -214,11 +214,18 @@ func TestProtobufEvolutions(t *testing.T) {
 	checkEvolutions(t, Protobuf, func(text string) string { return proto3 + text }, []evolution{
 		{"add, remove and rename", m(`int32 a = 1; string b = 2;`), m(`int32 renamed = 1; M c = 3;`), ""},
 		{"same encoding", m(`int32 a = 1; string b = 2; sint32 c = 3; fixed32 d = 4; E e = 5; enum E { X = 0; }`),
-			m(`uint64 a = 1; bytes b = 2; sint64 c = 3; sfixed32 d = 4; int32 e = 5;`), ""},
+			m(`int64 a = 1; bytes b = 2; sint64 c = 3; fixed32 d = 4; int32 e = 5;`), ""},
+		{"fewer bits", m(`int64 a = 1;`), m(`int32 a = 1;`),
+			"M.a: FIELD_TYPE_NARROWED: field 1 is int32 in the new schema and int64 in the old schema"},
+		{"one bit", m(`int64 a = 1;`), m(`bool a = 1;`), "M.a: FIELD_TYPE_NARROWED"},
+		{"no sign", m(`int32 a = 1;`), m(`uint64 a = 1;`), "M.a: FIELD_TYPE_NARROWED"},
+		{"a sign", m(`fixed32 a = 1;`), m(`sfixed32 a = 1;`), "M.a: FIELD_TYPE_NARROWED"},
+		{"only text", m(`bytes a = 1;`), m(`string a = 1;`), "M.a: FIELD_TYPE_NARROWED"},
+		{"one of several", m(`repeated string a = 1;`), m(`string a = 1;`), "M.a: REPEATED_FIELD_NARROWED"},
 		{"type", m(`int32 a = 1;`), m(`sint32 a = 1;`),
 			"M.a: FIELD_TYPE_CHANGED: field 1 is sint32 in the new schema and int32 in the old schema"},
 		{"message type", m(`A a = 1; message A {} message B {}`), m(`B a = 1; message A {} message B {}`), "M.a: FIELD_NAMED_TYPE_CHANGED"},
-		{"repeated string and message", m(`string a = 1; repeated M b = 2;`), m(`repeated string a = 1; M b = 2;`), ""},
+		{"repeated string and message", m(`string a = 1; M b = 2;`), m(`repeated string a = 1; repeated M b = 2;`), ""},
 		{"repeated number", m(`repeated int32 a = 1;`), m(`int32 a = 1;`), "M.a: FIELD_NUMERIC_LABEL_CHANGED"},
 		{"optional", m(`int32 a = 1; optional int32 b = 2;`), m(`optional int32 a = 1; int32 b = 2;`), ""},
 		{"map renamed", m(`map<string, int32> a = 1;`), m(`map<string, int64> b = 1;`), ""},
@@ -235,6 +242,7 @@ func TestProtobufEvolutions(t *testing.T) {
 	checkEvolutions(t, Protobuf, m, []evolution{
 		{"required added", ``, `required int32 a = 1;`, "M.a: REQUIRED_FIELD_ADDED"},
 		{"required removed", `required int32 a = 1;`, ``, "M.a: REQUIRED_FIELD_REMOVED"},
+		{"closed enum", `optional int32 a = 1;`, `optional E a = 1; enum E { X = 0; }`, "M.a: FIELD_TYPE_NARROWED"},
 		{"required enum", `required E a = 1; enum E { X = 0; Y = 1; }`, `required E a = 1; enum E { X = 0; }`, "M.a: REQUIRED_ENUM_NARROWED"},
 	})
 	changed := reference(Protobuf, "money.proto", proto3+`package shop; message Money { string cents = 1; }`)

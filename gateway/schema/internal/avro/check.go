@@ -8,7 +8,7 @@ import (
 )
 
 // Check returns the reasons why reader cannot read data written with writer, by the rules of schema
-// resolution in the Avro specification.
+// resolution in the Avro specification, or would read it with another meaning.
 func Check(c *format.Check, reader, writer *Schema) format.Findings {
 	k := checker{Check: c, results: map[[2]*node]format.Findings{}}
 	if findings := k.compare(reader.root, writer.root); len(findings) > 0 {
@@ -47,10 +47,11 @@ func (k *checker) compare(r, w *node) (findings format.Findings) {
 		return findings
 	case r.kind == kindUnion:
 		return k.anyBranch(r, w)
-	case slices.Contains(promotions[r.kind], w.kind):
-		return nil
-	case r.kind != w.kind:
+	case r.kind != w.kind && !slices.Contains(promotions[r.kind], w.kind):
 		return k.Fail("TYPE_MISMATCH", "%s in {reader} cannot read %s in {writer}", r, w)
+	case !r.logical.reads(&w.logical):
+		return k.Fail("LOGICAL_TYPE_CHANGED", "%s in {reader} would misread %s in {writer}; add a new field instead",
+			&r.logical, &w.logical)
 	case r.element != nil:
 		return k.Add(nil, "[]", k.compare(r.element, w.element))
 	case !r.isNamed():

@@ -1,8 +1,8 @@
 // Package avro parses Avro schemas, renders them, checks their compatibility, and converts Avro's
 // binary encoding to and from JSON.
 //
-// Compatibility verdicts are those of Apache Avro's Java implementation, which ignores logical
-// types. The tests compare them with recorded ones.
+// Compatibility verdicts are those of Apache Avro's Java implementation, except that logical
+// types must agree too.
 //
 // The JSON form is Avro's JSON encoding, with two changes for readability. Logical types are
 // spelled out (logical.go). A union's value is wrapped as {"branch": value} only where the bare value

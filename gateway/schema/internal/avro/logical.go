@@ -76,6 +76,19 @@ func logicalTypeOf(n *node) logicalType {
 	return logicalType{}
 }
 
+// reads reports whether values that were written as w keep their meaning. A type without a logical
+// type makes no claim, so it goes with every other.
+func (t *logicalType) reads(w *logicalType) bool {
+	return t.name == "" || w.name == "" || t.name == w.name && t.scale == w.scale && t.precision >= w.precision
+}
+
+func (t *logicalType) String() string {
+	if t.name == "decimal" {
+		return fmt.Sprintf("decimal(%d, %d)", t.precision, t.scale)
+	}
+	return t.name
+}
+
 func (t *logicalType) isTimeOfDay() bool { return strings.HasPrefix(t.layout, clock) }
 
 // appendInteger appends the JSON form of an int or long.

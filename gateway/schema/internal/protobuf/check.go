@@ -1,6 +1,7 @@
 package protobuf
 
 import (
+	"slices"
 	"strings"
 
 	"google.golang.org/protobuf/reflect/protoreflect"
@@ -131,7 +132,7 @@ func (k *checker) oneof(o protoreflect.OneofDescriptor, written map[protoreflect
 	}
 }
 
-// encodings maps each type to one representative of those that can read each other's values.
+// encodings maps each type to one representative of those with its wire format.
 var encodings = map[protoreflect.Kind]protoreflect.Kind{
 	protoreflect.Int32Kind:    protoreflect.Int64Kind,
 	protoreflect.Uint32Kind:   protoreflect.Int64Kind,
@@ -149,6 +150,24 @@ func encoding(f field) protoreflect.Kind {
 		return kind
 	}
 	return f.Kind()
+}
+
+// narrower lists, for each type, the others of its encoding whose values it can all hold. An enum's
+// numbers are those of int32.
+var narrower = map[protoreflect.Kind][]protoreflect.Kind{
+	protoreflect.Int32Kind:  {protoreflect.BoolKind, protoreflect.EnumKind},
+	protoreflect.EnumKind:   {protoreflect.BoolKind, protoreflect.Int32Kind},
+	protoreflect.Uint32Kind: {protoreflect.BoolKind},
+	protoreflect.Uint64Kind: {protoreflect.BoolKind, protoreflect.Uint32Kind},
+	protoreflect.Int64Kind:  {protoreflect.BoolKind, protoreflect.EnumKind, protoreflect.Int32Kind, protoreflect.Uint32Kind},
+	protoreflect.Sint64Kind: {protoreflect.Sint32Kind},
+	protoreflect.BytesKind:  {protoreflect.StringKind},
+}
+
+// holds reports whether r's type has every value of w's, which has the same encoding.
+func holds(r, w field) bool {
+	closed := r.Enum() != nil && r.Enum().IsClosed() // it treats an unknown number as absent
+	return r.Kind() == w.Kind() || !closed && slices.Contains(narrower[r.Kind()], w.Kind())
 }
 
 func typeName(f field) string {
@@ -171,6 +190,8 @@ func (k *checker) field(r, w field) format.Findings {
 	switch {
 	case encoding(r) != encoding(w):
 		return changed("FIELD_TYPE_CHANGED")
+	case !holds(r, w):
+		return changed("FIELD_TYPE_NARROWED")
 	case r.Message() != nil:
 		// A map entry is named after its field, so its name may change.
 		if !r.IsMap() && !w.IsMap() && r.Message().FullName() != w.Message().FullName() &&
@@ -185,6 +206,9 @@ func (k *checker) field(r, w field) format.Findings {
 		// A closed enum treats an unknown number as absent, which a required field must not be.
 		return k.Fail("REQUIRED_ENUM_NARROWED", "field %d is required, and %s in {reader} lacks values of {writer}",
 			r.Number(), typeName(r))
+	}
+	if !repeated && w.Cardinality() == protoreflect.Repeated {
+		return k.Fail("REPEATED_FIELD_NARROWED", "field %d is repeated in {writer}, but {reader} keeps only one value", r.Number())
 	}
 	return nil
 }
