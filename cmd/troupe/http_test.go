@@ -22,8 +22,10 @@ func serving(t *testing.T, arguments ...string) (ready local.ReadyEvent, stop fu
 	ctx, cancel := context.WithCancel(context.WithoutCancel(t.Context()))
 	from, to := io.Pipe()
 	ended := make(chan int, 1)
+	data := t.TempDir()
+	initFounder(t, data, arguments)
 	go func() {
-		line := append([]string{"serve", "--data", t.TempDir(), "--gateway", "127.0.0.1:0", "--http", "127.0.0.1:0"}, arguments...)
+		line := append([]string{"serve", "--data", data, "--gateway", "127.0.0.1:0", "--http", "127.0.0.1:0"}, arguments...)
 		ended <- execute(ctx, line, strings.NewReader(""), io.Discard, to)
 		to.Close()
 	}()

@@ -80,6 +80,7 @@ func brokerAt(t *testing.T, directory, gateway string) *local.Process {
 func processAt(t *testing.T, directory, gateway string, more ...string) *local.Process {
 	t.Helper()
 	log := filepath.Join(directory, "broker.log")
+	initFounder(t, filepath.Join(directory, "data"), more)
 	p, err := local.StartProcess(t.Context(), filepath.Join(directory, "data"), gateway, log, more...)
 	if err != nil {
 		text, _ := os.ReadFile(log) // the file is removed with the test's directory

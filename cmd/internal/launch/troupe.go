@@ -2,8 +2,10 @@ package launch
 
 import (
 	"context"
+	"fmt"
 	"os"
 	"os/exec"
+	"slices"
 	"strconv"
 	"strings"
 	"syscall"
@@ -15,10 +17,16 @@ type Troupe struct {
 	Flags, Env []string
 }
 
-// Prepare checks that the binary exists. A broker creates its own data directory.
-func (t Troupe) Prepare(context.Context, []Broker, int) error {
-	_, err := os.Stat(t.Binary)
-	return err
+// Prepare checks that the binary exists. A broker creates its own data directory, unless it founds a
+// cluster alone with a secret.
+func (t Troupe) Prepare(ctx context.Context, cluster []Broker, i int) error {
+	if _, err := os.Stat(t.Binary); err != nil || len(cluster) > 1 || !slices.Contains(t.Flags, "--secret-file") {
+		return err
+	}
+	if output, err := exec.CommandContext(ctx, t.Binary, "init", cluster[i].Data).CombinedOutput(); err != nil {
+		return fmt.Errorf("troupe init: %w: %s", err, output)
+	}
+	return nil
 }
 
 // Command implements System.

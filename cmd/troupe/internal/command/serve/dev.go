@@ -80,6 +80,11 @@ func dev(ctx context.Context, s *cli.Session, flags devFlags) error {
 	if err != nil {
 		return err
 	}
+	if len(cluster.Brokers) == 1 { // it has a secret, but no --join
+		if _, err := initialize(filepath.Join(cluster.Brokers[0].Directory, "data")); err != nil {
+			return err
+		}
+	}
 	if err := addRESTPorts(cluster); err != nil {
 		return err
 	}

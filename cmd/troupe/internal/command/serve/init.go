@@ -12,6 +12,7 @@ import (
 	"troupe/cmd/troupe/internal/cli/view"
 	"troupe/cmd/troupe/internal/offline"
 	"troupe/cmd/troupe/terminal"
+	"troupe/partitions/id"
 	"troupe/wal"
 )
 
@@ -20,9 +21,8 @@ func InitCommand(s *cli.Session) *cobra.Command {
 	return &cobra.Command{
 		Use:   "init DIR",
 		Short: "Initialize the data directory of a new broker",
-		Long: `Initialize DIR as the data directory of a new broker, and print the broker's ID. You need this
-command only if the broker runs with --require-initialized, which makes it refuse an empty
-directory.
+		Long: `Initialize DIR as the data directory of a new broker, and print the broker's ID. A broker refuses
+an empty directory if it has a cluster secret but no --join, or runs with --require-initialized.
 
 Run this command before the broker's first start, and again after replacing a disk. Mount the disk
 first, and run the command as the user that runs the broker. Do not run it from a startup script: if
@@ -53,21 +53,30 @@ func initDirectory(s *cli.Session, path string) error {
 	if err := checkDirectory(s, path); err != nil {
 		return err
 	}
+	switch node, err := initialize(path); {
+	case err != nil:
+		return err
+	case node == 0:
+		return fmt.Errorf("%s is already a broker's data directory; nothing was changed", path)
+	default:
+		return view.PrintNode(s, "initialized the data directory of broker %v", node)
+	}
+}
+
+// initialize returns the ID of the new broker, or 0 if the directory is already initialized.
+func initialize(path string) (id.Node, error) {
 	switch initialized, err := wal.Initialized(path); {
 	case err != nil:
-		return broker.CannotOpen(path, err)
+		return 0, broker.CannotOpen(path, err)
 	case initialized:
-		return fmt.Errorf("%s is already a broker's data directory; nothing was changed", path)
+		return 0, nil
 	}
 	d, err := wal.OpenDirectory(path, wal.Options{
 		Holder: offline.HolderOf("init"), Random: rand.New(rand.NewPCG(rand.Uint64(), rand.Uint64())),
 	})
 	if err != nil {
-		return broker.CannotOpen(path, err)
+		return 0, broker.CannotOpen(path, err)
 	}
 	node := d.Identity().Node
-	if err := d.Close(); err != nil {
-		return err
-	}
-	return view.PrintNode(s, "initialized the data directory of broker %v", node)
+	return node, d.Close()
 }

@@ -29,9 +29,9 @@ A second signal kills it immediately. After any stop, including kill -9 or a pow
 from its data directory with every record that it acknowledged with acks=all.
 
 With --join, the broker joins the cluster of the given brokers and retries until it reaches them. Without --join, a
-broker with an empty data directory starts a new cluster, which other brokers can then join. A data directory can
-never move to another cluster. In production, use --require-initialized: if the disk is not mounted, the broker then
-exits instead of starting with an empty directory (see ` + "`troupe init`" + `).
+broker with an empty data directory starts a new cluster, which other brokers can then join. With a cluster secret,
+it does so only after ` + "`troupe init`" + `, so that a disk that is not mounted cannot become a cluster without users.
+A data directory can never move to another cluster.
 
 The brokers of a cluster share a cluster secret (see ` + "`troupe secret new`" + `). Without a secret, they communicate
 only over loopback. The broker reloads --secret-file when the file changes.
