@@ -10,11 +10,17 @@ import (
 func TestResetTargets(t *testing.T) {
 	runCases(t, startBilling(t), []commandCase{
 		{"group reset billing --to 1431857103000", cli.ExitFailed, "2015-05-17T10:05:03Z"},
+		{"group reset billing --to 20270104", cli.ExitFailed, "beyond the end of every partition"},
+		{"group reset billing --to end --topic orders -p -2", cli.ExitUsage, "omit it for all"},
 		billingIsAt("orders:0=2,refunds:0=1"),
-		{"group reset billing --to 999999999999", cli.ExitOK, ""},
+		{"group reset billing --to 3", cli.ExitOK, ""},
 		billingIsAt("orders:0=3,1=0,refunds:0=2"),
 		{"queue create q --topic orders", cli.ExitOK, ""},
 		{"queue reset q --to 1431857103", cli.ExitFailed, "2015-05-17T10:05:03Z"},
+		{"queue reset q --to 20270104", cli.ExitFailed, "beyond the end of every partition"},
+		{"topic trim orders --before end -p -2", cli.ExitUsage, "omit it for all"},
+		{"topic trim orders --before --1h", cli.ExitUsage, "such as -1h"},
+		{"topic alter orders --set retention.ms=6M", cli.ExitUsage, "write 6m for minutes"},
 		{"queue describe q", cli.ExitOK, "3 waiting"},
 	})
 }

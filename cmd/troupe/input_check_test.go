@@ -34,7 +34,9 @@ func TestProduceNamesSuspiciousLines(t *testing.T) {
 	if _, err := w.Write([]byte("a\nb\n")); err != nil || w.Close() != nil {
 		t.Fatal("cannot compress")
 	}
-	c.run(packed.String(), "produce plain", cli.ExitOK, "standard input looks like a gzip file")
+	c.run(packed.String(), "produce plain", cli.ExitFailed, "compressed with gzip", "--raw")
+	c.run(`{"value":"v","time":1799161200}`, "produce plain --format json", cli.ExitFailed, "line 1", "is in 1970")
+	c.prints("consume plain --until end", "")
 	for in, flags := range map[string]string{packed.String(): "--raw", "a:b \n": "--key-delimiter=:"} {
 		if r := troupe(t, in, "produce", "plain", flags, "--broker", b.Addr()); strings.Contains(r.problems, "warning") {
 			t.Errorf("produce %s: %s", flags, r.problems)

@@ -191,6 +191,10 @@ func (s *Setting) canonical(value string, level id.Level) (string, error) {
 		}
 		return "", fmt.Errorf("invalid value %q for %s: must be %s%s: %w", value, s.Name, s.Range, hint, ErrInvalidSetting)
 	}
+	if minutes, ok := capitalMinutes(value, s.Unit); ok && level >= SafeDefaults {
+		return "", fmt.Errorf("ambiguous value %q for %s: write %sm for minutes, or months as days, such as 180d: %w",
+			value, s.Name, minutes, ErrInvalidSetting)
+	}
 	if s.check != nil {
 		switch err := s.check(parsed); {
 		case err != nil && s.unquoted:

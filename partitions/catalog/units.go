@@ -42,3 +42,10 @@ func parseCount(text, unit string) (int64, bool) {
 	}
 	return n * scale, true
 }
+
+// capitalMinutes returns the number of a time such as 6M, which parseCount reads as minutes and many
+// people as months.
+func capitalMinutes(text, unit string) (number string, found bool) {
+	number, found = strings.CutSuffix(strings.TrimSpace(text), "M")
+	return strings.TrimSpace(number), found && (unit == "ms" || unit == "minutes")
+}

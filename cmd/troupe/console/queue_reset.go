@@ -9,6 +9,7 @@ import (
 
 	"troupe/cmd/troupe/internal/position"
 	"troupe/gateway/protocol"
+	"troupe/partitions/id"
 )
 
 // queueReset is the preview or the result of a queue's reset.
@@ -74,16 +75,17 @@ func (v *visit) planQueueReset(queue string, form resetForm) (*queueReset, error
 		states[key{p.Topic, p.Partition}] = p
 	}
 	reset := &queueReset{Partitions: resp.Partitions}
-	to := position.Position{Kind: position.Offset, Offset: req.Offset}
+	var resolved []id.Offset
 	for i := range reset.Partitions {
 		p := &reset.Partitions[i]
-		if err := to.CheckClamped(p.Offset, time.Now()); err != nil {
-			return nil, &formError{err.Error()}
-		}
+		resolved = append(resolved, p.Offset)
 		state := states[key{p.Topic, p.Partition}]
 		log := position.Range{LogStart: state.LogStart, HighWatermark: state.HighWatermark}
 		reset.targets = append(reset.targets, resetTarget{state.TopicID, p.Partition, p.Before, log, &p.Offset, state.Delivered})
 		reset.locked += state.Locked
+	}
+	if err := (position.Position{Kind: position.Offset, Offset: req.Offset}).CheckClamped(resolved, time.Now()); err != nil {
+		return nil, &formError{err.Error()}
 	}
 	return reset, nil
 }

@@ -9,6 +9,7 @@ import (
 
 	"troupe/cmd/troupe/internal/position"
 	"troupe/gateway/protocol"
+	"troupe/partitions/id"
 )
 
 // resetForm holds the fields of the form that resets offsets.
@@ -87,6 +88,7 @@ func (v *visit) targets(group string, form resetForm) ([]*lagRow, error) {
 	if err != nil {
 		return nil, err
 	}
+	var resolved []id.Offset
 	for _, r := range rows {
 		found, err := v.offsets(r.Topic, []int32{r.Partition}, to)
 		if err != nil {
@@ -96,9 +98,10 @@ func (v *visit) targets(group string, form resetForm) ([]*lagRow, error) {
 			return nil, found[0].Err
 		}
 		r.To = found[0].Offset
-		if err := to.CheckClamped(r.To, time.Now()); err != nil {
-			return nil, &formError{err.Error()}
-		}
+		resolved = append(resolved, r.To)
+	}
+	if err := to.CheckClamped(resolved, time.Now()); err != nil {
+		return nil, &formError{err.Error()}
 	}
 	return rows, nil
 }

@@ -19,9 +19,11 @@ func TestResetRefusesUnixTimes(t *testing.T) {
 	must(t, err)
 	for name, path := range map[string]string{"g": groupPath("g"), "q": queuePath("q")} {
 		path = strings.Replace(path, "?", "/reset?", 1)
-		status, body, _ := request(t, http.MethodPost, s.URL+path, "to=1431857103000&typed="+name)
-		if status != http.StatusBadRequest || !strings.Contains(body, "looks like a Unix time") {
-			t.Errorf("%s: %d\n%s", path, status, body)
+		for to, want := range map[string]string{"1431857103000": "looks like a Unix time", "20270104": "beyond the end of every partition"} {
+			status, body, _ := request(t, http.MethodPost, s.URL+path, "to="+to+"&typed="+name)
+			if status != http.StatusBadRequest || !strings.Contains(body, want) {
+				t.Errorf("%s to %s: %d\n%s", path, to, status, body)
+			}
 		}
 	}
 }

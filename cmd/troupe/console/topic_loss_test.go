@@ -23,8 +23,9 @@ func TestSettingsThatDeleteRecordsAreConfirmed(t *testing.T) {
 			}
 		}
 	}
-	const typo = "setting=retention.ms&value=6M"
+	const typo = "setting=retention.ms&value=6m"
 	post("setting=retention.ms&value=6d", 303)
+	post("setting=retention.ms&value=6M", 400, "write 6m for minutes")
 	post(typo, 200, "means 6 minutes", "1 of 2 records", "<li>written ")
 	post(typo+"&typed=cats", 400, "does not match", "1 of 2 records")
 	expectPage(t, topic, nil, 200, "518400000", "Protect topic", "<li>written ")

@@ -11,7 +11,7 @@ import (
 
 const minuteMillis = 60_000
 
-// Durations says how each duration in set is read, such as "retention.ms=6M means 6 minutes".
+// Durations says how each duration in set is read, such as "retention.ms=6m means 6 minutes".
 func Durations(known []catalog.Setting, set map[string]string) (lines []string) {
 	for _, s := range known {
 		scale := map[string]int64{"ms": 1, "minutes": minuteMillis}[s.Unit]

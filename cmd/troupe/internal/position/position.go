@@ -2,6 +2,8 @@ package position
 
 import (
 	"cmp"
+	"fmt"
+	"math"
 	"regexp"
 	"strconv"
 	"strings"
@@ -42,7 +44,7 @@ func Parse(text string, now time.Time) (Position, bool) {
 	if n, err := strconv.ParseInt(text, 10, 64); err == nil && n >= 0 {
 		return Position{Kind: Offset, Offset: id.Offset(n)}, true
 	}
-	for _, parse := range []func(string, time.Time) (time.Time, bool){parseAgo, parseTimeOfDay, parseDate} {
+	for _, parse := range []func(string, time.Time) (time.Time, bool){ParseAgo, parseTimeOfDay, parseDate} {
 		if t, ok := parse(text, now); ok {
 			return Position{Kind: Time, Time: t}, true
 		}
@@ -64,10 +66,10 @@ func ParseUpcoming(text string, now time.Time) (time.Time, bool) {
 	return time.Date(year, month, day+1, hour, minute, second, 0, now.Location()), true
 }
 
-// parseAgo parses a negative duration. It also accepts U+2212, the minus sign of typeset text.
-func parseAgo(text string, now time.Time) (time.Time, bool) {
+// ParseAgo parses a duration after one minus sign, which may be U+2212, as in typeset text.
+func ParseAgo(text string, now time.Time) (time.Time, bool) {
 	ago, ok := strings.CutPrefix(strings.Replace(text, "−", "-", 1), "-")
-	if !ok {
+	if !ok || strings.IndexAny(ago, "+-") == 0 {
 		return time.Time{}, false
 	}
 	d, err := ParseDuration(ago)
@@ -76,11 +78,15 @@ func parseAgo(text string, now time.Time) (time.Time, bool) {
 
 // ParseDuration is like time.ParseDuration, but also accepts a number of days, such as 7d.
 func ParseDuration(text string) (time.Duration, error) {
-	if days, ok := strings.CutSuffix(text, "d"); ok {
-		n, err := strconv.ParseFloat(days, 64)
-		return time.Duration(n * float64(24*time.Hour)), err
+	days, ok := strings.CutSuffix(text, "d")
+	if !ok {
+		return time.ParseDuration(text)
 	}
-	return time.ParseDuration(text)
+	n, err := strconv.ParseFloat(days, 64)
+	if n *= float64(24 * time.Hour); err == nil && math.Abs(n) < math.MaxInt64 { // false for NaN
+		return time.Duration(n), nil
+	}
+	return 0, fmt.Errorf("invalid duration %q", text)
 }
 
 // parseTimeOfDay parses a time without a date. It means today, or yesterday if today's is still ahead.

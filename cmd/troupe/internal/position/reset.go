@@ -2,6 +2,7 @@ package position
 
 import (
 	"fmt"
+	"slices"
 	"time"
 
 	"troupe/gateway/protocol"
@@ -45,10 +46,10 @@ func (p Position) SetQueueTarget(req *protocol.ResetQueueRequest) {
 // earliestUnixTime is 2010. Lower numbers, such as a round billion, are more likely meant as the end.
 const earliestUnixTime = 1_262_304_000
 
-// UnixTime returns the time up to a year from now that p's offset spells in seconds, milliseconds,
+// unixTime returns the time up to a year from now that p's offset spells in seconds, milliseconds,
 // microseconds or nanoseconds since 1970, and reports whether there is one.
-func (p Position) UnixTime(now time.Time) (time.Time, bool) {
-	for n := int64(p.Offset); p.Kind == Offset && n >= earliestUnixTime; n /= 1000 {
+func (p Position) unixTime(now time.Time) (time.Time, bool) {
+	for n := int64(p.Offset); n >= earliestUnixTime; n /= 1000 {
 		if n <= now.AddDate(1, 0, 0).Unix() {
 			return time.Unix(n, 0).UTC(), true
 		}
@@ -56,12 +57,19 @@ func (p Position) UnixTime(now time.Time) (time.Time, bool) {
 	return time.Time{}, false
 }
 
-// CheckClamped returns an error if a reset to p would go to a lower offset, the partition's end, and p
-// looks like a time. That would skip the records that the user wants to read again.
-func (p Position) CheckClamped(resolved id.Offset, now time.Time) error {
-	if at, ok := p.UnixTime(now); ok && resolved < p.Offset {
+// CheckClamped returns an error if p is an offset that was probably not meant as one, so that the reset
+// would skip the records that the user wants to read again. resolved has each partition's new offset.
+func (p Position) CheckClamped(resolved []id.Offset, now time.Time) error {
+	if p.Kind != Offset || len(resolved) == 0 {
+		return nil
+	}
+	if at, ok := p.unixTime(now); ok && slices.Min(resolved) < p.Offset {
 		return fmt.Errorf("nothing was reset: offset %d is beyond a partition's end, and looks like a Unix time; "+
 			`write that time as %s, or use "end" to skip all records`, p.Offset, at.Format(time.RFC3339))
+	}
+	if highest := slices.Max(resolved); highest < p.Offset {
+		return fmt.Errorf("nothing was reset: offset %d is beyond the end of every partition, the highest being %d; "+
+			`write a date as %s, or use "end" to skip all records`, p.Offset, highest, now.Format(time.DateOnly))
 	}
 	return nil
 }

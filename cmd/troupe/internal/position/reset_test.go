@@ -7,18 +7,29 @@ import (
 	"troupe/partitions/id"
 )
 
-func TestOnlyOffsetsLikeTimesAreRefused(t *testing.T) {
+func TestOffsetsThatWereNotMeantAreRefused(t *testing.T) {
 	now := time.Unix(1_800_000_000, 0)
-	for offset, refused := range map[id.Offset]bool{
+	for offset, likeTime := range map[id.Offset]bool{
 		1_799e6: true, 1_799e9: true, 1_799e12: true, 1_799e15: true,
-		101: false, 1e9: false, 1e12: false, 1<<31 - 1: false, 9_999_999_999_999: false, 1<<63 - 1: false,
+		101: false, 20270104: false, 1e9: false, 1e12: false, 1<<31 - 1: false, 9_999_999_999_999: false, 1<<63 - 1: false,
 	} {
 		p := Position{Kind: Offset, Offset: offset}
-		if err := p.CheckClamped(100, now); (err != nil) != refused {
-			t.Errorf("%d beyond the end: %v", offset, err)
+		if p.CheckClamped([]id.Offset{100, 7}, now) == nil {
+			t.Errorf("%d beyond every end is accepted", offset)
 		}
-		if err := p.CheckClamped(offset, now); err != nil {
+		if err := p.CheckClamped([]id.Offset{100, offset}, now); (err != nil) != likeTime {
+			t.Errorf("%d beyond one end: %v", offset, err)
+		}
+		if err := p.CheckClamped([]id.Offset{offset}, now); err != nil {
 			t.Errorf("%d within the log: %v", offset, err)
+		}
+	}
+}
+
+func TestMistypedRelativeTimesAreRefused(t *testing.T) {
+	for _, text := range []string{"--1h", "-+1h", "--7d", "−-1h", "-NaNd", "-Infd", "-1e9d", "-6M", "-"} {
+		if got, ok := Parse(text, time.Unix(1_800_000_000, 0)); ok {
+			t.Errorf("Parse(%q) = %+v", text, got)
 		}
 	}
 }

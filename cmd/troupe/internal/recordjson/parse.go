@@ -27,6 +27,15 @@ type Parsed struct {
 	Partition              int32 // -1 if the line has none
 }
 
+// CheckTime returns an error if Time is a number that falls in 1970, as seconds do.
+func (p Parsed) CheckTime() error {
+	if utc := p.Time.UTC(); p.TimeIsNumber && utc.Year() == 1970 {
+		return fmt.Errorf(`"time" is in milliseconds, so %d is in 1970; multiply seconds by 1000, omit it for `+
+			`the current time, or write %q if you mean that`, utc.UnixMilli(), utc.Format(time.RFC3339Nano))
+	}
+	return nil
+}
+
 // input accepts every line that Append prints.
 type input struct {
 	Topic       json.RawMessage `json:"topic"`  // ignored

@@ -8,7 +8,6 @@ import (
 	"net/http"
 	"slices"
 	"strings"
-	"time"
 
 	"troupe/cmd/troupe/internal/recordjson"
 	"troupe/gateway/protocol"
@@ -151,9 +150,8 @@ func (in *input) parseLine(line []byte, format string) (r record, err error) {
 	}
 	if r.headers = append(r.headers, in.common.headers...); !parsed.Time.IsZero() && !in.due {
 		r.time = id.Timestamp(parsed.Time.UnixMilli())
-		if utc := parsed.Time.UTC(); parsed.TimeIsNumber && utc.Year() == 1970 { // retention would delete it at once
-			return r, fmt.Errorf(`"time" is in milliseconds, so %d is in 1970; multiply seconds by 1000, omit it for `+
-				`the current time, or write %q if you mean that`, r.time, utc.Format(time.RFC3339Nano))
+		if err := parsed.CheckTime(); err != nil {
+			return r, err
 		}
 	}
 	return r, in.finish(&r, parsed)

@@ -87,10 +87,8 @@ func parseStart(text string, now time.Time) (protocol.OffsetPartition, bool) {
 		return protocol.OffsetPartition{At: protocol.OffsetLatest}, true
 	}
 	t, err := time.Parse(time.RFC3339, strings.ReplaceAll(text, " ", "+")) // an unescaped + arrives as a space
-	if ago, ok := strings.CutPrefix(text, "-"); ok {
-		var d time.Duration
-		d, err = position.ParseDuration(ago)
-		t = now.Add(-d)
+	if ago, ok := position.ParseAgo(text, now); ok {
+		t, err = ago, nil
 	}
 	return protocol.OffsetPartition{At: protocol.OffsetAtTime, Time: id.Timestamp(max(t.UnixMilli(), 0))}, err == nil
 }

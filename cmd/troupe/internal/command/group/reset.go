@@ -119,6 +119,7 @@ func resetGroup(ctx context.Context, s *cli.Session, broker *client.Client, grou
 		return fmt.Errorf("group %s has no committed offsets; specify a topic with --topic", view.Printable(group))
 	}
 	rows, offsets := []view.ResetRow{}, map[string]map[int32]id.Offset{}
+	var resolved []id.Offset
 	for _, topic := range slices.Sorted(maps.Keys(topics)) {
 		found, err := broker.ListOffsets(ctx, topic, at.Client(), topics[topic]...)
 		if err != nil {
@@ -135,9 +136,7 @@ func resetGroup(ctx context.Context, s *cli.Session, broker *client.Client, grou
 			switch {
 			case r.to != "":
 				to = valid.Resolve(at, p.Offset)
-				if err := at.CheckClamped(to, time.Now()); err != nil {
-					return err
-				}
+				resolved = append(resolved, to)
 			case committed:
 				to = valid.Shift(before, r.shift)
 			default:
@@ -146,6 +145,9 @@ func resetGroup(ctx context.Context, s *cli.Session, broker *client.Client, grou
 			offsets[topic][p.Partition] = to
 			rows = append(rows, view.ResetRow{Topic: topic, Partition: p.Partition, Was: before, Is: to})
 		}
+	}
+	if err := at.CheckClamped(resolved, time.Now()); err != nil {
+		return err
 	}
 	if r.dryRun {
 		err = checkUnused(ctx, broker, group, nil)

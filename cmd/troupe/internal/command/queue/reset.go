@@ -1,7 +1,6 @@
 package queue
 
 import (
-	"cmp"
 	"context"
 	"fmt"
 	"time"
@@ -13,6 +12,8 @@ import (
 	"troupe/cmd/troupe/internal/position"
 	"troupe/cmd/troupe/terminal"
 	"troupe/gateway/client"
+	"troupe/gateway/protocol"
+	"troupe/partitions/id"
 )
 
 func queueResetCommand(s *cli.Session) *cobra.Command {
@@ -77,25 +78,28 @@ func parseResetPosition(req *client.ResetQueueRequest, text string, now time.Tim
 	return nil
 }
 
-// rejectUnixTime fails if the request's offset is a time by mistake.
-func rejectUnixTime(ctx context.Context, broker *client.Client, req client.ResetQueueRequest) error {
-	at, now := position.Position{Kind: position.Offset, Offset: req.Offset}, time.Now()
-	if _, ok := at.UnixTime(now); !ok {
+// checkResetOffset fails if the request has an offset by mistake, or if that cannot be checked.
+func checkResetOffset(ctx context.Context, broker *client.Client, req client.ResetQueueRequest) error {
+	if req.To != protocol.ResetOffset {
 		return nil
 	}
 	req.DryRun = true
 	planned, err := broker.ResetQueue(ctx, req)
+	if err != nil {
+		return err
+	}
+	var resolved []id.Offset
 	for _, p := range planned {
 		if p.Err != nil {
 			return fmt.Errorf("nothing was reset: %s/%d: %w", p.Topic, p.Partition, p.Err)
 		}
-		err = cmp.Or(err, at.CheckClamped(p.Offset, now))
+		resolved = append(resolved, p.Offset)
 	}
-	return err
+	return position.Position{Kind: position.Offset, Offset: req.Offset}.CheckClamped(resolved, time.Now())
 }
 
 func resetQueue(ctx context.Context, s *cli.Session, broker *client.Client, req client.ResetQueueRequest) error {
-	if err := rejectUnixTime(ctx, broker, req); err != nil {
+	if err := checkResetOffset(ctx, broker, req); err != nil {
 		return err
 	}
 	results, err := broker.ResetQueue(ctx, req)

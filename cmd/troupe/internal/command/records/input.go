@@ -77,9 +77,7 @@ func (i *input) eachOf(name string, f func(*client.Record) error) error {
 		name = "standard input"
 	}
 	if !i.raw {
-		head := &headReader{Reader: from}
-		defer i.noteArchive(name, head)
-		text, err := charset.NewReader(head)
+		text, err := charset.NewReader(&uncompressedReader{Reader: from})
 		if err != nil {
 			return readError(name, err)
 		}
@@ -173,7 +171,7 @@ func (i *input) parseJSONRecord(line []byte, r *client.Record) (recordjson.Parse
 		r.ToPartition(p.Partition)
 	}
 	r.Key, r.Value, r.Timestamp, r.Headers = p.Key, p.Value, p.Time, append(p.Headers, i.headers...)
-	return p, nil
+	return p, p.CheckTime()
 }
 
 // readError adds the location to a read error. For an encoding error it suggests --raw, since the

@@ -127,25 +127,22 @@ var archiveFormats = []struct{ magic, name, command string }{
 	{"PK\x03\x04", "zip", "unzip -p"},
 }
 
-// headReader keeps the first bytes that are read through it. Peeking at them would block on a terminal.
-type headReader struct {
+// uncompressedReader fails if its input is in one of archiveFormats. It checks the first bytes as they are
+// read, because peeking at them would block on a terminal. No magic has a line feed, so no line gets through.
+type uncompressedReader struct {
 	io.Reader
 	head [10]byte
 	size int
 }
 
-func (r *headReader) Read(b []byte) (int, error) {
+func (r *uncompressedReader) Read(b []byte) (int, error) {
 	n, err := r.Reader.Read(b)
 	r.size += copy(r.head[r.size:], b[:n])
-	return n, err
-}
-
-// noteArchive adds a warning if the file that was read through r is compressed.
-func (i *input) noteArchive(name string, r *headReader) {
 	for _, f := range archiveFormats {
 		if bytes.HasPrefix(r.head[:r.size], []byte(f.magic)) {
-			i.remarks = append(i.remarks, fmt.Sprintf("warning: %s looks like a %s file, and produce does not "+
-				"decompress its input; to send its lines, run `%s FILE | troupe produce ...`", name, f.name, f.command))
+			return 0, fmt.Errorf("the input is compressed with %s; to send its lines, run `%s FILE | troupe produce ...`, "+
+				"or use --raw to send the bytes unchanged", f.name, f.command)
 		}
 	}
+	return n, err
 }

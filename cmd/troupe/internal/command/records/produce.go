@@ -48,8 +48,8 @@ Clients map keys to partitions in different ways. If another client writes the s
 
 Lines end with LF or CRLF. UTF-16 input is converted to UTF-8, and byte-order marks are removed. Text in any other
 encoding is sent unchanged. For binary data, use --raw: it converts nothing and splits records only at LF.
-White space is never trimmed, and compressed files are not decompressed. Without --raw, the command warns about such
-files, about keys with white space around them, and about values that differ from --null-value only by white space.
+Without --raw, a compressed file is refused. White space is never trimmed, but the command warns about keys with
+white space around them, and about values that differ from --null-value only by white space.
 
 With --format json, each line is an object as "troupe consume --format json" prints it. Only "value" is required:
 
