@@ -65,7 +65,7 @@ func (s *Session) acquire(c call, r *protocol.AcquireRequest, seen exchange.Cata
 	if r.MaxRecords > 0 {
 		timeout = exchange.StallTime
 	}
-	s.queues.Start(r.Queue, topicIDs(topics), timeout, func(err error) {
+	s.queues.StartForWorker(r.Queue, topicIDs(topics), timeout, func(err error) {
 		if err != nil {
 			c.reject(s.queueError(r.Queue, err))
 			return

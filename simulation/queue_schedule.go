@@ -22,6 +22,8 @@ type queueSchedule struct {
 type scheduleSettings struct {
 	// known is set if the queue has ever been scheduled, and on while it is.
 	known, on bool
+	// declared is set if the queue says that it is not scheduled, as its workers need beside one that is.
+	declared bool
 	delay     time.Duration
 }
 
@@ -37,6 +39,7 @@ func newQueueSchedule(w *World) queueSchedule {
 // create it again without settings.
 func (s *queueSchedule) configure(q *simulatedQueue) {
 	if !s.enabled || q.role == briefQueue || q.role == rewoundQueue && engine.Chance(s.random, 30) {
+		q.requested.schedule.declared = s.enabled
 		return
 	}
 	q.requested.KeyOrder, q.requested.schedule = false, scheduleSettings{known: true, on: true}
@@ -57,6 +60,9 @@ func (s *queueSchedule) lead() id.Timestamp {
 // addTo adds the settings by their names. The jobs topic may be compacted or limited by size, which
 // protection would reject.
 func (s scheduleSettings) addTo(named map[string]string) {
+	if s.declared {
+		named[catalog.QueueSchedule] = "none"
+	}
 	if !s.known {
 		return
 	}

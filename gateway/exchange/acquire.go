@@ -172,7 +172,7 @@ func (q *Queues) Acquire(r AcquireRequest, done func(*Acquisition)) *Acquisition
 	}
 	a.opening = true
 	if len(toOpen) > 0 {
-		q.Start(a.Queue, toOpen, StallTime, a.begin)
+		q.StartForWorker(a.Queue, toOpen, StallTime, a.begin)
 		return a
 	}
 	q.broker.Refresh(func(err error) { // another broker may just have opened the queue

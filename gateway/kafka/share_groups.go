@@ -33,7 +33,10 @@ var shareGroupHeartbeatAPI = api{
 	needs: access.Needs{Group: catalog.OperationRead, Topic: catalog.OperationDescribe},
 	allowed: checking(func(_ *call, seen exchange.CatalogView, r *kmsg.ShareGroupHeartbeatRequest) bool {
 		return allowedGroup(seen, r.GroupID) && seen.Level >= catalog.Queues &&
-			allowedAll(r.SubscribedTopicNames, func(name *string) bool { return seen.CheckTopic(*name) == nil })
+			allowedAll(r.SubscribedTopicNames, func(name *string) bool {
+				t := seen.Topic(id.Topic(*name))
+				return seen.CheckTopic(*name) == nil && (t == nil || seen.CheckWorkerOpen(r.GroupID, t.ID) == nil)
+			})
 	}),
 	ordering: exclusive,
 	serve:    by((*Session).shareGroupHeartbeat),
@@ -108,7 +111,8 @@ func (c *call) shareBeat(r *kmsg.ShareGroupHeartbeatRequest) (*groups.ShareBeat,
 	if q.Epoch < 0 || len(open.Topics) == 0 {
 		return q, nil
 	}
-	return q, open.Check(seen.State) // a limit, the queue's own dead-letter topic, or one that its schedule rules out
+	// A limit, the queue's own dead-letter topic, or one that a schedule rules out.
+	return q, cmp.Or(open.Check(seen.State), seen.CheckWorkerOpen(open.Name, open.Topics...))
 }
 
 // requireQueues returns catalog.ErrLevel if the cluster has no queues yet.
@@ -133,7 +137,7 @@ func (s *Session) openAssigned(group string, topics []id.TopicID, then func()) {
 		then()
 		return
 	}
-	s.queues.Open(group, topics, func(error) { then() })
+	s.queues.OpenForWorker(group, topics, func(error) { then() })
 }
 
 // shareGroupCode is groupCode for requests about share groups.

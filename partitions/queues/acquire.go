@@ -117,6 +117,7 @@ type delivery struct {
 	first, last      id.Offset // the span of the last batch
 	suspect          bool      // the records have failed repeatedly
 	missing          bool      // the next record is not in memory
+	premature        Zone      // if its Count is set, the next records may not be due
 
 	acquired []Acquired
 	batches  [][]byte
@@ -139,6 +140,12 @@ func (q *queue) acquire(c *call) (bool, error) {
 		if len(d.acquired) > 0 {
 			err := d.finish()
 			return err == nil, err
+		}
+		if d.premature.Count > 0 {
+			if err := q.schedule.recall(d.premature); err != nil {
+				return false, err
+			}
+			continue
 		}
 		if len(d.update.Ranges) == 0 {
 			if d.missing {
@@ -181,13 +188,21 @@ func (d *delivery) add(r Range) bool {
 		for s, present := range c.split(Span{r.First, min(r.Next, c.Next)}) {
 			if !present {
 				d.update.set(Range{Span: s})
-			} else if !d.addRecords(c, s, r.Count) {
+			} else if r.Count == 0 && d.isPremature(c, s) || !d.addRecords(c, s, r.Count) {
 				return false
 			}
 		}
 		r.First = c.Next
 	}
 	return true
+}
+
+// isPremature reports whether records must return to a zone, and sets d.premature.
+func (d *delivery) isPremature(c *chunk, s Span) (is bool) {
+	if d.config.Scheduled {
+		d.premature, is = d.schedule.premature(c, s)
+	}
+	return is
 }
 
 // capacity returns how many more records of a chunk may be added. WholeBatches does not apply to a

@@ -59,3 +59,32 @@ func TestLocksIncreaseWithTheTerm(t *testing.T) {
 		last = lock
 	}
 }
+
+func TestLocksDoNotRepeatAfterAReset(t *testing.T) {
+	r := newRig(t, nil)
+	r.produceN(1)
+	old := r.take(1, "0").Lock
+	r.mustAck(old, 0, 0, AckRelease)
+	for _, elects := range []bool{false, true} {
+		wantError(t, r.do(Request{Op: OpReset}).Err, nil)
+		if elects {
+			r.elect()
+		}
+		lock := r.take(1, "0").Lock
+		wantError(t, r.ack(old, 0, 0, AckAccept), ErrLockLost)
+		r.mustAck(lock, 0, 0, AckAccept)
+	}
+}
+
+// Kafka's acknowledgements have no lock number. After a restore, the offset can be another job.
+func TestMemberDoesNotFinishAnotherWorkersJobAfterARestore(t *testing.T) {
+	old := Holder{Member: MemberHash("old"), Session: 1}
+	accept := Request{Op: OpAcknowledge, Holder: old, Acks: []Ack{{Span: Span{0, 1}, Type: AckAccept}}}
+	for _, current := range []Holder{{}, {Member: MemberHash("new"), Session: 1}} {
+		restored := newRig(t, nil)
+		restored.produceN(1)
+		wantError(t, ackError(restored.do(accept)), ErrInvalid)
+		restored.expect(Request{Op: OpAcquire, Holder: current, MaxRecords: 1}, "0")
+		wantError(t, ackError(restored.do(accept)), ErrLockLost)
+	}
+}

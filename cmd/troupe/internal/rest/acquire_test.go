@@ -177,3 +177,25 @@ func TestShutdownEndsALongPoll(t *testing.T) {
 		t.Errorf("got %s %s", resp.Status, body)
 	}
 }
+
+func TestReceiptOfADeletedQueueOrTopic(t *testing.T) {
+	p, native := start(t, 1)
+	p.want(200, "", post, "job")
+	old := []string{p.acquire("topic=t")[0].Receipt}
+	for _, replacesTopic := range []bool{false, true} {
+		if replacesTopic {
+			check(t, native.DeleteTopic(t.Context(), "t"))
+			check(t, second(native.CreateTopic(t.Context(), "t", 1, nil)))
+			check(t, second(native.AlterQueue(t.Context(), client.AlterQueueRequest{Queue: "q", AddTopics: []string{"t"}})))
+			p.want(200, "", post, "another job")
+		} else {
+			check(t, native.DeleteQueue(t.Context(), client.DeleteQueueRequest{Queue: "q", Force: true}))
+		}
+		current := p.acquire("topic=t")[0].Receipt
+		for _, receipt := range old {
+			p.want(404, "UNKNOWN_QUEUE", acknowledge, acks(receipt, "accept"))
+		}
+		p.want(200, "lock_ms", acknowledge, acks(current, "renew"))
+		old = append(old, current)
+	}
+}

@@ -51,6 +51,9 @@ const (
 
 // produceV2 serves POST /topics/T and /topics/T/partitions/P.
 func (c *call) produceV2() (err error) {
+	if err := c.refuseIgnoredPromises(); err != nil {
+		return err
+	}
 	w, partition := &write{call: c, expectEnd: protocol.NoOffset}, int32(anyPartition)
 	if c.partition != "" {
 		if partition, err = c.pathPartition(); err != nil {
@@ -90,6 +93,20 @@ func (c *call) produceV2() (err error) {
 		f.Offsets = v2Results(w.reported())
 	}
 	return f
+}
+
+// refuseIgnoredPromises refuses the parameters of Troupe's own route that it would be harmful to ignore.
+func (c *call) refuseIgnoredPromises() error {
+	if c.r.URL.RawQuery == "" {
+		return nil
+	}
+	query := c.r.URL.Query()
+	for _, name := range []string{"in", "at", "expect_end"} {
+		if query.Has(name) {
+			return invalidf("this route has no parameter %s; use POST /v1/topics/TOPIC/records", name)
+		}
+	}
+	return nil
 }
 
 // v2Format reports whether a content type means base64 or JSON. As in Confluent's API, one that names no

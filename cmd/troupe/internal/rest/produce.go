@@ -1,9 +1,9 @@
 package rest
 
 import (
+	"cmp"
 	"math"
 	"net/http"
-	"slices"
 	"strconv"
 	"strings"
 	"time"
@@ -125,21 +125,20 @@ func (in *input) setTime(topic *catalog.Topic) error {
 
 // checkScheduled refuses a due time that no queue would wait for.
 func (in *input) checkScheduled(topic *catalog.Topic) error {
-	scheduled := func() bool {
+	refusal := func() error {
 		state := in.Broker.Catalog()
-		return slices.ContainsFunc(state.QueuesOf(topic.ID), func(q string) bool { return state.QueueSettings(q).Scheduled })
+		return state.DueTimesOf(cmp.Or(state.Topics.At(topic.ID), topic)).Refusal(string(topic.Name))
 	}
-	if scheduled() {
+	if refusal() == nil {
 		return nil
 	}
 	if err := in.refresh(); err != nil {
 		return brokerError(in.subject(), err)
 	}
-	if scheduled() {
-		return nil
+	if err := refusal(); err != nil {
+		return failf(http.StatusConflict, "NOT_SCHEDULED", "%v", err)
 	}
-	return failf(http.StatusConflict, "NOT_SCHEDULED", "%s has no scheduled queue, so the records would be "+
-		"delivered at once; run `troupe queue create NAME --topic %s --scheduled`", in.subject(), topic.Name)
+	return nil
 }
 
 func formatTime(t id.Timestamp) string {

@@ -21,7 +21,7 @@ type route struct {
 	method, path string
 	serve        func(*call) error
 	// parameters lists the query's parameters. Others are refused, because an ignored condition or due
-	// time would do harm. Confluent's routes, which have none, ignore the query.
+	// time would do harm. Confluent's routes, which have none, ignore the rest of the query.
 	parameters []string
 	public     bool // it needs no login
 	patient    bool // a quota delays it, but never refuses it

@@ -297,6 +297,14 @@ func TestDueTime(t *testing.T) {
 	if got := p.want(200, "late", get+"?from=0:3", ""); strings.Contains(got, "2001-01-01") {
 		t.Errorf("retention would delete %s", got)
 	}
+	p.want(400, "before they are due", "POST /v1/queues/mistyped/acquire?topic=t", "")
+	for _, path := range []string{"t?in=50m", "t/partitions/0?at=2030-01-01T00:00:00Z", "t?expect_end=0"} {
+		p.want(400, "use POST /v1/", "POST /topics/"+path, `{"records":[{"value":"eA=="}]}`, "Content-Type: application/json")
+	}
+
+	check(t, second(native.CreateTopic(t.Context(), "stamped", 1, map[string]string{"message.timestamp.type": "LogAppendTime"})))
+	check(t, second(native.CreateQueue(t.Context(), "delayed", []string{"stamped"}, map[string]string{"share.delay.ms": "1000"})))
+	p.want(409, "would replace the due time", "POST /v1/topics/stamped/records?in=50m", "later")
 }
 
 func TestSchemas(t *testing.T) {

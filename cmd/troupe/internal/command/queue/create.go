@@ -25,7 +25,7 @@ func queueCreateCommand(s *cli.Session) *cobra.Command {
 		Use:   "create QUEUE",
 		Short: "Create a queue",
 		Long: `Create a queue that delivers the records of existing topics. If the default settings are enough, you can
-skip this command: the first worker creates the queue.
+skip this command: the first worker creates the queue, unless the topic has a scheduled one.
 
 Without --dead-letters, a record that is rejected or reaches --max-deliveries is counted and skipped.
 
@@ -70,7 +70,7 @@ The queue delivers only committed records. To include those of open and aborted 
 	}
 	command.Flags().StringSliceVar(&topics, "topic", nil, "`TOPIC` to read (required, repeatable)")
 	command.Flags().StringVar(&from, "from", "start", "start position: start or end")
-	command.Flags().BoolVar(&ifNotExists, "if-not-exists", false, "succeed if the queue already exists")
+	command.Flags().BoolVar(&ifNotExists, "if-not-exists", false, "succeed if the queue already exists, unless it lacks the requested schedule")
 	addQueueSettingFlags(s, command)
 	s.CompleteTopicFlag(command, "topic")
 	cli.CompleteWords(command, "from", "start", "end")
@@ -84,6 +84,10 @@ func createQueue(ctx context.Context, s *cli.Session, broker *client.Client, nam
 	var limits []delayLimit
 	if err == nil {
 		limits, err = raiseDelayLimits(ctx, broker, created, maxDelay)
+	} else if existed && catalog.Scheduled(settings) {
+		if err := checkExistingSchedule(ctx, broker, name, settings); err != nil {
+			return err
+		}
 	}
 	switch {
 	case err != nil && !existed:

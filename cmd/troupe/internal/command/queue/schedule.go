@@ -63,6 +63,16 @@ func maxDelayOf(c *cobra.Command) (time.Duration, error) {
 
 var errUnscheduled = terminal.Usagef("--max-delay needs a scheduled queue; add --scheduled")
 
+// checkExistingSchedule fails if a queue would deliver records sooner than the requested settings allow.
+func checkExistingSchedule(ctx context.Context, broker *client.Client, name string, requested map[string]string) error {
+	existing, err := broker.DescribeQueue(ctx, name)
+	if err != nil || !catalog.DeliversSooner(requested, existing.Settings) {
+		return err
+	}
+	return fmt.Errorf("queue %[1]s already exists, but would deliver records sooner than you asked; give it the "+
+		"schedule with `troupe queue alter %[1]s` and --scheduled or --delay", view.Printable(name))
+}
+
 // delayLimit is the outcome of --max-delay for a topic.
 type delayLimit struct {
 	Topic  string `json:"topic"`

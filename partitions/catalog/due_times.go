@@ -1,0 +1,64 @@
+package catalog
+
+import (
+	"fmt"
+	"slices"
+
+	"troupe/partitions/id"
+)
+
+// DueTimes says what becomes of a due time that a producer gives a record of a topic.
+type DueTimes string
+
+// The values are sent to clients, and never change.
+const (
+	DueTimesHonored     DueTimes = "honored"     // a scheduled queue waits for it
+	DueTimesUnscheduled DueTimes = "unscheduled" // the topic has no scheduled queue
+	DueTimesReplaced    DueTimes = "replaced"    // by the append time
+)
+
+// DueTimesOf returns what becomes of due times in a topic.
+func (s *State) DueTimesOf(t *Topic) DueTimes {
+	switch {
+	case t.Effective().AppendTime:
+		return DueTimesReplaced
+	case s.hasScheduledQueue(t.ID):
+		return DueTimesHonored
+	}
+	return DueTimesUnscheduled
+}
+
+// Refusal explains why a topic takes no record with a due time. It is nil for DueTimesHonored.
+func (d DueTimes) Refusal(topic string) error {
+	switch d {
+	case DueTimesReplaced:
+		return fmt.Errorf("topic %[1]s has %[2]s=%[3]s, which would replace the due time; run `troupe topic alter %[1]s "+
+			"--set %[2]s=CreateTime`", topic, timestampType, appendTime)
+	case DueTimesUnscheduled:
+		return fmt.Errorf("topic %[1]s has no scheduled queue, so the records would be delivered at once; run `troupe queue "+
+			"create NAME --topic %[1]s --scheduled`, or `troupe queue alter QUEUE --scheduled`", topic)
+	}
+	return nil
+}
+
+func (s *State) hasScheduledQueue(topic id.TopicID) bool {
+	return slices.ContainsFunc(s.QueuesOf(topic), func(q string) bool { return Scheduled(s.GroupSettings.At(q)) })
+}
+
+// CheckWorkerOpen returns an error if a worker must not add topics to a queue, or create it with them:
+// another queue holds their records back, and this one would deliver them at once without anyone
+// having chosen that. It is not part of OpenQueue.Check, because an explicit creation is such a choice.
+func (s *State) CheckWorkerOpen(queue string, topics ...id.TopicID) error {
+	if settings := s.GroupSettings.At(queue); Scheduled(settings) || settings[QueueSchedule] != "" {
+		return nil
+	}
+	for _, topic := range topics {
+		if s.QueueID(queue, topic) != 0 || !s.hasScheduledQueue(topic) {
+			continue
+		}
+		return fmt.Errorf("topic %q has a scheduled queue, and queue %q would deliver its records before they are due; "+
+			"check the queue's name, or first add the topic with `troupe queue create` or `troupe queue alter`, "+
+			"or set %s for the group: %w", s.Topics.At(topic).Name, queue, QueueSchedule, ErrInvalidSetting)
+	}
+	return nil
+}
