@@ -91,5 +91,5 @@ func quotaChange(r protocol.QuotaChange) (catalog.QuotaChange, error) {
 		}
 		change.Unset[k] = true
 	}
-	return change, nil
+	return change, change.CheckNew()
 }

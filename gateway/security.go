@@ -118,8 +118,15 @@ var putRulesAPI = api{
 	needs: access.Needs{Cluster: catalog.OperationAlter}, run: by((*Session).putRules),
 }
 
-func (s *Session) putRules(c call, r *protocol.PutRulesRequest, _ exchange.CatalogView) {
-	s.changeSecurity(c, catalog.PutRules{Rules: rules(r.Rules)}, &protocol.PutRulesResponse{})
+func (s *Session) putRules(c call, r *protocol.PutRulesRequest, seen exchange.CatalogView) {
+	command := catalog.PutRules{Rules: rules(r.Rules)}
+	for i := 0; i < len(command.Rules) && !r.Restored; i++ {
+		if err := seen.Security.CheckNewRule(command.Rules[i]); err != nil {
+			c.reject(s.securityError("users and ACLs", err))
+			return
+		}
+	}
+	s.changeSecurity(c, command, &protocol.PutRulesResponse{})
 }
 
 var deleteRulesAPI = api{

@@ -104,12 +104,23 @@ func (c *Client) ListRules(ctx context.Context) ([]Rule, error) {
 }
 
 // PutRules creates ACLs in addition to the existing ones; see [ParseRules]. It is idempotent and
-// retries if a response is lost.
+// retries if a response is lost. The broker refuses ACLs that cannot match, or would lock this client out.
 //
 // Error codes: INVALID_RULE, TOO_MANY_RULES, UPGRADE_NEEDED.
 func (c *Client) PutRules(ctx context.Context, rules []Rule) error {
-	for some := range slices.Chunk(rules, protocol.MaxRules) {
-		req := &protocol.PutRulesRequest{Rules: some}
+	return c.putRules(ctx, protocol.PutRulesRequest{Rules: rules})
+}
+
+// RestoreRules is [Client.PutRules] for ACLs from a backup or another cluster. It also accepts those that no
+// topic, host or user can match.
+func (c *Client) RestoreRules(ctx context.Context, rules []Rule) error {
+	return c.putRules(ctx, protocol.PutRulesRequest{Rules: rules, Restored: true})
+}
+
+func (c *Client) putRules(ctx context.Context, all protocol.PutRulesRequest) error {
+	for some := range slices.Chunk(all.Rules, protocol.MaxRules) {
+		req := new(all)
+		req.Rules = some
 		if err := c.cluster.callWithRetry(ctx, "create ACLs", req, new(protocol.PutRulesResponse), retryIdempotent); err != nil {
 			return err
 		}

@@ -13,7 +13,7 @@ import (
 )
 
 // Audited returns a broker that writes to the audit log every change that one client makes to
-// users, ACLs, topics, groups, queues and the cluster.
+// users, ACLs, topics, groups, queues and the cluster. It refuses what CheckSecurityChange does.
 func Audited(b Broker, by *access.Identity) Broker {
 	return &audited{FullBroker: withAllRoles(b), original: b, by: by, groups: groupAudit{broker: b, by: by}}
 }
@@ -186,6 +186,10 @@ func (a *audited) Dismiss(c catalog.Dismiss, done func(error)) {
 }
 
 func (a *audited) ChangeSecurity(c catalog.SecurityCommand, done func(error)) {
+	if err := CheckSecurityChange(a.by, a.Catalog(), c); err != nil {
+		done(err)
+		return
+	}
 	what := "users or ACLs changed"
 	switch c.(type) {
 	case catalog.RevokeCertificates, catalog.UnrevokeCertificates:

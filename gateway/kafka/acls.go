@@ -116,7 +116,7 @@ func (s *Session) createACLs(c *call, r *kmsg.CreateACLsRequest) {
 		if one.Host != rule.Host && s.cfg.Broker.Catalog().Level >= catalog.SafeDeletion {
 			rule.Spelling = one.Host
 		}
-		if err := cmp.Or(denied, checkKafkaResource(rule), rule.Validate()); err != nil {
+		if err := cmp.Or(denied, checkKafkaResource(rule), s.checkNewRule(rule)); err != nil {
 			resp.Results[i].ErrorCode, resp.Results[i].ErrorMessage = c.securityError(err)
 			continue
 		}
@@ -125,6 +125,14 @@ func (s *Session) createACLs(c *call, r *kmsg.CreateACLsRequest) {
 	s.changeRules(rules, func(some []catalog.Rule) catalog.SecurityCommand { return catalog.PutRules{Rules: some} }, func(i int, err error) {
 		results[i].ErrorCode, results[i].ErrorMessage = c.securityError(err)
 	}, func() { c.reply(resp) })
+}
+
+// checkNewRule rejects a deny ACL that cannot match. As in Kafka, such an allow ACL is stored: it grants nothing.
+func (s *Session) checkNewRule(r catalog.Rule) error {
+	if r.Permission == catalog.PermissionDeny {
+		return s.cfg.Broker.Catalog().Security.CheckNewRule(r)
+	}
+	return r.Validate()
 }
 
 // checkKafkaResource rejects a rule for a subject. Kafka's clients cannot represent that resource
@@ -137,12 +145,23 @@ func checkKafkaResource(r catalog.Rule) error {
 }
 
 // changeRules proposes a change of ACLs in chunks of the maximum size, and reports the result for
-// each ACL.
+// each ACL. A change that would lock the client out is refused as a whole.
 func (s *Session) changeRules(rules []catalog.Rule, command func([]catalog.Rule) catalog.SecurityCommand, report func(int, error), done func()) {
 	chunks := slices.Collect(slices.Chunk(rules, catalog.MaxRulesAtOnce))
+	commands := make([]catalog.SecurityCommand, len(chunks))
+	for n, some := range chunks {
+		commands[n] = command(some)
+	}
+	if err := exchange.CheckSecurityChange(s.cfg.Identity, s.cfg.Broker.Catalog(), commands...); err != nil {
+		for i := range rules {
+			report(i, err)
+		}
+		done()
+		return
+	}
 	all := exchange.NewGather(len(chunks), done)
 	for n, some := range chunks {
-		s.cfg.Broker.ChangeSecurity(command(some), func(err error) {
+		s.cfg.Broker.ChangeSecurity(commands[n], func(err error) {
 			for i := range some {
 				report(n*catalog.MaxRulesAtOnce+i, err)
 			}

@@ -94,7 +94,7 @@ func quotaChange(entry *kmsg.AlterClientQuotasRequestEntry) (change catalog.Quot
 			change.Set[k] = op.Value
 		}
 	}
-	return change, change.Validate()
+	return change, change.CheckNew()
 }
 
 func quotaEntity(parts []kmsg.AlterClientQuotasRequestEntryEntity) (e catalog.QuotaEntity, err error) {

@@ -34,7 +34,12 @@ func (r *Rule) layout() []field {
 }
 
 // PutRulesRequest creates ACLs in addition to the existing ones.
-type PutRulesRequest struct{ Rules []Rule }
+type PutRulesRequest struct {
+	Rules []Rule
+	// Restored says that the ACLs come from a backup or another cluster. They are then accepted even if no
+	// topic, host or user can match them.
+	Restored bool
+}
 
 // PutRulesResponse is sent once the responding broker has applied the change. The others follow
 // promptly.
@@ -57,7 +62,9 @@ type ListRulesResponse struct{ Rules []Rule }
 func (*PutRulesRequest) API() API { return APIPutRules }
 
 func (m *PutRulesRequest) layout() []field {
-	return []field{listField("rules", &m.Rules, MaxRules).required()}
+	restored := boolField("restored", &m.Restored)
+	restored.omit = func() bool { return !m.Restored }
+	return []field{listField("rules", &m.Rules, MaxRules).required(), restored}
 }
 
 func (m *PutRulesRequest) encode(w *writer) { w.put(m.layout()) }

@@ -119,7 +119,10 @@ func (b *Broker) createUsers(ctx context.Context, c *client.Client) error {
 			if err != nil {
 				return err
 			}
-			rules = append(rules, more...)
+			for _, r := range more {
+				r.User = catalog.ShortUser(u.name) // ParseRules reads a name as a principal
+				rules = append(rules, r)
+			}
 		}
 		credentials, err := client.PasswordCredentials(u.password, client.LeastIterations)
 		if err != nil {

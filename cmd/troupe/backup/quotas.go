@@ -6,6 +6,7 @@ import (
 	"maps"
 
 	"troupe/gateway/protocol"
+	"troupe/partitions/catalog"
 )
 
 // Quota holds the client quotas of one entity. protocol.Quota describes the fields.
@@ -37,6 +38,10 @@ func (r *restoration) missingQuotas() (missing []protocol.QuotaChange) {
 	}
 	for _, q := range r.manifest.Quotas {
 		e := protocol.QuotaEntity{User: q.User, DefaultUser: q.DefaultUser, ClientID: q.ClientID, DefaultClientID: q.DefaultClientID}
+		if entity := catalog.QuotaEntity(e); entity.Validate() == nil && entity.CheckNew() != nil {
+			r.Observer.Warn(fmt.Sprintf("the quota of %v is not restored, because that name is no wildcard", entity))
+			continue
+		}
 		values := maps.Clone(q.Values)
 		if maps.DeleteFunc(values, func(name string, _ float64) bool { return existing[e][name] != 0 }); len(values) > 0 {
 			missing = append(missing, protocol.QuotaChange{Entity: e, Set: values})

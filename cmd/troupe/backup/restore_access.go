@@ -130,7 +130,7 @@ func (r *restoration) restoreAccess(ctx context.Context, users []User, acls []pr
 	if _, err := r.client.RevokeCertificates(ctx, r.revoked); err != nil {
 		return err
 	}
-	if err := r.client.PutRules(ctx, acls); err != nil {
+	if err := r.client.RestoreRules(ctx, acls); err != nil {
 		return err
 	}
 	return task.Each(ctx, users, workers, func(ctx context.Context, u User) error {

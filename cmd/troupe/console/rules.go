@@ -1,15 +1,13 @@
 package console
 
 import (
-	"cmp"
 	"fmt"
 	"slices"
 	"strings"
 
+	"troupe/cmd/troupe/internal/accounts"
 	"troupe/cmd/troupe/rules"
-	"troupe/gateway/client"
 	"troupe/gateway/protocol"
-	"troupe/partitions"
 	"troupe/partitions/catalog"
 )
 
@@ -47,7 +45,11 @@ func listedRules(s *catalog.Security, user string) []protocol.Rule {
 func ruleRows(s *catalog.Security, user string) []ruleRow {
 	var rows []ruleRow
 	for _, r := range rules.Rows(listedRules(s, user)) {
-		command := []string{"troupe acl remove", shell(r.User), strings.Join(r.Rights, ","), shell(r.About())}
+		principal := r.User
+		if strings.HasPrefix(principal, catalog.UserPrincipal) { // the command would cut it off, and name another user
+			principal = catalog.FullPrincipal(principal)
+		}
+		command := []string{"troupe acl remove", shell(principal), strings.Join(r.Rights, ","), shell(r.About())}
 		if r.Host != "*" {
 			command = append(command, "--host", r.Host)
 		}
@@ -65,7 +67,7 @@ func (v *visit) putRule() error {
 	form := ruleForm{User: v.form("user"), Rights: v.form("rights"), About: v.form("about"), Host: v.form("host"), Deny: v.r.PostFormValue("decision") == "deny"}
 	parsed, err := form.rules()
 	if err == nil {
-		err = v.request(v.r.Context(), &protocol.PutRulesRequest{Rules: parsed}, new(protocol.PutRulesResponse))
+		err = accountRequests{v}.PutRules(v.r.Context(), parsed)
 	}
 	if err != nil {
 		return v.redisplay(err, func() error { return v.listUsers(userForm{}, form) })
@@ -79,12 +81,9 @@ func (f ruleForm) rules() ([]protocol.Rule, error) {
 		return nil, &formError{"missing user: enter a username, Group:NAME, or * for all users"}
 	}
 	rights := strings.FieldsFunc(f.Rights, func(r rune) bool { return r == ',' || r == ' ' })
-	parsed, err := client.ParseRules(f.User, strings.Join(rights, ",")+" "+f.About)
+	parsed, err := accounts.ParseRules(f.User, strings.Join(rights, ",")+" "+f.About, f.Host, f.Deny)
 	if err != nil {
-		return nil, &formError{partitions.Reason(err, client.ErrRule)}
-	}
-	for i := range parsed {
-		parsed[i].Host, parsed[i].Deny = cmp.Or(f.Host, "*"), f.Deny
+		return nil, &formError{err.Error()}
 	}
 	return parsed, nil
 }
@@ -95,19 +94,10 @@ func (v *visit) removeRule() error {
 	at := slices.IndexFunc(all, func(r ruleRow) bool { return r.ID == v.r.PostFormValue("rule") })
 	err := error(&formError{"ACL not removed: it was changed or deleted after the page was loaded"})
 	if at >= 0 {
-		err = v.deleteRules(all[at].Rules())
+		err = accountRequests{v}.DeleteRules(v.r.Context(), all[at].Rules())
 	}
 	if err != nil {
 		return v.redisplay(err, v.users)
 	}
 	return v.redirect("/users?done=unruled")
-}
-
-func (v *visit) deleteRules(all []protocol.Rule) error {
-	for chunk := range slices.Chunk(all, protocol.MaxRules) {
-		if err := v.request(v.r.Context(), &protocol.DeleteRulesRequest{Rules: chunk}, new(protocol.DeleteRulesResponse)); err != nil {
-			return err
-		}
-	}
-	return nil
 }

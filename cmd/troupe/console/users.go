@@ -7,8 +7,8 @@ import (
 	"slices"
 	"strings"
 
+	"troupe/cmd/troupe/internal/accounts"
 	"troupe/gateway/client"
-	"troupe/gateway/protocol"
 	"troupe/partitions/catalog"
 )
 
@@ -123,15 +123,13 @@ func (v *visit) createUser() error {
 
 func (v *visit) makeUser(form userForm, password string) (*createdUser, error) {
 	security := v.broker.Catalog().Security
-	if security.Users.At(form.Name) != nil {
-		return nil, &formError{"user " + form.Name + " already exists; " +
-			"to change the password, run `troupe user password " + shell(form.Name) + "`"}
+	account, err := accounts.Find(v.r.Context(), accountRequests{v}, form.Name)
+	if err != nil {
+		return nil, err
 	}
-	created := &createdUser{Name: form.Name, Admin: form.Admin, First: !security.RequiresLogin(), Open: v.options.Open, Path: userPath(form.Name), At: v.brokerFlag()}
-	for _, r := range security.Rules {
-		if r.Principal == catalog.UserPrincipal+form.Name {
-			created.Before++
-		}
+	created := &createdUser{
+		Name: form.Name, Admin: form.Admin, First: !security.RequiresLogin(), Open: v.options.Open,
+		Before: len(account.Rules), Path: userPath(form.Name), At: v.brokerFlag(),
 	}
 	iterations := client.MostIterations // a chosen password may be weak
 	if password == "" {
@@ -142,34 +140,17 @@ func (v *visit) makeUser(form userForm, password string) (*createdUser, error) {
 	if err != nil {
 		return nil, err
 	}
-	if form.Admin { // first, because once a user exists this client may need a login
-		everything, err := client.ParseRules(catalog.ShortUser(form.Name), "all")
-		if err == nil {
-			err = v.request(v.r.Context(), &protocol.PutRulesRequest{Rules: everything}, new(protocol.PutRulesResponse))
-		}
-		if err != nil {
-			return nil, err
-		}
-	}
-	return created, v.request(v.r.Context(), &protocol.PutUserRequest{User: form.Name, Credentials: credentials}, new(protocol.PutUserResponse))
+	return created, account.Create(v.r.Context(), credentials, form.Admin)
 }
 
-// deleteUser deletes a user whose name was typed, and its allow ACLs. Deny ACLs stay, because a
-// client certificate with the same name is still valid.
+// deleteUser deletes a user whose name was typed, as `troupe user delete` does.
 func (v *visit) deleteUser() error {
 	name := v.r.URL.Query().Get("name")
 	err := error(&formError{"user not deleted: the name you typed does not match the username"})
-	switch {
-	case name == "": // no user has this name
-	case name == v.identity.User():
-		err = &formError{"you cannot delete your own user " + name +
-			"; log in as another administrator, or use the cluster secret"}
-	case v.typed(name):
-		about := slices.DeleteFunc(listedRules(v.broker.Catalog().Security, catalog.ShortUser(name)), func(r protocol.Rule) bool { return r.Deny })
-		if err = v.request(v.r.Context(), &protocol.DeleteUserRequest{User: name}, new(protocol.DeleteUserResponse)); err == nil {
-			if left := v.deleteRules(about); left != nil {
-				err = &formError{"user " + name + " was deleted, but the user's allow ACLs were not: " + left.Error()}
-			}
+	if name != "" && v.typed(name) {
+		var account *accounts.Account
+		if account, err = accounts.Find(v.r.Context(), accountRequests{v}, name); err == nil {
+			_, err = account.Delete(v.r.Context(), v.identity.User(), false)
 		}
 	}
 	if err != nil {

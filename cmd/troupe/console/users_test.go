@@ -68,6 +68,11 @@ func TestUserLife(t *testing.T) {
 	}{
 		{"/users", "name=ann", 400, "user ann already exists"},
 		{"/users", "name=*", 400, "matches every user"},
+		{"/users", "name=*&admin=1", 400, "matches every user"},
+		{"/users", "name=User:ben&admin=1", 400, "leave out the prefix"},
+		{"/users/rules", "user=ben&rights=read&about=topic:pay,audit&decision=deny", 400, "no topic can match"},
+		{"/users/rules", "user=*&rights=all&about=cluster&decision=deny", 400, "would lock you out"},
+		{"/quotas", "user=*&producer_byte_rate=1000", 400, "only that exact name"},
 		{"/users", "name=ben&password=secret+word", 200, "no ACLs yet"},
 		{"/users/rules", "user=ben&rights=reed&about=topic:orders", 400, "invalid permission"},
 		{"/users/rules", "user=ben&rights=read&about=orders", 400, "invalid resource"},

@@ -48,7 +48,7 @@ func (m *Migration) carryACLs(ctx context.Context, existing []protocol.Rule, dry
 	}
 	missing := missingACLs(acls.rules, existing)
 	if !dryRun {
-		return o, m.Target.PutRules(ctx, missing)
+		return o, m.Target.RestoreRules(ctx, missing)
 	}
 	for _, r := range missing {
 		mirror.Addf(&o.Pending, "the ACL of %q to %s is not copied yet", r.User, ruleText(r))

@@ -139,5 +139,5 @@ func translateEntity(parts []kmsg.DescribeClientQuotasResponseEntryEntity) (e pr
 		}
 	}
 	slices.Sort(labels)
-	return e, strings.Join(labels, ","), cmp.Or(err, quotatext.ValidateEntity(e))
+	return e, strings.Join(labels, ","), cmp.Or(err, quotatext.ValidateNewEntity(e))
 }

@@ -48,7 +48,7 @@ func CutEntity(words []string) (e protocol.QuotaEntity, rest []string, err error
 			return e, nil, fmt.Errorf("%q: a quota has at most one user and one client ID", word)
 		case !named:
 			*isDefault = true
-		case value == "" || value == "*" || value == "<default>":
+		case value == "":
 			return e, nil, fmt.Errorf("%q: give a name, or use default-%s", word, strings.TrimSuffix(prefix, ":"))
 		default:
 			*name = value
@@ -83,6 +83,9 @@ func Describe(q protocol.Quota) string {
 
 // ValidateEntity returns an error if the cluster would reject an entity.
 func ValidateEntity(e protocol.QuotaEntity) error { return plain(catalog.QuotaEntity(e).Validate()) }
+
+// ValidateNewEntity returns an error if the cluster would refuse to set a quota for an entity.
+func ValidateNewEntity(e protocol.QuotaEntity) error { return plain(catalog.QuotaEntity(e).CheckNew()) }
 
 // ValidateName returns an error if no quota has the name.
 func ValidateName(name string) error {

@@ -92,6 +92,9 @@ QUOTA is one of:
 			if err != nil {
 				return err
 			}
+			if err := quotatext.ValidateNewEntity(entity); err != nil {
+				return terminal.Usagef("%v", err)
+			}
 			values, err := parseQuotaValues(pairs)
 			if err != nil {
 				return err

@@ -11,15 +11,14 @@ import (
 
 	"github.com/spf13/cobra"
 
+	"troupe/cmd/troupe/internal/accounts"
 	"troupe/cmd/troupe/internal/cli"
 	"troupe/cmd/troupe/internal/cli/view"
 	"troupe/cmd/troupe/rules"
 	"troupe/cmd/troupe/terminal"
 	"troupe/gateway/client"
-	"troupe/gateway/protocol"
 	"troupe/partitions"
 	"troupe/partitions/catalog"
-	"troupe/partitions/id"
 )
 
 // ACLCommand returns `troupe acl`.
@@ -75,15 +74,9 @@ func aclPutCommand(s *cli.Session, deny bool) *cobra.Command {
 	command.Flags().StringVar(&host, "host", "*",
 		"apply the ACL only to clients that connect from this IP `ADDRESS`, or from a subnet such as 10.0.0.0/8")
 	command.RunE = func(c *cobra.Command, arguments []string) error {
-		rules, err := parseRuleArgs(arguments, host)
+		rules, err := accounts.ParseRules(arguments[0], strings.Join(arguments[1:], " "), host, deny)
 		if err != nil {
-			return err
-		}
-		for i := range rules {
-			rules[i].Deny = deny
-			if err := checkRuleTopic(rules[i]); err != nil {
-				return err
-			}
+			return terminal.Usagef("%v", err)
 		}
 		return s.WithClient(c.Context(), func(broker *client.Client) error {
 			if err := broker.PutRules(c.Context(), rules); err != nil {
@@ -92,28 +85,10 @@ func aclPutCommand(s *cli.Session, deny bool) *cobra.Command {
 			if err := printChangedRules(s, rules, ""); err != nil {
 				return err
 			}
-			err := errors.Join(warnIfUserMissing(c.Context(), s, broker, rules[0].User), warnIfTopicsMissing(c.Context(), s, broker, rules))
-			if deny && errors.Is(err, protocol.CodeNotAuthorized) {
-				fmt.Fprintf(s.Problems, "this ACL also applies to you; to undo it, use the cluster secret: `troupe "+
-					"--secret-file FILE acl remove '%s'`\n", view.Printable(rules[0].User))
-				return nil
-			}
-			return err
+			return errors.Join(warnIfUserMissing(c.Context(), s, broker, rules[0].User), warnIfTopicsMissing(c.Context(), s, broker, rules))
 		})
 	}
 	return command
-}
-
-// parseRuleArgs parses a user, permissions and resources into ACLs.
-func parseRuleArgs(arguments []string, host string) ([]client.Rule, error) {
-	rules, err := client.ParseRules(arguments[0], strings.Join(arguments[1:], " "))
-	if err != nil {
-		return nil, terminal.Usagef("%s", partitions.Reason(err, client.ErrRule))
-	}
-	for i := range rules {
-		rules[i].Host = host
-	}
-	return rules, nil
 }
 
 // warnIfUserMissing warns if an ACL's user does not exist, since the name may be misspelled. The
@@ -135,18 +110,6 @@ func warnIfUserMissing(ctx context.Context, s *cli.Session, broker *client.Clien
 			"client certificate with that name\n", name)
 	}
 	return err
-}
-
-// checkRuleTopic rejects an ACL for an invalid topic name. It would look effective but never match.
-func checkRuleTopic(r client.Rule) error {
-	if r.Resource != "topic" || r.Prefixed || r.Name == "*" || catalog.Reserved(id.Topic(r.Name)) {
-		return nil
-	}
-	if err := (catalog.CreateTopic{Name: id.Topic(r.Name), Partitions: 1}).Validate(); err != nil {
-		return terminal.Usagef("%s; separate resources with spaces, and use * only at the end of a name",
-			partitions.Reason(err, catalog.ErrInvalidName))
-	}
-	return nil
 }
 
 // warnIfTopicsMissing warns about topics in the ACLs that do not exist, since a name may be
@@ -194,8 +157,8 @@ only USER, the command removes all of the user's ACLs.
 			var wanted []client.Rule
 			if len(arguments) > 1 {
 				var err error
-				if wanted, err = parseRuleArgs(arguments, host); err != nil {
-					return err
+				if wanted, err = client.ParseRules(arguments[0], strings.Join(arguments[1:], " ")); err != nil {
+					return terminal.Usagef("%s", partitions.Reason(err, client.ErrRule))
 				}
 			}
 			return s.WithClient(c.Context(), func(broker *client.Client) error {

@@ -12,6 +12,7 @@ import (
 
 	"github.com/spf13/cobra"
 
+	"troupe/cmd/troupe/internal/accounts"
 	"troupe/cmd/troupe/internal/cli"
 	"troupe/cmd/troupe/internal/cli/view"
 	"troupe/cmd/troupe/login"
@@ -72,29 +73,19 @@ broker runs with --insecure.`,
 }
 
 func createUser(ctx context.Context, s *cli.Session, broker *client.Client, name string, admin bool, flags passwordFlags) error {
-	users, err := broker.ListUsers(ctx)
+	account, err := accounts.Find(ctx, broker, name)
+	if err == nil {
+		err = account.CheckCreate() // before --save writes a file
+	}
 	if err != nil {
 		return err
 	}
-	if isUser(users, name) {
-		return fmt.Errorf("user %s already exists; change its password with `troupe user password %s`", name, name)
-	}
-	before, err := rulesAbout(ctx, broker, catalog.ShortUser(name))
-	if err != nil {
-		return err
+	done, before := "created user "+name, account.Rules
+	if admin {
+		done += " with all permissions"
 	}
 	if err := setPassword(ctx, s, broker, name, flags, func(credentials []client.Credential) (string, error) {
-		if !admin {
-			return "created user " + name, broker.PutUser(ctx, name, credentials)
-		}
-		everything, err := client.ParseRules(catalog.ShortUser(name), "all")
-		if err == nil {
-			err = broker.PutRules(ctx, everything)
-		}
-		if err != nil {
-			return "", err
-		}
-		return "created user " + name + " with all permissions", broker.PutUser(ctx, name, credentials)
+		return done, account.Create(ctx, credentials, admin)
 	}); err != nil {
 		return err
 	}
@@ -102,7 +93,7 @@ func createUser(ctx context.Context, s *cli.Session, broker *client.Client, name
 		fmt.Fprintf(s.Hints(s.Problems), "user %s is already covered by %s; see `troupe acl list %s`\n",
 			name, terminal.Plural(int64(len(before)), "existing ACL"), name)
 	}
-	if len(users) == 0 {
+	if account.Users == 0 {
 		fmt.Fprintln(s.Problems,
 			"All clients must now log in. You can always log in as the operator with --secret-file.\n"+
 				"A broker started without a cluster secret generates one in DATA_DIR/secret.")

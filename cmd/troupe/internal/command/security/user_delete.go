@@ -3,10 +3,10 @@ package security
 import (
 	"context"
 	"fmt"
-	"slices"
 
 	"github.com/spf13/cobra"
 
+	"troupe/cmd/troupe/internal/accounts"
 	"troupe/cmd/troupe/internal/cli"
 	"troupe/cmd/troupe/terminal"
 	"troupe/gateway/client"
@@ -37,29 +37,19 @@ user has moved from a password to tokens or certificates, pass --password-only.`
 }
 
 func deleteUser(ctx context.Context, s *cli.Session, broker *client.Client, name string, passwordOnly bool) error {
-	if name == s.User.User {
-		return fmt.Errorf("cannot delete user %s while logged in as that user; log in as another "+
-			"administrator or with --secret-file", name)
-	}
-	users, err := broker.ListUsers(ctx)
+	account, err := accounts.Find(ctx, broker, name)
 	if err != nil {
 		return err
 	}
-	rules, err := rulesAbout(ctx, broker, catalog.ShortUser(name))
+	allow, err := account.Delete(ctx, s.User.User, passwordOnly)
 	if err != nil {
 		return err
 	}
-	total := len(rules)
-	allow := slices.DeleteFunc(rules, func(r client.Rule) bool { return r.Deny })
-	deleted, kept := terminal.Plural(int64(len(allow)), "ACL"), total-len(allow)
-	if passwordOnly {
-		allow = nil
-	}
-	if err := broker.DeleteUser(ctx, name); err != nil {
-		return err
-	}
-	if err := broker.DeleteRules(ctx, allow); err != nil {
-		return fmt.Errorf("deleted user %s, but cannot delete its %s: %w", name, deleted, err)
+	total, deleted, kept := len(account.Rules), terminal.Plural(int64(len(allow)), "ACL"), 0
+	for _, r := range account.Rules {
+		if r.Deny {
+			kept++
+		}
 	}
 
 	switch {
@@ -80,7 +70,7 @@ func deleteUser(ctx context.Context, s *cli.Session, broker *client.Client, name
 			"OIDC tokens for %[1]s, if any, have lost the user's ACLs (--password-only keeps them), "+
 				"but not those of their groups. Lock them out with `troupe acl deny %[1]s all`.\n", name)
 	}
-	if len(users) == 1 {
+	if account.Users == 1 {
 		fmt.Fprintln(s.Problems, "That was the last user. Clients must still log in; use --secret-file to create "+
 			"another user.")
 	}
