@@ -41,6 +41,7 @@ func (s *Session) describeTopic(c call, r *protocol.DescribeTopicRequest, seen e
 		Topic: string(topic.Name), TopicID: topic.ID, Created: topic.Created, Level: topic.Level,
 		Partitions: make([]protocol.DescribedPartition, len(selected)),
 		Compacted:  topic.Compacted(), PartitionCount: int32(len(topic.Partitions)), Mirror: mirrorPhase(topic),
+		DueTimes: string(seen.DueTimesOf(topic)),
 	}
 	if broker := exchange.UndeleterOf(s.broker); broker != nil && seen.Keeps(topic) && broker.HasRoomToKeep(topic) {
 		resp.UndeleteMillis = seen.DeletedRetention().Milliseconds()

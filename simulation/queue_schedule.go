@@ -24,7 +24,7 @@ type scheduleSettings struct {
 	known, on bool
 	// declared is set if the queue says that it is not scheduled, as its workers need beside one that is.
 	declared bool
-	delay     time.Duration
+	delay    time.Duration
 }
 
 // maxJobLead bounds how far a job's due time is ahead.

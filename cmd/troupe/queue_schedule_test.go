@@ -20,8 +20,9 @@ func TestScheduledQueueCommands(t *testing.T) {
 		{"queue create q --topic jobs --scheduled --max-delay 400d", cli.ExitUsage, "up to 366d"},
 		{"queue create q --topic jobs --scheduled --order key", cli.ExitFailed, "cannot be combined"},
 		{"queue create q --topic keys --scheduled", cli.ExitFailed, "cleanup.policy=compact can delete records of topic"},
+		{"produce jobs --in 10m", cli.ExitFailed, "has no scheduled queue"},
 		{"queue create q --topic jobs", cli.ExitOK, "created"},
-		{"produce jobs --in 10m", cli.ExitFailed, "q would deliver the records at once"},
+		{"produce jobs --in 10m", cli.ExitFailed, "would be delivered at once"},
 		{"queue create q --topic jobs --scheduled --if-not-exists", cli.ExitFailed, "sooner than you asked"},
 		{"queue alter q --max-delay 30d", cli.ExitUsage, "add --scheduled"},
 		{"queue alter q --scheduled", cli.ExitOK, "timestamp"},
@@ -50,6 +51,10 @@ func TestScheduledQueueCommands(t *testing.T) {
 		{"queue delete q --dry-run", cli.ExitOK, "0 unfinished records and 1 scheduled record, but only with --force"},
 		{"queue alter q --scheduled=false --set share.schedule.protection=false", cli.ExitOK, "altered"},
 		{"queue work q -n 1 --output json -- true", cli.ExitOK, `"offset":0`},
+
+		{"topic create stamped --set message.timestamp.type=LogAppendTime", cli.ExitOK, "created"},
+		{"queue create delayed --topic stamped --delay 1s", cli.ExitOK, "created"},
+		{"produce stamped --in 50m", cli.ExitFailed, "would replace the due time"},
 
 		// The queue has not examined the records of an added partition.
 		{"topic create more", cli.ExitOK, "created"},

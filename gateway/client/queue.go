@@ -76,8 +76,9 @@ func (q *Queue) leaseOf(d *Delivery) lease {
 // otherwise. Without topics, the queue must exist, and the handle takes records of all its topics.
 // If the queue is deleted later, the handle does not create it again.
 //
-// Error codes: UNKNOWN_QUEUE, UNKNOWN_TOPIC_OR_PARTITION, QUEUE_LIMIT, and OTHER_GROUP_KIND if a
-// consumer group has the name.
+// Error codes: UNKNOWN_QUEUE, UNKNOWN_TOPIC_OR_PARTITION, QUEUE_LIMIT, OTHER_GROUP_KIND if a consumer
+// group has the name, and INVALID_SETTING if the call would add a topic that has a scheduled queue to an
+// unscheduled one. Use [Client.CreateQueue] or [Client.AlterQueue] for that.
 func (c *Client) Queue(ctx context.Context, name string, topics []string) (*Queue, error) {
 	q := &Queue{client: c, name: name, topics: slices.Clone(topics), lanes: map[topicPartition][]*pendingAck{}}
 	if err := q.open(ctx); err != nil {

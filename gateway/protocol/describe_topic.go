@@ -38,6 +38,9 @@ type DescribeTopicResponse struct {
 	Mirror string
 	// UndeleteMillis is how long the topic could be undeleted at most. If it is 0, a deletion may be final.
 	UndeleteMillis int64
+	// DueTimes says what becomes of a record's due time: "honored", "unscheduled" or "replaced". It is
+	// reported even if the topic's settings and queues are hidden, but not by older brokers.
+	DueTimes string
 }
 
 // DescribedPartition describes a partition as its leader sees it.
@@ -123,6 +126,7 @@ func (m *DescribeTopicResponse) layout() []field {
 		intField("partition_count", &m.PartitionCount, 0),
 		textField("mirror", &m.Mirror),
 		intField("undelete_ms", &m.UndeleteMillis, 0),
+		textField("due_times", &m.DueTimes),
 	}
 }
 

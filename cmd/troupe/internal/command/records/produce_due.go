@@ -3,8 +3,6 @@ package records
 import (
 	"context"
 	"fmt"
-	"slices"
-	"strings"
 	"time"
 
 	"github.com/spf13/cobra"
@@ -67,31 +65,33 @@ func (d *dueTime) stamp(r *client.Record) {
 	}
 }
 
-// checkQueues fails if the topic's queues would deliver the records at once. It only warns if it finds no
-// queue, because the user may not be allowed to see them.
+// checkQueues fails unless a queue of the topic would wait for the due time.
 func (d *dueTime) checkQueues(ctx context.Context, s *cli.Session, broker *client.Client, topic string) error {
 	if !d.given {
 		return nil
 	}
-	listed, err := broker.ListQueues(ctx)
-	listed = slices.DeleteFunc(listed, func(q client.QueueInfo) bool { return !slices.Contains(q.Topics, topic) })
-	if err != nil || len(listed) == 0 {
-		fmt.Fprintf(s.Problems, "warning: topic %[1]s has no queue, or none that you may describe; only one that is "+
-			"created with `troupe queue create NAME --topic %[1]s --scheduled` waits for the due time\n", view.Printable(topic))
-		return nil
+	dueTimes, err := dueTimesOf(ctx, broker, topic)
+	if err == nil && dueTimes != catalog.DueTimesHonored {
+		// The broker may not know a new queue yet. Listing queues makes it catch up.
+		_, _ = broker.ListQueues(ctx)
+		dueTimes, err = dueTimesOf(ctx, broker, topic)
 	}
-	var names []string
-	for _, q := range listed {
-		if catalog.Scheduled(q.Settings) {
-			return nil
-		}
-		if len(q.Settings) == 0 {
-			if described, err := broker.DescribeQueue(ctx, q.Queue); err != nil || len(described.Defaults) == 0 {
-				return nil // the settings are hidden
-			}
-		}
-		names = append(names, view.Printable(q.Queue))
+	if err != nil {
+		return err
 	}
-	return fmt.Errorf("nothing was written, because no queue of topic %s is scheduled, and %s would deliver the "+
-		"records at once; run `troupe queue alter QUEUE --scheduled`", topic, strings.Join(names, ", "))
+	if dueTimes == "" {
+		fmt.Fprintf(s.Problems, "warning: the broker is too old to confirm that a queue of topic %s waits for the due time\n", topic)
+	}
+	if err := dueTimes.Refusal(topic); err != nil {
+		return fmt.Errorf("nothing was written: %w", err)
+	}
+	return nil
+}
+
+func dueTimesOf(ctx context.Context, broker *client.Client, topic string) (catalog.DueTimes, error) {
+	described, err := broker.DescribePartitions(ctx, topic, 1<<30) // no partition, so that no leader is needed
+	if err != nil {
+		return "", err
+	}
+	return catalog.DueTimes(described.DueTimes), nil
 }
