@@ -33,6 +33,7 @@ type application struct {
 }
 
 var applications = []application{
+	{name: "defaults", run: runWithDefaults, troupeOnly: true},
 	{name: "quotas", run: runQuotas, single: true},
 	{name: "epochs", run: readOldEpochs},
 	{name: "compaction-tester", run: runCompactionTester},

@@ -37,6 +37,9 @@ type client struct {
 	// noTransactions is set if the library has no transactional producer, and delivers aborted records
 	// even with read_committed.
 	noTransactions bool
+	// unacknowledged is set if the producer defaults to acks=0. Its program uses acks=all unless it is
+	// told to keep that default.
+	unacknowledged bool
 	// restartsIn lists the undelete scenarios after which the client may need a restart: see DELETION.md.
 	restartsIn []string
 	// gzipOnly is set if the library needs third-party plugins for the other codecs.
@@ -68,7 +71,7 @@ var clients = []client{
 	{name: "franz-go", library: "franz-go", version: "1.22.4", commitsRecords: true,
 		defaults: allGuarantees, restartsIn: []string{"undelete-as", "undelete-replace", "undelete-running"},
 		command: golang("franz-go")},
-	{name: "kafka-go", library: "kafka-go", version: "0.4.51", noTransactions: true,
+	{name: "kafka-go", library: "kafka-go", version: "0.4.51", noTransactions: true, unacknowledged: true,
 		restartsIn: []string{"undelete", "undelete-as", "undelete-running"},
 		defaults:   guarantees{durable: true, ordered: true}, command: golang("kafka-go")},
 }

@@ -46,8 +46,8 @@ func runCompactionTester(ctx context.Context, t *trial) (string, error) {
 	if err != nil {
 		return "", err
 	}
-	// The tester creates its topics with one replica and default configs. It is paused while the
-	// runner changes both.
+	// The tester creates its topics with default configs and, on Kafka, one replica. It is paused while
+	// the runner changes both.
 	tester.Signal(syscall.SIGSTOP)
 	if err := errors.Join(t.cluster.setConfigs(ctx, topics, quickCompaction), t.cluster.replicate(ctx, topics)); err != nil {
 		return "", err

@@ -23,7 +23,8 @@
 //
 // The settings are "client.id ID", "isolation.level read_committed", and "retries 0", which also
 // turns idempotence off. Java and librdkafka also take "client.rack RACK". "login FILE" gives these
-// two and franz-go the properties for TLS and SASL.
+// two and franz-go the properties for TLS and SASL. "acks default" makes kafka-go use a writer without
+// settings, which reports a record as written once it is sent.
 //
 // It writes events to standard output and its log to standard error:
 //

@@ -95,6 +95,12 @@ func parseFlags(args []string) (options, error) {
 	})
 	var clientErr error
 	o.clients, clientErr = selectByName(clients, *clientNames, func(c client) string { return c.name })
+	if o.system == "troupe" { // It treats acks=1 like acks=all.
+		o.clients = slices.Clone(o.clients)
+		for i := range o.clients {
+			o.clients[i].defaults.durable = true
+		}
+	}
 	return o, errors.Join(scenarioErr, clientErr)
 }
 

@@ -143,7 +143,7 @@ func (c *cluster) awaitOvertaken(ctx context.Context, topics []string, partition
 }
 
 // appendRecords writes n records with a key to each partition. It uses acks=all, so all earlier
-// records are readable when it returns, including those written with acks=1.
+// records are readable when it returns, including those that Kafka acknowledged with acks=1.
 func (c *cluster) appendRecords(ctx context.Context, topic string, partitions, key, n int) error {
 	records := make([]*kgo.Record, partitions*n)
 	for i := range records {

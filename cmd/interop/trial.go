@@ -24,6 +24,8 @@ type trial struct {
 	kills      int // It counts the calls of killNextBroker.
 	started    time.Time
 	stops      []func() // They kill the programs that the trial has started.
+	// unconfigured is set if the programs must not change any of their libraries' defaults.
+	unconfigured bool
 }
 
 // withTrial calls run with a trial on a new cluster, and then kills all its processes.
@@ -95,6 +97,9 @@ func (t *trial) warmUp(ctx context.Context, partitions int, metadataAge time.Dur
 	}
 	for _, c := range t.clients {
 		s := newSession(c)
+		if t.unconfigured && c.unacknowledged {
+			s.command("set acks default")
+		}
 		if err := t.startSession(ctx, s, c.name, metadataAge); err != nil {
 			return err
 		}

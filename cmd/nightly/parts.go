@@ -67,7 +67,7 @@ var parts = []part{
 	{"capacity", []check{{"capacity", "make bench-capacity"}, {"costs", "make bench-costs"}, {"crowd", "make bench-crowd"}}},
 	{"clients", interop(`kill restart overload recreate grow retention compacted transactions moves
 		idle-compacted idle-aborted idle-restored idle-repaired undelete undelete-as undelete-replace
-		undelete-running`)},
+		undelete-running defaults`)},
 	{"applications", interop(`epochs compaction-tester streams quix connect franz-etl message-copier
 		streams-smoke flink`)},
 	{"streams-groups", interop(`streams-group streams-group-old streams-smoke-group streams-standby

@@ -1,6 +1,7 @@
 package kafka
 
 import (
+	"cmp"
 	"fmt"
 	"testing"
 
@@ -28,7 +29,7 @@ func (b applying) commit(c catalog.Command, done func(*catalog.Topic, error)) {
 
 func (b applying) CreateTopic(c catalog.CreateTopic, done func(*catalog.Topic, error)) {
 	if c.Placements == nil {
-		c.Placements = catalog.PlaceOn(c.Partitions, 1, 2, 3)
+		c.Placements = catalog.PlaceOn(c.Partitions, []id.Node{1, 2, 3}[:cmp.Or(c.Replicas(), 3)]...)
 	}
 	b.commit(c, done)
 }
@@ -107,6 +108,35 @@ func TestCreateTopicsWithAssignment(t *testing.T) {
 	roundTrip[*kmsg.CreateTopicsResponse](t, b, trio{}, onTwo)
 	if got, want := b.layout(), "3: 01* 10*"; got != want {
 		t.Errorf("two of two brokers: %q, want %q", got, want)
+	}
+}
+
+func TestFactorOfOneMeansTheDefault(t *testing.T) {
+	for name, c := range map[string]struct {
+		configured string // default.replication.factor
+		replicas   string // the topic setting in the request
+		want       int    // the stored setting; 0 lets the cluster choose
+	}{
+		"nothing is chosen":             {},
+		"the topic has one replica":     {replicas: "1", want: 1},
+		"the topic overrides a default": {configured: "3", replicas: "1", want: 1},
+		"the default is one":            {configured: "1", want: 1},
+		"the default is rounded up":     {configured: "2", want: 3},
+		"the default has no room":       {configured: "5"},
+	} {
+		b, r := applying{newTrio(t), t}, createOn()
+		if c.configured != "" {
+			b.change(t, catalog.AlterSettings{Scope: catalog.ScopeCluster, Set: topicSettings{catalog.DefaultReplicationFactor: c.configured}})
+		}
+		r.Topics[0].NumPartitions, r.Topics[0].ReplicationFactor = 1, 1
+		if c.replicas != "" {
+			r.Topics[0].Configs = []kmsg.CreateTopicsRequestTopicConfig{{Name: replicasSetting, Value: &c.replicas}}
+		}
+		if code := roundTrip[*kmsg.CreateTopicsResponse](t, b, trio{}, r).Topics[0].ErrorCode; code != 0 {
+			t.Errorf("%s: code %d", name, code)
+		} else if got := b.state.Topic("new").Replicas(); got != c.want {
+			t.Errorf("%s: replicas=%d, want %d", name, got, c.want)
+		}
 	}
 }
 

@@ -133,18 +133,32 @@ func (s *Session) placeByFactor(command *catalog.CreateTopic, r *kmsg.CreateTopi
 	if r.ReplicationFactor > catalog.MaxReplicas {
 		return fmt.Errorf("%w %d: must be at most %d", errReplicas, r.ReplicationFactor, catalog.MaxReplicas)
 	}
-	factor := int64(r.ReplicationFactor)
-	if factor == -1 {
-		factor, _ = state.ClusterNumber(catalog.DefaultReplicationFactor)
-	}
+	factor := wantedFactor(state, r)
 	if factor > 0 {
-		command.Settings = replicasOf(int(factor))
+		command.Settings = replicasOf(factor)
 	}
 	if factor > 0 && factor%2 == 0 {
-		command.Placements = s.newPlacer().placeEverywhere(command.Partitions, int(factor))
+		command.Placements = s.newPlacer().placeEverywhere(command.Partitions, factor)
 		command.Pinned = len(command.Placements) > 0
 	}
 	return nil
+}
+
+// wantedFactor returns the replication factor of a valid request, or 0 if the cluster chooses. Libraries
+// send 1 when their user has chosen nothing, so it means the default unless the request sets replicas too.
+func wantedFactor(state *catalog.State, r *kmsg.CreateTopicsRequestTopic) int {
+	configured, _ := state.ClusterNumber(catalog.DefaultReplicationFactor)
+	setsReplicas := slices.ContainsFunc(r.Configs, func(c kmsg.CreateTopicsRequestTopicConfig) bool { return c.Name == replicasSetting })
+	switch {
+	case r.ReplicationFactor == -1:
+		return int(configured)
+	case r.ReplicationFactor > 1 || setsReplicas:
+		return int(r.ReplicationFactor)
+	}
+	if _, err := state.ReplicationFactor(int(configured)); err != nil {
+		return 0 // a request for one replica must not fail for lack of brokers
+	}
+	return int(configured)
 }
 
 // placeAsAssigned puts the partitions on the brokers that the request names.

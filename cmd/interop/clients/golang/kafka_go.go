@@ -14,6 +14,9 @@ import (
 type kafkaGo struct{ *config }
 
 func (k kafkaGo) newProducer() (func(key, value []byte), error) {
+	if k.defaultAcks {
+		return k.newDefaultProducer(), nil
+	}
 	writer := &kafka.Writer{
 		Addr:         kafka.TCP(k.brokers...),
 		Topic:        k.topic,
@@ -36,6 +39,17 @@ func (k kafkaGo) newProducer() (func(key, value []byte), error) {
 			reportSend(key, err)
 		}
 	}, nil
+}
+
+// newDefaultProducer uses a writer without settings. Each call of it blocks for up to a second, so the
+// calls are concurrent.
+func (k kafkaGo) newDefaultProducer() func(key, value []byte) {
+	writer := &kafka.Writer{Addr: kafka.TCP(k.brokers...), Topic: k.topic}
+	return func(key, value []byte) {
+		go func() {
+			reportSend(key, writer.WriteMessages(context.Background(), kafka.Message{Key: key, Value: value}))
+		}()
+	}
 }
 
 func (k kafkaGo) readerConfig() kafka.ReaderConfig {

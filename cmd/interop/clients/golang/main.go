@@ -27,6 +27,7 @@ type config struct {
 	clientID      string // "" keeps the library's default.
 	readCommitted bool
 	noRetries     bool
+	defaultAcks   bool
 	franzLogin    []kgo.Opt
 }
 
@@ -39,6 +40,8 @@ func (c *config) set(name, value string) {
 		c.readCommitted = true
 	case name == "retries" && value == "0":
 		c.noRetries = true
+	case name == "acks" && value == "default":
+		c.defaultAcks = true
 	case name == "login":
 		c.franzLogin = franzLogin(value)
 	default:
