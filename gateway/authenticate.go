@@ -12,9 +12,6 @@ import (
 // missingLogin audits a request that lacks a login, and returns the explanation for the client.
 func (s *Session) missingLogin(request protocol.API) string {
 	s.identity.TellMissingLogin(s.broker.Now().Elapsed, request.String())
-	if user := s.identity.User(); user != "" {
-		return fmt.Sprintf("user %s was deleted after this connection logged in; log in again", quote(user))
-	}
 	if err := s.identity.Unnamed(); err != nil {
 		return fmt.Sprintf("this listener requires a login, and certificate login failed: %v (see gateway.client_certificate_name)", err)
 	}
@@ -42,10 +39,10 @@ func (s *Session) authenticate(c call, r *protocol.AuthenticateRequest, _ exchan
 	c.reply(&protocol.AuthenticateResponse{Data: resp.Data, Done: resp.Done, LifetimeMillis: resp.Lifetime.Milliseconds()})
 }
 
-// checkSession rejects a request, other than one for logging in, if the client's token has expired.
+// checkSession rejects a request, other than one for logging in, if the client's session has ended.
 // The connection must then be closed.
 func (s *Session) checkSession(c *call, row *api, security *catalog.Security) error {
-	if !s.identity.HasToken() || row != nil && row.beforeLogin {
+	if !s.identity.HasCredential() || row != nil && row.beforeLogin {
 		return nil
 	}
 	err := s.identity.CheckSession(security, s.broker.Now().Elapsed)

@@ -1,6 +1,7 @@
 package gateway
 
 import (
+	"errors"
 	"net"
 	"strings"
 	"testing"
@@ -54,14 +55,18 @@ func TestLoginComesFirst(t *testing.T) {
 	if e := errorIn(c.roundTrip(describe)); e != nil || !c.session.Greeted() || c.session.FrameLimit() != (Limits{}).WithDefaults().FrameBytes {
 		t.Errorf("after the login: %v, greeted %v, frames of %d bytes", e, c.session.Greeted(), c.session.FrameLimit())
 	}
+	wantEnded := func(request uint64, when string) {
+		t.Helper()
+		n := correlation(request, describe.API())
+		_, err := c.session.Receive(protocol.EncodeRequest(n, describe).Payload())
+		if a := c.must(n); !errors.Is(err, access.ErrSessionExpired) || codeOf(a.err) != protocol.CodeLoginRequired || !strings.Contains(a.err.Message, "deleted") {
+			t.Errorf("%s: %v, and the connection ends with %v", when, a.err, err)
+		}
+	}
 	b.apply(catalog.DeleteCredentials{User: "ann"})
-	if a := c.roundTrip(describe); codeOf(a.err) != protocol.CodeLoginRequired || !strings.Contains(a.err.Message, "deleted") {
-		t.Errorf("after the user was deleted: %v", a.err)
-	}
+	wantEnded(1000, "after the user was deleted")
 	addUser(t, b)
-	if a := c.roundTrip(describe); codeOf(a.err) != protocol.CodeLoginRequired {
-		t.Errorf("after the name was given to another user: %v", a.err)
-	}
+	wantEnded(1001, "after the name was given to another user")
 	if a := c.roundTrip(plainLogin("right")); a.err != nil {
 		t.Errorf("a second login: %v", a.err)
 	}

@@ -97,9 +97,8 @@ func (c *connection) peer() access.Peer {
 
 // securePeer is peer for a TLS connection.
 func (c *connection) securePeer(state tls.ConnectionState) access.Peer {
-	p := access.Peer{Host: c.address, Encrypted: true}
-	if len(state.VerifiedChains) > 0 {
-		p.Leaf = state.VerifiedChains[0][0]
+	p := access.Peer{Host: c.address, Encrypted: true}.WithCertificate(&state)
+	if p.Leaf != nil {
 		p.Certificate, p.Unnamed = c.port.policy.CertificateName.User(p.Leaf)
 	}
 	return p

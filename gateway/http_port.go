@@ -46,7 +46,7 @@ func (p *HTTPPort) Authenticate(response http.Header, r *http.Request) (_ *acces
 	var client *access.Identity
 	refusal := p.logins.CheckTLS(r)
 	if refusal == nil {
-		client, refusal = p.logins.Authenticate(r)
+		client, refusal = p.logins.Authenticate(response, r)
 	}
 	if refusal == nil {
 		return client, http.StatusOK, ""

@@ -48,6 +48,7 @@ type Server struct {
 	rejectedAt   time.Time           // when a client was last rejected at Limits.Connections
 	limitWarning warning             // about rejected connections
 	warnings     map[string]*warning // about other client problems; see warnRateLimited
+	sweeper      *time.Timer         // not nil while there are connections; see sweepSessions
 	ended        sync.WaitGroup      // counts connections, including rejected ones that are still open
 }
 
@@ -162,6 +163,7 @@ func (s *Server) take(conn net.Conn, from *port) {
 		from.open++
 		s.senders.setParking(true)
 		s.writers.setParking(true)
+		s.startSweeping()
 		s.ended.Add(1)
 		from.meter.Connected()
 		go c.run()

@@ -105,13 +105,13 @@ var planted = []bug{
 	},
 	{
 		name:    "the native port ignores a token's expiry",
-		changes: []change{{"gateway/authenticate.go", "!s.identity.HasToken() || row != nil && row.beforeLogin", "true"}},
+		changes: []change{{"gateway/authenticate.go", "!s.identity.HasCredential() || row != nil && row.beforeLogin", "true"}},
 		found:   []string{"token-outlived"},
 		nodes:   "1", length: "2s", faults: "none",
 	},
 	{
 		name:    "the Kafka port ignores a token's expiry",
-		changes: []change{{"gateway/kafka/login.go", "c.api.beforeLogin || !s.cfg.Identity.HasToken()", "true"}},
+		changes: []change{{"gateway/kafka/login.go", "c.api.beforeLogin || !s.cfg.Identity.HasCredential()", "true"}},
 		found:   []string{"token-outlived"},
 		nodes:   "1", length: "2s", faults: "none",
 	},

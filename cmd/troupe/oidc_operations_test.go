@@ -16,7 +16,8 @@ func TestOIDCOutageDoesNotBlockRestarts(t *testing.T) {
 	p.SetDown(true)
 	b := newOIDCBroker(t).trust(t, p)
 	for body := ""; !strings.Contains(body, "OpenID") && t.Context().Err() == nil; { // until the first fetch
-		_, body = get(t, b.HTTP, "/readyz")
+		status := troupe(t, "", strings.Fields("cluster status"+b.operator)...)
+		body = status.out + status.problems
 	}
 	expectExit(t, "cluster status"+b.operator, cli.ExitUnhealthy, "OpenID provider")
 	expectExit(t, "cluster status --exit-when-healthy --timeout 20s"+b.operator, cli.ExitOK, "OpenID provider")

@@ -9,16 +9,17 @@
 //   - If no login is required, a client without one may do everything that no rule denies. No rule
 //     applies to the operator, which can therefore always remove one.
 //   - Only the operator may read the catalog's records, even if no login is required.
-//   - A login is valid as long as the user that logged in exists; a recreated user does not count.
-//     Each request checks this with a pointer comparison.
-//   - A login with a token needs no user in the catalog, and is never the operator. It ends with the
-//     token, which callers check with Identity.Expired before each request. Only allow rules can
-//     name its groups.
+//   - A session ends when the password, token or certificate that it used changes, is deleted or
+//     expires. Every protocol checks that with Identity.CheckSession before each request. For a
+//     password it costs a pointer comparison.
+//   - A login with a token needs no user in the catalog, and is never the operator. Only allow rules
+//     can name its groups.
 //   - A connection that has presented a revoked certificate may do nothing, however it has logged
 //     in.
 //   - Neither the response to a failed login nor its timing reveals whether the user exists.
 //   - No error and no log line contains a password, a proof, a token or a key.
 //
-// Start with policy.go, then read identity.go (a connection's user), rules.go (ACL evaluation) and
-// login.go. token.go verifies the tokens of an OpenID provider, whose keys the caller fetches.
+// Start with policy.go, then read identity.go (a connection's user), rules.go (ACL evaluation),
+// login.go and session.go. token.go verifies the tokens of an OpenID provider, whose keys the caller
+// fetches.
 package access

@@ -24,9 +24,10 @@ type Identity struct {
 
 // login is a user that has logged in.
 type login struct {
-	name      string    // empty if the client has not logged in
-	since     id.Offset // Since of the catalog's User; a recreated user has a higher one
-	certified bool      // logged in with a certificate, which needs no User in the catalog
+	name      string      // empty if the client has not logged in
+	since     id.Offset   // Since of the catalog's User; a recreated user has a higher one
+	key       catalog.Key // StoredKey of the credential that verified its password; nil without a password
+	certified bool        // logged in with a certificate, which needs no User in the catalog
 
 	token      *tokenSession // set if it logged in with a token, which needs no User either
 	generation uint64        // see Identity.Generation
@@ -40,7 +41,8 @@ type permissions struct {
 	all       bool // the connection may do everything
 	anonymous bool // the connection is admitted without a login
 	rules     []*rules
-	revoked   *Revoked // if set, the connection is not admitted
+	revoked   *Revoked   // if set, the connection is not admitted
+	ended     sessionEnd // why the login's password is no longer the user's, or ""
 }
 
 // permissions returns what the connection may do under s. The result is cached.
@@ -49,8 +51,9 @@ func (i *Identity) permissions(s *catalog.Security) *permissions {
 	if perms := i.cached.Load(); perms != nil && perms.of == s && perms.user == user {
 		return perms
 	}
-	perms := &permissions{of: s, user: user, revoked: CheckRevocation(s, i.peer.Leaf)}
-	switch known := s.Users.At(user.name); {
+	known := s.Users.At(user.name)
+	perms := &permissions{of: s, user: user, revoked: CheckRevocation(s, i.peer.Leaf), ended: user.passwordEnd(known)}
+	switch {
 	case perms.revoked != nil:
 	case user.name == "":
 		if i.policy.anonymous(s) {
@@ -97,6 +100,11 @@ func (i *Identity) May(s *catalog.Security, op catalog.Operation, of catalog.Res
 		return perms.admitted && perms.user.name == catalog.Operator
 	}
 	return perms.all || perms.may(op, of, name)
+}
+
+// Denies reports whether a rule denies the client an operation on a resource, as opposed to none allowing it.
+func (i *Identity) Denies(s *catalog.Security, op catalog.Operation, of catalog.ResourceType, name string) bool {
+	return i.permissions(s).grants(of, name).deny.has(op)
 }
 
 // operatorOnly reports whether an operation is reserved for the operator, whatever the ACLs say.

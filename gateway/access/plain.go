@@ -40,13 +40,16 @@ func (u users) check(name, password string) *login {
 		c := all[0]
 		stored, _ = Keys(c.Mechanism, SaltedPassword(c.Mechanism, password, c.Salt, c.Iterations))
 	})
-	matches := 0
+	var matched catalog.Key
 	for _, c := range all { // the operator's credentials share one salt
-		matches |= subtle.ConstantTimeCompare(stored, c.StoredKey)
+		if subtle.ConstantTimeCompare(stored, c.StoredKey) == 1 {
+			matched = c.StoredKey
+		}
 	}
-	if matches == 0 {
+	if matched == nil || known == nil {
 		return nil
 	}
+	known.key = matched
 	return known
 }
 

@@ -5,6 +5,7 @@ import (
 	"crypto/x509"
 	"sync"
 	"sync/atomic"
+	"time"
 
 	"troupe/partitions/catalog"
 )
@@ -19,6 +20,10 @@ type Peer struct {
 	// Leaf is the verified client certificate, or nil. If it is revoked, the client may do nothing,
 	// however it logs in.
 	Leaf *x509.Certificate
+
+	// WithCertificate sets these.
+	authority *x509.Certificate // the trusted CA that Leaf's chain ends with, or nil
+	expires   time.Time         // the first expiry in that chain
 }
 
 // Policy is what one listener requires of its clients. Its fields must not change after its first
@@ -41,6 +46,10 @@ type Policy struct {
 	Audit           *Audit // logs logins and denied requests; may be nil
 	// Tokens verifies the tokens of the cluster's OpenID provider. If it is nil, all are refused.
 	Tokens *Tokens
+	// Now reads the wall clock, by which client certificates expire. Trusts reports whether their CA is
+	// still accepted. If one is nil, only the TLS handshake checks that.
+	Now    func() time.Time
+	Trusts func(authority *x509.Certificate) bool
 
 	// Logins is shared by listeners that check the same passwords. If it is nil, the policy has its
 	// own.

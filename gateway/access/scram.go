@@ -27,9 +27,10 @@ type scramLogin struct {
 	mechanism   catalog.Mechanism
 	serverNonce string // the broker's part of the nonce
 
-	known      *login                      // the user that is logging in; nil if it does not exist
-	candidates []*scram.ServerConversation // one per credential; nil before the first message
-	nonce      [2]string                   // the client's nonce and the combined nonce
+	known       *login                      // the user that is logging in; nil if it does not exist
+	credentials []catalog.Credential        // of that user
+	candidates  []*scram.ServerConversation // one per credential; nil before the first message
+	nonce       [2]string                   // the client's nonce and the combined nonce
 }
 
 func (l *scramLogin) step(message []byte) (resp []byte, done *login, err error) {
@@ -43,12 +44,12 @@ func (l *scramLogin) step(message []byte) (resp []byte, done *login, err error) 
 // first handles the client's name and nonce, and responds with the salt and the combined nonce.
 func (l *scramLogin) first(message string) ([]byte, error) {
 	resp := ""
-	for all := []catalog.Credential(nil); len(l.candidates) == 0 || len(l.candidates) < len(all); {
+	for len(l.candidates) == 0 || len(l.candidates) < len(l.credentials) {
 		server, err := hashes[l.mechanism].NewServer(func(name string) (scram.StoredCredentials, error) {
-			if all == nil {
-				all, l.known = l.find(name, l.mechanism)
+			if l.credentials == nil {
+				l.credentials, l.known = l.find(name, l.mechanism)
 			}
-			c := all[len(l.candidates)]
+			c := l.credentials[len(l.candidates)]
 			return scram.StoredCredentials{
 				KeyFactors: scram.KeyFactors{Salt: string(c.Salt), Iters: int(c.Iterations)}, StoredKey: c.StoredKey, ServerKey: c.ServerKey,
 			}, nil
@@ -75,12 +76,13 @@ func (l *scramLogin) last(message string) ([]byte, *login, error) {
 	} else if l.nonce[0] != "" && fields[1] == "r="+l.nonce[0]+l.nonce[1] {
 		return nil, nil, errRepeatedNonce
 	}
-	for _, one := range l.candidates {
+	for n, one := range l.candidates {
 		resp, err := one.Step(message)
 		if err != nil || !one.Valid() || l.known == nil {
 			continue
 		}
 		if as := one.AuthzID(); as == "" || as == one.Username() {
+			l.known.key = l.credentials[n].StoredKey
 			return []byte(resp), l.known, nil
 		}
 	}

@@ -1,8 +1,6 @@
 package access
 
 import (
-	"errors"
-	"log/slog"
 	"slices"
 	"strings"
 	"time"
@@ -18,12 +16,7 @@ type tokenSession struct {
 	ends     time.Duration        // a monotonic time
 }
 
-// ErrSessionExpired closes a connection whose token has expired. Clients then connect again, whereas
-// an authorization error would be fatal to them.
-var ErrSessionExpired = errors.New("the session has ended, because its token expired or the cluster's oidc " +
-	"settings changed; log in again")
-
-// HasToken reports whether the client has logged in with a token. Only such a login expires.
+// HasToken reports whether the client has logged in with a token.
 func (i *Identity) HasToken() bool { return i.user.Load().token != nil }
 
 // Groups returns the groups of the client's token, sorted.
@@ -32,22 +25,6 @@ func (i *Identity) Groups() []string {
 		return slices.Clone(t.groups)
 	}
 	return nil
-}
-
-// Expired reports whether the client must log in again before its next request. The other methods
-// ignore this, so that a request that was accepted is never denied for it. now is a monotonic time.
-func (i *Identity) Expired(s *catalog.Security, now time.Duration) bool {
-	t := i.user.Load().token
-	return t != nil && (now >= t.ends || t.settings != s.OIDC)
-}
-
-// CheckSession logs and returns ErrSessionExpired if the session has expired.
-func (i *Identity) CheckSession(s *catalog.Security, now time.Duration) error {
-	if !i.Expired(s, now) {
-		return nil
-	}
-	i.policy.Audit.count(now, i.event("session expired"), slog.LevelInfo)
-	return ErrSessionExpired
 }
 
 // Generation changes with each login. Whatever caches permissions must compare it, because a new

@@ -40,10 +40,10 @@ func (s *Session) admitted() bool {
 	return s.cfg.Identity.Admitted(s.cfg.Broker.Catalog().Security)
 }
 
-// checkSession returns the error that closes the connection if the client's token has expired. As in
+// checkSession returns the error that closes the connection if the client's session has ended. As in
 // Kafka (KIP-368), the client may still log in again, and an idle connection stays open.
 func (s *Session) checkSession(c *call) error {
-	if c.api.beforeLogin || !s.cfg.Identity.HasToken() {
+	if c.api.beforeLogin || !s.cfg.Identity.HasCredential() {
 		return nil
 	}
 	return s.cfg.Identity.CheckSession(s.cfg.Broker.Catalog().Security, s.cfg.Broker.Now().Elapsed)

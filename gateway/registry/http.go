@@ -103,7 +103,7 @@ func (h *httpHandler) respond(w http.ResponseWriter, r *http.Request) (int, []by
 	if h.crossOrigin.Check(r) != nil {
 		return h.reject(errorf(codeForbidden, "cross-origin requests from browsers are not allowed"))
 	}
-	client, refusal := h.logins.Authenticate(r)
+	client, refusal := h.logins.Authenticate(w.Header(), r)
 	if refusal != nil {
 		return h.reject(refusalError(refusal))
 	}

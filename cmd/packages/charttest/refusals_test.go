@@ -14,6 +14,7 @@ func TestRefusals(t *testing.T) {
 	balancer := listener("type=LoadBalancer", "port=9094", "host=$(POD_NAME).test") + ","
 	nodePort := listener("type=NodePort", "port=9094", "host=$(HOST_IP)") + ","
 	const bucket = "backup.enabled=true,backup.bucket.url=s3://backups/prod,"
+	const monitor = "monitoring.serviceMonitor.enabled=true,"
 	for _, c := range []struct{ set, want string }{
 		// The wording of the schema's messages depends on Helm's version.
 		{"replica=5", "replica"},
@@ -53,6 +54,9 @@ func TestRefusals(t *testing.T) {
 		{"settings.tiering.s3_region=a", "use tiering.region"},
 		{"tiering.sseKmsKeyId=k", "needs tiering.sse=aws:kms"},
 		{bucket + "backup.every=5m,backup.bucket.secretName=keys,backup.bucket.sseKmsKeyId=k", "needs backup.bucket.sse="},
+		{monitor + "replicas=3", "/metrics needs a login"},
+		{monitor + "insecure=true,settings.http.metrics_login=true", "/metrics needs a login"},
+		{monitor + "monitoring.serviceMonitor.endpoint.basicAuth.password.name=p", "set scheme=https"},
 		{"maintenance={3}", "lists troupe-3, but the last pod is troupe-2"},
 		{"settings.maintenance.file=/stop", "use maintenance"},
 		{balancer + listener("type=ClusterIP") + ",insecure=true,networkPolicy.enabled=true", "networkPolicy.external"},

@@ -117,7 +117,8 @@ monitoring:
   serviceMonitor:
     enabled: false
     labels: {}
-    # Further fields of the endpoint, such as interval, scheme, tlsConfig and basicAuth.
+    # Further fields of the endpoint, such as interval. Unless insecure is set, Prometheus must log in, so set
+    # scheme, tlsConfig and basicAuth: see KUBERNETES.md.
     endpoint: {}
   alerts:
     enabled: false

@@ -1,6 +1,7 @@
 package broker
 
 import (
+	"crypto/x509"
 	"fmt"
 	"maps"
 	"slices"
@@ -36,6 +37,16 @@ func (b *service) openCertificates() (_ certificateStores, err error) {
 
 // shared returns the store of the listeners without their own certificate.
 func (all certificateStores) shared() *certificates.Store { return all[""] }
+
+// trusts reports whether any store accepts a client CA. They read the same file, but not at the same moment.
+func (all certificateStores) trusts(authority *x509.Certificate) bool {
+	for _, s := range all {
+		if s.Trusts(authority) {
+			return true
+		}
+	}
+	return false
+}
 
 func (all certificateStores) setSecrets(secrets []remote.Secret) error {
 	for _, s := range all {

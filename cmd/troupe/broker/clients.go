@@ -108,6 +108,8 @@ func (b *service) policy(address string) *access.Policy {
 		Open: b.config.Gateway.Insecure, Loopback: isLoopback(hostOf(address)), Key: b.clients.saltKey, Audit: b.clients.audit,
 		Logins:          &b.clients.logins,
 		Tokens:          &access.Tokens{Keys: b.clients.provider, Now: time.Now},
+		Now:             time.Now,
+		Trusts:          b.clients.certificates.trusts,
 		CertificateName: access.CertificateName(b.config.Gateway.CertificateName),
 		Operators:       func() []catalog.Credential { return *b.clients.operators.Load() },
 	}
@@ -120,7 +122,17 @@ func (b *service) consoleOptions() console.Options {
 		Hosts: b.allowedHosts(), Local: isLoopback(hostOf(address)), Open: b.config.Gateway.Insecure,
 		Policy: func() *access.Policy { return b.policy(address) }, BeginLogin: b.clients.rates.Begin, Log: b.log,
 		TrustedProxies: b.config.HTTP.Proxies(), Limits: b.config.Gateway.Limits, Settings: b.shown, SSO: b.consoleSSO(),
+		ClientsOnNetwork: slices.ContainsFunc(b.clientListeners(), func(a string) bool { return a != "" && !isLoopback(hostOf(a)) }),
 	}
+}
+
+// clientListeners returns the configured addresses of the listeners for clients. A disabled one's is "".
+func (b *service) clientListeners() []string {
+	addresses := []string{b.config.Gateway.Address, b.config.Registry.Address, b.config.REST.Address}
+	for _, l := range b.config.Kafka.All() {
+		addresses = append(addresses, l.Address)
+	}
+	return addresses
 }
 
 // allowedHosts returns the host names that HTTP requests may use, besides those that console.Guard allows.
@@ -132,11 +144,10 @@ func (b *service) allowedHosts() []string {
 func (b *service) clientHosts() []string {
 	hosts := []string{"localhost", "127.0.0.1", "::1", b.config.Cluster.Advertise}
 	hosts = append(hosts, strings.Split(b.config.Gateway.Names, ",")...)
-	addresses := []string{b.config.Gateway.Address, b.config.HTTP.Address, b.config.Registry.Address, b.config.REST.Address}
 	for _, l := range b.config.Kafka.All() {
-		hosts, addresses = append(hosts, hostOf(l.Advertise)), append(addresses, l.Address)
+		hosts = append(hosts, hostOf(l.Advertise))
 	}
-	for _, address := range addresses {
+	for _, address := range append(b.clientListeners(), b.config.HTTP.Address) {
 		if host := hostOf(address); address != "" && !isWildcard(host) {
 			hosts = append(hosts, host)
 		} else if address != "" {

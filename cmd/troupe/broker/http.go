@@ -30,11 +30,12 @@ import (
 type httpServer struct {
 	address string // host:port; "" when the server is turned off
 	metrics *metrics.Metrics
-	private bool // /metrics requires a login
+	login   string // the setting http.metrics_login
 	server  *http.Server
 	console *console.Console
 	node    atomic.Pointer[actors.Node]   // nil until the data is open
 	clients atomic.Pointer[clientBroker]  // likewise
+	admits  atomic.Bool                   // the catalog is loaded, so logins can be checked
 	waiting atomic.Pointer[unready]       // why clients must wait; nil if they need not
 	probes  atomic.Pointer[probeState]    // nil unless the broker serves clients
 	serving atomic.Bool                   // the broker has begun to serve clients
@@ -51,7 +52,7 @@ const headerTimeout = 10 * time.Second
 // openHTTP opens the port and serves it in the background. An empty address disables the server.
 // encrypt wraps a listener so that it also accepts TLS connections.
 func openHTTP(ctx context.Context, c config.HTTP, named func(flag string) string, o console.Options, encrypt func(net.Listener) net.Listener, log *slog.Logger) (*httpServer, error) {
-	s := &httpServer{metrics: metrics.New(terminal.Version(), c.PartitionSeries), private: c.MetricsLogin}
+	s := &httpServer{metrics: metrics.New(terminal.Version(), c.PartitionSeries), login: c.MetricsLogin}
 	s.wait(openingData)
 	if c.Address == "" {
 		return s, nil
@@ -100,14 +101,24 @@ func (s *httpServer) routes(profiles bool, o console.Options) http.Handler {
 		}
 		s.index(w, r)
 	})
-	scrape := s.metrics.Handler()
-	if s.private {
-		scrape = own.RequireMetricsLogin(scrape)
+	protect := own.PrivateMetrics
+	switch s.login {
+	case "true":
+		protect = own.RequireMetricsLogin
+	case "false":
+		protect = own.PublicMetrics
 	}
-	routes.Handle("GET /metrics", scrape)
+	routes.Handle("GET /metrics", protect(s.metrics.HandlerWithout(console.Hidden)))
 	routes.HandleFunc("GET /healthz", s.alive)
 	routes.HandleFunc("GET /readyz", s.ready)
-	routes.Handle("GET /cluster", own.Private(http.HandlerFunc(s.cluster)))
+	starting, cluster := console.Guard(o.Hosts, http.HandlerFunc(s.noCluster)), own.Private(http.HandlerFunc(s.cluster))
+	routes.HandleFunc("GET /cluster", func(w http.ResponseWriter, r *http.Request) {
+		if s.broker() == nil {
+			starting.ServeHTTP(w, r)
+			return
+		}
+		cluster.ServeHTTP(w, r)
+	})
 	if profiles {
 		routes.HandleFunc("GET /debug/pprof/", pprof.Index)
 		routes.HandleFunc("GET /debug/pprof/cmdline", pprof.Cmdline)
@@ -137,9 +148,9 @@ func (s *httpServer) consoleURL(advertised string, insecure bool) string {
 	return scheme + net.JoinHostPort(host, port) + "/"
 }
 
-// broker returns the broker that clients and the console use, or nil until the data is open.
+// broker returns the broker that clients and the console use, or nil until the catalog is loaded.
 func (s *httpServer) broker() exchange.Broker {
-	if b := s.clients.Load(); b != nil {
+	if b := s.clients.Load(); b != nil && s.admits.Load() {
 		return b
 	}
 	return nil
@@ -194,17 +205,17 @@ func (s *httpServer) alive(w http.ResponseWriter, _ *http.Request) {
 // cluster serves the cluster's state as this broker sees it, its problems, and the age of that
 // information.
 func (s *httpServer) cluster(w http.ResponseWriter, _ *http.Request) {
-	node := s.node.Load()
-	if node == nil {
-		writeJSON(w, http.StatusServiceUnavailable, health.Cluster{FeatureLevel: health.FeatureLevel{Behind: []string{}}, Nodes: []health.Node{},
-			BrokenLinks: []health.BrokenLink{}, Notices: []string{}, Problems: []string{cmp.Or(s.expected(), openingData)}})
-		return
-	}
-	h, status := health.Assess(gateway.DescribeCluster(node.Router())), http.StatusOK
+	h, status := health.Assess(gateway.DescribeCluster(s.node.Load().Router())), http.StatusOK
 	if !h.Healthy {
 		status = http.StatusServiceUnavailable
 	}
 	writeJSON(w, status, h)
+}
+
+// noCluster serves /cluster until the catalog is loaded.
+func (s *httpServer) noCluster(w http.ResponseWriter, _ *http.Request) {
+	writeJSON(w, http.StatusServiceUnavailable, health.Cluster{FeatureLevel: health.FeatureLevel{Behind: []string{}}, Nodes: []health.Node{},
+		BrokenLinks: []health.BrokenLink{}, Notices: []string{}, Problems: []string{cmp.Or(s.expected(), openingData)}})
 }
 
 func writeJSON(w http.ResponseWriter, status int, body any) {

@@ -32,7 +32,7 @@ func TestNotReady(t *testing.T) {
 // TestClusterBeforeTheData requests /cluster before the data is open.
 func TestClusterBeforeTheData(t *testing.T) {
 	w := httptest.NewRecorder()
-	new(httpServer).cluster(w, nil)
+	new(httpServer).noCluster(w, nil)
 	if w.Code != http.StatusServiceUnavailable {
 		t.Errorf("%d %s", w.Code, w.Body)
 	}
@@ -53,7 +53,8 @@ func TestWhoIsServedWhat(t *testing.T) {
 		{"queue.example:9645", "/topics", "text/html", 503, "loading its data"},
 		{"evil.example", "/topics", "text/html", 403, "gateway.names"},
 		{"evil.example", "/cluster", "*/*", 403, "gateway.names"},
-		{"evil.example", "/metrics", "*/*", 200, "go_goroutines"},
+		{"127.0.0.1", "/cluster", "*/*", 503, openingData},
+		{"evil.example", "/metrics", "*/*", 503, "until the broker has loaded the catalog"},
 		{"evil.example", "/healthz", "*/*", 200, "alive"},
 		{"evil.example", "/readyz", "*/*", 200, "ready"},
 	} {

@@ -74,15 +74,18 @@ func CannotOpen(path string, err error) error {
 // they get an error with the reason.
 const openingGrace = 2 * time.Second
 
-// awaitOpen waits until the node is ready. A broker without a catalog replica fetches the catalog
-// from others. If none has it, the broker reports that to operators and clients.
+// awaitOpen waits until the node is ready and knows the users. No port admits anybody before that. A
+// broker without a catalog replica fetches the catalog from others. If none has it, the broker reports
+// that to operators and clients.
 func (b *service) awaitOpen(ctx context.Context, ready <-chan error) error {
+	ready = b.afterCatalog(ctx, ready)
 	ticker := time.NewTicker(catchUpInterval)
 	defer ticker.Stop()
 	began, rejecting, expecting := time.Now(), false, false
 	for {
 		select {
 		case err := <-ready:
+			b.http.admits.Store(err == nil && ctx.Err() == nil)
 			return err
 		case <-ctx.Done():
 			return ctx.Err()
@@ -111,14 +114,14 @@ func peerHoldsCatalog(view *membership.View, self id.Node) bool {
 	})
 }
 
-// whyNotOpen returns why no client is served yet, and the problems of partitions.
+// whyNotOpen tells clients, which cannot have logged in, why none is served yet.
 func (b *service) whyNotOpen() string {
 	if b.lacksCatalog() {
 		return "the broker has no catalog replica and is not serving clients yet: start the brokers that store the " +
 			"catalog"
 	}
 	const reason = openingData + " and is not serving clients yet"
-	return strings.Join(append([]string{reason}, b.node.Problems()...), "; ")
+	return strings.Join(append([]string{reason}, publicProblems(b.node)...), "; ")
 }
 
 // rejectClients responds to all clients with a not-ready error until end is called. They retry or

@@ -116,13 +116,18 @@ func peerHasSpace(view partitions.ClusterView, state *catalog.State) bool {
 // not be full. Later problems do not make the broker unready, because its clients would be no
 // better off elsewhere. With ?for=routing, neither do the causes that all brokers may share.
 // ?for=clients and ?for=restart each answer one of the two questions; for ?for=kubernetes, see prober.
+// It never needs a login, but names nothing to a client that may not describe the cluster.
 func (s *httpServer) ready(w http.ResponseWriter, req *http.Request) {
 	r := readiness{Reasons: s.reasonsFor(req.URL.Query().Get("for")), Problems: []string{}}
 	if others := s.expected(); others != "" {
 		r.Problems = append(r.Problems, others)
 	}
 	if node := s.node.Load(); node != nil {
-		r.Problems = append(r.Problems, node.Problems()...)
+		if s.console.Describes(req) {
+			r.Problems = append(r.Problems, node.Problems()...)
+		} else {
+			r.Reasons, r.Problems = withoutPartitions(r.Reasons), append(r.Problems, publicProblems(node)...)
+		}
 		down := health.Assess(gateway.DescribeCluster(node.Router())).Cause()
 		if down != "" && !slices.ContainsFunc(r.Problems, func(p string) bool { return strings.HasPrefix(p, down) }) {
 			r.Problems = append([]string{down + ": run `troupe cluster status` for details"}, r.Problems...)

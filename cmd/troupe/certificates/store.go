@@ -1,6 +1,7 @@
 package certificates
 
 import (
+	"bytes"
 	"crypto/tls"
 	"crypto/x509"
 	"errors"
@@ -8,6 +9,7 @@ import (
 	"log/slog"
 	"slices"
 	"sync"
+	"sync/atomic"
 	"time"
 
 	"troupe/actors/remote"
@@ -36,6 +38,8 @@ type Options struct {
 // Store holds the broker's current TLS configuration for clients. It is safe for concurrent use.
 type Store struct {
 	Options
+
+	clientCAs atomic.Pointer[[]*x509.Certificate] // those of current; nil if that is
 
 	mu          sync.Mutex
 	authorities []*remote.ClientAuthority // derived from the secrets; the first one signs
@@ -105,6 +109,14 @@ func (s *Store) TLS() *tls.Config {
 	}}
 }
 
+// Trusts reports whether a CA, or a renewal of it with the same key, still verifies client certificates.
+func (s *Store) Trusts(authority *x509.Certificate) bool {
+	trusted := s.clientCAs.Load()
+	return trusted != nil && slices.ContainsFunc(*trusted, func(c *x509.Certificate) bool {
+		return bytes.Equal(c.RawSubjectPublicKeyInfo, authority.RawSubjectPublicKeyInfo)
+	})
+}
+
 // errNoCertificate fails handshakes that arrive before there is a certificate.
 var errNoCertificate = errors.New("the broker is starting and has no TLS certificate yet")
 
@@ -124,13 +136,15 @@ func (s *Store) rebuildConfig(hosts []string) error {
 		}
 		own, s.hosts, s.minted = minted, hosts, now.Round(0)
 	}
-	clients := x509.NewCertPool()
+	clients, trusted := x509.NewCertPool(), []*x509.Certificate{}
 	for _, a := range s.authorities {
-		clients.AddCert(a.Certificate())
+		trusted = append(trusted, a.Certificate())
 	}
-	for _, c := range s.clients {
+	trusted = append(trusted, s.clients...)
+	for _, c := range trusted {
 		clients.AddCert(c)
 	}
+	s.clientCAs.Store(&trusted)
 	s.current = &tls.Config{
 		MinVersion: tls.VersionTLS12, Certificates: []tls.Certificate{*own}, ClientCAs: clients, ClientAuth: tls.VerifyClientCertIfGiven, Time: s.Now,
 		SessionTicketsDisabled:      true, // a resumed session would outlive the certificates that it began with

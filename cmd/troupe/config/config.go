@@ -193,7 +193,7 @@ type HTTP struct {
 	PartitionSeries int    // partitions that have metrics of their own
 	GroupSeries     int    // pairs of group and topic that have their own lag metrics
 	Pprof           bool
-	MetricsLogin    bool   // /metrics requires a login
+	MetricsLogin    string // auto, true or false: whether /metrics requires a login
 	TrustedProxies  string // IP[/BITS],...
 }
 

@@ -41,6 +41,7 @@ const (
 	Count           Kind = "COUNT"
 	OptionalCount   Kind = "[COUNT]"
 	Switch          Kind = "true|false"
+	autoSwitch      Kind = "auto|true|false"
 	Level           Kind = "debug|info|warn|error"
 	Format          Kind = "auto|text|json"
 	CertificateName Kind = "cn|dn|san"
@@ -104,6 +105,8 @@ func (k Kind) readText(text string, into *string) error {
 		if _, err := parseOrigins(text); err != nil {
 			return err
 		}
+	case autoSwitch:
+		return readAutoSwitch(text, into)
 	case OptionalPath, Name:
 	default:
 		text = strings.ToLower(text)
@@ -152,6 +155,19 @@ func readSwitch(text string, into *bool) error {
 		return errors.New("must be true or false")
 	}
 	*into = value
+	return nil
+}
+
+func readAutoSwitch(text string, into *string) error {
+	var on bool
+	switch {
+	case strings.EqualFold(text, "auto"):
+		*into = "auto"
+	case readSwitch(text, &on) == nil:
+		*into = switchText(on)
+	default:
+		return errors.New("must be auto, true or false")
+	}
 	return nil
 }
 

@@ -49,7 +49,7 @@ func TestDefaults(t *testing.T) {
 		OIDC:     OIDC{Console: ConsoleLogin{Scopes: "profile,email"}},
 		Peer:     Peer{Address: "127.0.0.1:9643"},
 		Gossip:   Gossip{Address: "127.0.0.1:9644"},
-		HTTP:     HTTP{Address: "127.0.0.1:9645", PartitionSeries: 1000, GroupSeries: 1000},
+		HTTP:     HTTP{Address: "127.0.0.1:9645", PartitionSeries: 1000, GroupSeries: 1000, MetricsLogin: "auto"},
 		Log:      Log{Level: "info", Format: "auto", SlowRequest: time.Second},
 		Serve:    Serve{DrainTime: 10 * time.Second},
 	}

@@ -272,10 +272,10 @@ var table = []Setting{
 	{"http.address", "http", OptionalAddress,
 		"listen address for the console, /metrics, /healthz and /readyz; empty disables HTTP",
 		"127.0.0.1:9645", func(c *Config) any { return &c.HTTP.Address }},
-	{"http.metrics_login", "", Switch,
-		"require a login for /metrics; the user needs the describe permission on the cluster, and non-loopback " +
-			"addresses require TLS",
-		"false", func(c *Config) any { return &c.HTTP.MetricsLogin }},
+	{"http.metrics_login", "", autoSwitch,
+		"whether /metrics requires a login, as a user with the describe permission on the cluster; auto requires " +
+			"it whenever a client listener does",
+		"auto", func(c *Config) any { return &c.HTTP.MetricsLogin }},
 	{"http.partition_series", "", Count, "max partitions for which per-partition metrics are exported", "1000",
 		func(c *Config) any { return &c.HTTP.PartitionSeries }},
 	{"http.group_series", "", Count,

@@ -21,7 +21,7 @@ import (
 
 // Options configure a Console.
 type Options struct {
-	// Broker returns the broker that the console runs in, or nil while it opens its data.
+	// Broker returns the broker that the console runs in, or nil until it has loaded the catalog.
 	Broker func() exchange.Broker
 	// Hosts are the allowed host names, in addition to those that an attacker cannot register; see
 	// guard.go.
@@ -29,6 +29,9 @@ type Options struct {
 	// Local means that only this machine can reach the console. Open means that neither TLS nor a
 	// login is required. Otherwise, remote clients must use TLS.
 	Local, Open bool
+	// ClientsOnNetwork means that one of the broker's client listeners is not on loopback. Unless Open is
+	// set, that listener requires a login, and so does the console.
+	ClientsOnNetwork bool
 	// Policy returns the login policy. It is called once, when the broker is available. If it is
 	// nil, a login is required once the cluster has users.
 	Policy func() *access.Policy
@@ -110,12 +113,16 @@ func New(o Options) *Console {
 	}
 }
 
-// Private protects an endpoint that describes the cluster to programs. Once the cluster has users,
-// it requires a login.
+// Private protects an endpoint that describes the cluster to programs. It requires a login once clients
+// need one.
 func (c *Console) Private(next http.Handler) http.Handler {
 	return Guard(c.options.Hosts, http.HandlerFunc(func(w http.ResponseWriter, r *http.Request) {
 		b := c.options.Broker()
-		if b == nil || c.public(b.Catalog().Security, r) {
+		if b == nil {
+			http.Error(w, "503: "+noCatalog, http.StatusServiceUnavailable)
+			return
+		}
+		if c.public(b.Catalog().Security, r) {
 			next.ServeHTTP(w, r)
 			return
 		}
@@ -137,10 +144,34 @@ func (c *Console) Private(next http.Handler) http.Handler {
 	}))
 }
 
+// noCatalog is why nobody is admitted while the broker starts.
+const noCatalog = "cannot check logins until the broker has loaded the catalog"
+
+// Describes reports whether Private would admit a request. It is for endpoints that tell others less.
+func (c *Console) Describes(r *http.Request) bool {
+	b := c.options.Broker()
+	if b == nil {
+		return false
+	}
+	if c.public(b.Catalog().Security, r) {
+		return true
+	}
+	if !c.secure(r) {
+		return false
+	}
+	identity := c.authenticate(b, r)
+	return identity != nil && identity.MayCluster(b.Catalog().Security, catalog.OperationDescribe)
+}
+
+// clientsLogIn reports whether any of the broker's client listeners requires a login.
+func (c *Console) clientsLogIn(s *catalog.Security) bool {
+	return !c.options.Open && (c.options.ClientsOnNetwork || s.RequiresLogin())
+}
+
 // public reports whether a request may describe the cluster without a login: none is required, and
 // no rule denies it.
 func (c *Console) public(s *catalog.Security, r *http.Request) bool {
-	return (c.options.Open || !s.RequiresLogin()) && c.open.Begin(c.peer(r)).MayCluster(s, catalog.OperationDescribe)
+	return !c.clientsLogIn(s) && c.open.Begin(c.peer(r)).MayCluster(s, catalog.OperationDescribe)
 }
 
 // Wanted reports whether a request comes from a browser. Other clients get a plain-text index

@@ -13,8 +13,8 @@ import (
 	"troupe/gateway/exchange"
 )
 
-// logins holds the browsers' login sessions. Permissions are checked on each request, so a session
-// does not outlive its user.
+// logins holds the browsers' login sessions. Each request checks its session's identity, so a session
+// does not outlive the password or token that began it.
 type logins struct {
 	mu  sync.Mutex
 	all map[string]*login // by the token in the browser's cookie
@@ -77,22 +77,22 @@ func cookie(b exchange.Broker) string { return "troupe-" + b.Cluster().Self.Stri
 
 // anonymous reports whether a request is admitted without a login.
 func (c *Console) anonymous(b exchange.Broker, r *http.Request) bool {
-	return c.options.Open || c.originOf(r).local && !b.Catalog().Security.RequiresLogin()
+	return c.options.Open || c.originOf(r).local && !c.clientsLogIn(b.Catalog().Security)
 }
 
 // authenticate returns a request's identity, from its session cookie or from the password or
 // bearer token that scripts send. It returns nil if the client must log in first.
 func (c *Console) authenticate(b exchange.Broker, r *http.Request) *access.Identity {
 	users := b.Catalog().Security
-	if access.CheckRevocation(users, clientCertificate(r)) != nil {
-		return nil // live updates call this again for a request that began before the revocation
+	identity := c.options.Policy().Begin(c.peer(r))
+	if identity.Expired(users, b.Now().Elapsed) {
+		return nil // live updates call this again for a request whose certificate has lapsed since
 	}
 	if sent, err := r.Cookie(cookie(b)); err == nil {
-		if known := c.logins.find(sent.Value); known != nil && known.Admitted(users) && !known.Expired(users, b.Now().Elapsed) {
+		if known := c.logins.find(sent.Value); known != nil && known.CheckSession(users, b.Now().Elapsed) == nil {
 			return known.At(c.peer(r)) // the browser may have moved to another network
 		}
 	}
-	identity := c.options.Policy().Begin(c.peer(r))
 	if name, password, given := r.BasicAuth(); given {
 		if c.checkPassword(b, r, identity, name, password) != nil {
 			return nil
@@ -110,8 +110,11 @@ func (c *Console) authenticate(b exchange.Broker, r *http.Request) *access.Ident
 }
 
 // sessionEnded reports whether the browser has logged out or lost its session since the request
-// began. A request with credentials of its own needs no session.
+// began. A request with credentials of its own needs no cookie.
 func (v *visit) sessionEnded() bool {
+	if v.identity.Expired(v.broker.Catalog().Security, v.broker.Now().Elapsed) {
+		return true
+	}
 	_, _, password := v.r.BasicAuth()
 	if _, token := bearerToken(v.broker.Catalog().Security, v.r); password || token {
 		return false
@@ -141,6 +144,9 @@ type loginPage struct {
 func (v *visit) showLogin(p *loginPage, problem string) {
 	if issuer, err := url.Parse(v.ssoIssuer()); err == nil && issuer.Host != "" {
 		p.SSO, p.Provider = ssoPath+"?"+url.Values{"to": {p.To}}.Encode(), issuer.Hostname()
+	}
+	if s := v.broker.Catalog().Security; problem == "" && s.Users.Len() == 0 && p.SSO == "" {
+		problem = "No user has a password yet. Create one with `troupe --secret-file FILE user create NAME --admin`."
 	}
 	if v.r.Method != http.MethodPost {
 		v.ensureFormCookie()

@@ -45,7 +45,10 @@ func newScrapeFixture(t *testing.T) *scrapeFixture {
 			}, nil
 		},
 	})
-	f.login = newMetricsLogin(c, func() (*catalog.Security, time.Duration) { return f.security, f.now })
+	f.login = &metricsLogin{
+		console: c, state: func() (*catalog.Security, time.Duration) { return f.security, f.now },
+		waived: func(*catalog.Security, *http.Request) bool { return false },
+	}
 	f.setPassword("first")
 	f.allowFrom("*")
 	return f

@@ -336,7 +336,7 @@ const (
 	writeTimeout       = 10 * time.Second // for a browser to accept a write
 )
 
-// streamUpdates sends a page whenever it changes, until the browser disconnects.
+// streamUpdates sends a page whenever it changes, until the browser disconnects or its session ends.
 func (c *Console) streamUpdates(w http.ResponseWriter, r *http.Request, p page) {
 	select {
 	case c.streams <- struct{}{}:
@@ -353,6 +353,12 @@ func (c *Console) streamUpdates(w http.ResponseWriter, r *http.Request, p page) 
 		began := time.Now()
 		rendered := &recorder{header: http.Header{}}
 		c.servePage(r.Context(), rendered, r, p)
+		if rendered.status == http.StatusUnauthorized {
+			if last == "" { // browsers stop reconnecting; a challenge would make them prompt for a password
+				http.Error(w, "401: log in again", http.StatusUnauthorized)
+			}
+			return
+		}
 		text := ": nothing new\n\n"
 		if now := fingerprint(rendered.Bytes()); now != last {
 			last, text = now, event(rendered.Bytes())
@@ -395,10 +401,11 @@ func send(w http.ResponseWriter, text string) error {
 type recorder struct {
 	bytes.Buffer
 	header http.Header
+	status int
 }
 
 // Header returns the response's headers, which are discarded.
 func (r *recorder) Header() http.Header { return r.header }
 
-// WriteHeader discards the status; the page itself shows any error.
-func (r *recorder) WriteHeader(int) {}
+// WriteHeader records the status.
+func (r *recorder) WriteHeader(status int) { r.status = status }

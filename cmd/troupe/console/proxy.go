@@ -78,7 +78,7 @@ func (c *Console) secure(r *http.Request) bool {
 }
 
 func (c *Console) peer(r *http.Request) access.Peer {
-	return access.Peer{Host: c.originOf(r).host, Encrypted: c.secure(r), Leaf: clientCertificate(r)}
+	return access.Peer{Host: c.originOf(r).host, Encrypted: c.secure(r)}.WithCertificate(r.TLS)
 }
 
 // httpsOnly reports whether the browser uses HTTPS, so that cookies can be marked Secure. The Origin

@@ -1,12 +1,10 @@
 package metrics
 
 import (
-	"net/http"
 	"sync/atomic"
 
 	"github.com/prometheus/client_golang/prometheus"
 	"github.com/prometheus/client_golang/prometheus/collectors"
-	"github.com/prometheus/client_golang/prometheus/promhttp"
 
 	"troupe/actors"
 	"troupe/gateway/kafka"
@@ -93,14 +91,6 @@ func (m *Metrics) Watch(node *actors.Node, members membership.Feed) {
 	m.node.Store(node)
 	m.Peers.feed.Store(&members)
 }
-
-// Handler serves the metrics in the text format of Prometheus.
-func (m *Metrics) Handler() http.Handler {
-	return promhttp.HandlerFor(m.registry, promhttp.HandlerOpts{MaxRequestsInFlight: maxScrapes})
-}
-
-// maxScrapes limits concurrent scrapes, because each queries every partition.
-const maxScrapes = 4
 
 func counter(name, help string) prometheus.Counter {
 	return prometheus.NewCounter(prometheus.CounterOpts{Name: name, Help: help})

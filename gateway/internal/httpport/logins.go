@@ -2,6 +2,7 @@ package httpport
 
 import (
 	"context"
+	"errors"
 	"net"
 	"net/http"
 	"time"
@@ -57,18 +58,21 @@ func (l *Logins) Challenge(header http.Header) {
 }
 
 // Authenticate returns the user of a request's password or token, or else of its certificate, or an
-// anonymous identity if the listener allows that. The request must have passed CheckTLS.
-func (l *Logins) Authenticate(r *http.Request) (*access.Identity, *Refusal) {
-	peer := access.Peer{Encrypted: true} // plaintext is accepted only where it may carry a password
+// anonymous identity if the listener allows that. The request must have passed CheckTLS. If its
+// certificate has lapsed since the handshake, the response's header closes the connection.
+func (l *Logins) Authenticate(response http.Header, r *http.Request) (*access.Identity, *Refusal) {
+	peer := access.Peer{Encrypted: true}.WithCertificate(r.TLS) // plaintext is accepted only where it may carry a password
 	peer.Host, _, _ = net.SplitHostPort(r.RemoteAddr)
-	if r.TLS != nil && len(r.TLS.VerifiedChains) > 0 {
-		peer.Leaf = r.TLS.VerifiedChains[0][0]
+	if peer.Leaf != nil {
 		peer.Certificate, peer.Unnamed = l.Policy.CertificateName.User(peer.Leaf)
 	}
 	security, now, client := l.Broker.Catalog().Security, l.Broker.Now().Elapsed, l.Policy.Begin(peer)
-	if revoked := client.Revoked(security); revoked != nil {
-		client.AuditRevoked(now, revoked)
-		return nil, &Refusal{http.StatusForbidden, revoked.Error()}
+	if err := client.CheckSession(security, now); err != nil {
+		response.Set("Connection", "close")
+		if errors.Is(err, access.ErrSessionExpired) {
+			return nil, &Refusal{http.StatusUnauthorized, err.Error()}
+		}
+		return nil, &Refusal{http.StatusForbidden, err.Error()}
 	}
 	if user, password, ok := r.BasicAuth(); ok {
 		return l.logIn(r.Context(), peer, func(s *catalog.Security, now time.Duration) (*access.Identity, *access.Failure) {

@@ -1,6 +1,7 @@
 tls: {secretName: broker-tls}
 monitoring:
   serviceMonitor: {enabled: true, labels: {release: prometheus}}
+settings: {http: {metrics_login: false}}
 backup:
   enabled: true
   every: 5m

@@ -31,7 +31,14 @@ monitoring:
   serviceMonitor:
     enabled: true
     labels: {release: prometheus}
-    endpoint: {interval: 15s, relabelings: [{targetLabel: team, replacement: platform}]}
+    endpoint:
+      interval: 15s
+      relabelings: [{targetLabel: team, replacement: platform}]
+      scheme: https
+      tlsConfig: {serverName: console.example.test}
+      basicAuth:
+        username: {name: troupe-prometheus, key: user}
+        password: {name: troupe-prometheus, key: password}
   alerts: {enabled: true}
   dashboard: {enabled: true}
 backup: {enabled: true, claimName: backups, directory: "2026", extraArgs: [--rate=50MiB, --exclude-topic=scratch]}

@@ -28,6 +28,28 @@
 {{- end }}
 {{- include "troupe.checkSettings" . }}
 {{- include "troupe.checkListeners" . }}
+{{- if .Values.monitoring.serviceMonitor.enabled }}
+  {{- include "troupe.checkScrapes" . }}
+{{- end }}
+{{- end }}
+
+{{/* Rejects a ServiceMonitor whose scrapes the brokers would refuse. */}}
+{{- define "troupe.checkScrapes" -}}
+{{- $login := "auto" }}
+{{- range .Values.extraEnv }}
+  {{- if eq .name "TROUPE_HTTP_METRICS_LOGIN" }}{{ $login = toString .value }}{{ end }}
+{{- end }}
+{{- $settings := dict }}
+{{- include "troupe.flatten" (dict "into" $settings "prefix" "" "from" .Values.settings) }}
+{{- $login = get $settings "http.metrics_login" | default $login | lower }}
+{{- if not (or (has $login (list "false" "f" "0" "no" "off")) (and (eq $login "auto") .Values.insecure)) }}
+  {{- $e := .Values.monitoring.serviceMonitor.endpoint | default dict }}
+  {{- if not (or $e.basicAuth $e.authorization $e.oauth2 $e.bearerTokenSecret $e.bearerTokenFile) }}
+    {{- fail "/metrics needs a login: set basicAuth, scheme and tlsConfig in monitoring.serviceMonitor.endpoint (see KUBERNETES.md#monitoring), or let anyone read the metrics with settings.http.metrics_login=false" }}
+  {{- else if not (or .Values.insecure (eq (lower ($e.scheme | default "")) "https")) }}
+    {{- fail "a login for /metrics needs TLS: set scheme=https and tlsConfig in monitoring.serviceMonitor.endpoint" }}
+  {{- end }}
+{{- end }}
 {{- end }}
 
 {{- define "troupe.checkBackup" -}}

@@ -131,7 +131,7 @@ func (c *call) deliver(deliveries []protocol.Delivery) (err error) {
 			err = cmp.Or(h.add(d, &deliveries[i], c.session.config.Limits.DecompressedBytes), err)
 		})
 	}
-	switch expired := c.checkToken(); {
+	switch expired := c.checkSession(); {
 	case expired != nil:
 		err = expired
 	case len(h.sent) == 0 && err != nil:

@@ -110,8 +110,8 @@ func failureOf(err error) *failure {
 	if revoked, ok := errors.AsType[*access.Revoked](err); ok {
 		return failf(http.StatusForbidden, "LOGIN_FAILED", "%v", revoked)
 	}
-	if errors.Is(err, access.ErrSessionExpired) {
-		return failf(http.StatusUnauthorized, "LOGIN_REQUIRED", "%v", access.ErrSessionExpired)
+	if ended, ok := errors.AsType[*access.SessionError](err); ok {
+		return failf(http.StatusUnauthorized, "LOGIN_REQUIRED", "%v", ended)
 	}
 	return failf(http.StatusServiceUnavailable, "UNAVAILABLE", "%v", err)
 }

@@ -208,7 +208,7 @@ func (r *reader) fetch(wait time.Duration) (g group, err error) {
 	} else if err != nil {
 		return g, err
 	}
-	if err := r.checkToken(); err != nil {
+	if err := r.checkSession(); err != nil {
 		return g, err
 	}
 	if err := r.checkEra(&r.at); err != nil {

@@ -131,12 +131,9 @@ func errQuota(debt time.Duration) *failure {
 	return f
 }
 
-// checkToken returns an error if the session's token has expired, as it may during a wait.
-func (c *call) checkToken() error {
-	if identity := c.session.config.Identity; identity.HasToken() {
-		return identity.CheckSession(c.Broker.Catalog().Security, c.Broker.Now().Elapsed)
-	}
-	return nil
+// checkSession returns an error if the session has ended, as it may during a wait.
+func (c *call) checkSession() error {
+	return c.session.config.Identity.CheckSession(c.Broker.Catalog().Security, c.Broker.Now().Elapsed)
 }
 
 // quotaPause returns how long a quota still delays the session's next request.
