@@ -120,6 +120,11 @@ func TestStateExpiresOnTimeAfterWrongClocks(t *testing.T) {
 			c, topic := newGroupsCluster(t)
 			c.now += 400 * day
 			b, p := c.brokers[0], at(topic, 0)
+			c.until("offsets expire after a week", func() bool {
+				week := map[string]string{catalog.OffsetsRetention: "7d"}
+				b.node.Router().AlterSettings(catalog.AlterSettings{Scope: catalog.ScopeCluster, Set: week}, func(error) {})
+				return b.node.Router().Catalog().ClusterSettings[catalog.OffsetsRetention] != ""
+			})
 			for i, next := range []id.Timestamp{skew, 0} {
 				c.pass(3 * time.Second)
 				b.produceAs(id.Producer(7+i), p)

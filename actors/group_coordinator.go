@@ -111,6 +111,15 @@ func (c *groupCoordinator) flush(host coordinatorHost[groups.Request, groups.Ans
 	for _, r := range out.Releases {
 		host.c.router.releaseMember(r)
 	}
+	for _, p := range out.Probes {
+		resume := host.c.host.resumer()
+		host.c.router.Describe(p, func(s partitions.Status) {
+			if !s.Ready {
+				s.LogStart = 0
+			}
+			resume(func() { c.Probed(p, s.LogStart) })
+		})
+	}
 	for _, topic := range out.Purges {
 		host.c.router.submitToCatalog(&deletionEvent{topic, func(c *catalogActor, w *deletion) {
 			w.purge(c, "a group coordinator is near a limit")

@@ -43,6 +43,7 @@ type coordinationHost interface {
 	moment() partitions.Moment
 	track(q request)
 	carryOutReplica()
+	resumer() func(do func())
 }
 
 // pauseTicks is how long requests are held during an election. They then continue at the new

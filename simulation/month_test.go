@@ -19,6 +19,10 @@ import (
 const (
 	day          = 24 * time.Hour
 	journalBytes = 1 << 20
+	// maxIdleGroups is how many groups the cluster keeps for more than a week: one for each coordinator.
+	maxIdleGroups = int(groups.Partitions)
+	// groupBytes bounds a short-lived group in a snapshot.
+	groupBytes = 100
 )
 
 // calendar is a cluster of three brokers on real files, whose clocks advance by days. Retention and
@@ -41,6 +45,7 @@ type calendar struct {
 // footprint is the state of one broker's replicas.
 type footprint struct {
 	Producers, Groups            int
+	Resumable                    int // the groups of the compacted topic, whose records stay; not among Groups
 	GroupBytes, TransactionBytes int // of the coordinators' snapshots
 }
 
@@ -50,7 +55,8 @@ func TestStateLevelsOffWithinAMonth(t *testing.T) {
 		return
 	}
 	c := newCalendar(t, 1)
-	// Offsets and transactional IDs are kept for 7 days, so day 8 is the first with all state.
+	// Offsets and transactional IDs are kept for 7 days, so day 8 is the first with all state, apart from the
+	// groups that could resume.
 	var limit footprint
 	for c.today < 30 {
 		c.passDay(true)
@@ -59,15 +65,16 @@ func TestStateLevelsOffWithinAMonth(t *testing.T) {
 		switch {
 		case got.Producers > clientsPerDay: // the marker of a transaction that timed out counts as a use
 			t.Fatalf("day %d: %d producers are left after an idle day", c.today, got.Producers)
-		case got.Groups > 10*clientsPerDay: // a new coordinator may sweep a day late
-			t.Fatalf("day %d: %d groups exceed those that committed within a week", c.today, got.Groups)
+		case got.Groups > 10*(clientsPerDay-1), got.Resumable > 10+maxIdleGroups: // a new coordinator may sweep a day late
+			t.Fatalf("day %d: %+v exceeds the groups that committed within a week or may be kept", c.today, got)
 		case c.today <= 8:
 			limit.GroupBytes = max(limit.GroupBytes, got.GroupBytes)
 			limit.TransactionBytes = max(limit.TransactionBytes, got.TransactionBytes)
-		case got.GroupBytes > limit.GroupBytes*3/2 || got.TransactionBytes > limit.TransactionBytes*3/2:
+		case got.GroupBytes > limit.GroupBytes*3/2+max(got.Resumable-8, 0)*groupBytes ||
+			got.TransactionBytes > limit.TransactionBytes*3/2:
 			t.Fatalf("day %d: the state has grown to %+v, from at most %+v in the first 8 days", c.today, got, limit)
-		case got.Groups < 5*clientsPerDay:
-			t.Fatalf("day %d: only %d groups are left, so offsets have expired early", c.today, got.Groups)
+		case got.Groups < 5*(clientsPerDay-1), got.Resumable < 5:
+			t.Fatalf("day %d: only %+v is left, so offsets have expired early", c.today, got)
 		}
 	}
 	c.finish()
@@ -93,6 +100,7 @@ func newCalendar(t *testing.T, seed uint64) *calendar {
 	w.adapt = func(o *actors.Options) {
 		o.Check = false // it scans a replica's whole cache after every turn
 		o.Limits = actors.Limits{InternalLogBytes: 1 << 10, TierCacheBytes: 8 << 10, TierChunkBytes: 1 << 10}
+		o.Limits.Groups.IdleGroups = 1
 		o.KeepDeletedTopics = true
 		o.Limits.Schemas.LogBytes = 1 << 10
 		o.Replicas = partitions.Limits{TailBytes: 1 << 10, AbortedRanges: 4}
@@ -141,7 +149,8 @@ func (c *calendar) finish() {
 	c.run(actors.DefaultLimits.ForwardWait)
 	c.advance(8*day, true)
 	ids := c.call(&protocol.ListTransactionsRequest{}).(*protocol.ListTransactionsResponse).Transactions
-	if got := c.footprint(); got.Producers > 0 || got.Groups > 0 || len(ids) > 0 {
+	if got := c.footprint(); got.Producers > 0 || got.Groups > 0 || len(ids) > 0 ||
+		got.Resumable == 0 || got.Resumable > maxIdleGroups {
 		c.Errorf("after an idle week, %+v and %d transactional IDs are left", got, len(ids))
 	}
 	c.advance(day, true)
@@ -211,6 +220,12 @@ func (c *calendar) footprint() (largest footprint) {
 		largest.GroupBytes = max(largest.GroupBytes, f.GroupBytes)
 		largest.TransactionBytes = max(largest.TransactionBytes, f.TransactionBytes)
 	}
-	largest.Groups = len(c.call(&protocol.ListGroupsRequest{}).(*protocol.ListGroupsResponse).Groups)
+	for _, g := range c.call(&protocol.ListGroupsRequest{}).(*protocol.ListGroupsResponse).Groups {
+		if strings.HasPrefix(g.Group, "compacted-") {
+			largest.Resumable++
+		} else {
+			largest.Groups++
+		}
+	}
 	return largest
 }

@@ -43,7 +43,7 @@ func (c *calendar) runClients() {
 		topic := topicKinds[i].name
 		c.produce(topic, brief)
 		c.transact(topic)
-		c.consume(c.name(), topic, true, true)
+		c.consume(topic+"-"+c.name(), topic, true, true)
 		c.consume(c.name(), topic, false, true)
 		c.consume(c.name(), brief, false, false)
 	}

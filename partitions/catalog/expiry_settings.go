@@ -35,8 +35,9 @@ const (
 )
 
 var expirySettings = []Setting{
-	expirySetting(OffsetsRetention, "minutes", 7*24*60,
-		"how long a group keeps its committed offsets after its last member left or it last committed").common(),
+	expirySetting(OffsetsRetention, "minutes", math.MaxInt32,
+		"how long a group keeps its committed offsets after its last member left or it last committed; if this setting is "+
+			"unset, they expire after 7 days only if their records are gone, or at the limit on idle groups").common(),
 	expirySetting(TransactionalIDExpiration, "ms", 7*86_400_000,
 		"how long an unused transactional id is kept").common(),
 	expirySetting(ProducerIDExpiration, "ms", 86_400_000,

@@ -143,6 +143,7 @@ func TestClocksBehindMakeNothingOld(t *testing.T) {
 
 func TestWhatNobodyNeedsGoes(t *testing.T) {
 	h := newHost(t, Limits{Kept: time.Hour})
+	h.logStart = 9
 	h.c.Know(topics(18, 16, 17))
 	ask[*Committed](h, committing("a", Commit{Partition: first, Offset: 5}, Commit{Partition: other, Offset: 6}))
 	h.pass(30 * time.Minute)
@@ -161,6 +162,7 @@ func TestWhatNobodyNeedsGoes(t *testing.T) {
 	if h.committed("b", first) != 5 {
 		t.Error("a topic that is not known yet counts as deleted")
 	}
+	h.c.Know(topics(18, 16))
 	h.pass(30 * time.Minute)
 	if !h.c.Idle() {
 		t.Error("there is nothing, and no rest")

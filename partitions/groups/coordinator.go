@@ -105,6 +105,8 @@ type Outbox struct {
 	Purges []id.TopicID
 	// Expiring has the names and commits of the groups whose expiry is among Proposals, for the audit log.
 	Expiring []Group
+	// Probes are partitions whose log start the owner passes to Coordinator.Probed.
+	Probes []id.Partition
 }
 
 // Proposal is a record batch to append with AcksQuorum. The owner reports the outcome to Coordinator.Concluded.

@@ -30,8 +30,8 @@
 // A group remembers since when it reads each topic, so that it skips no partition without a commit:
 // see subscribed_since.go.
 //
-// Offsets of empty groups expire (expiry.go). Groups that hold nothing are removed sooner
-// (discard.go).
+// Offsets of empty groups expire (expiry.go), by default only if they are of no use (idle_groups.go).
+// Groups that hold nothing are removed sooner (discard.go).
 //
 // Like package partitions, this package is pure: the caller passes in the time, and gets back
 // commands and responses.

@@ -25,6 +25,7 @@ type sweep struct {
 	// subscribed is set once subscribeAll has run in this term. loading has the topics that it must run again for.
 	subscribed bool
 	loading    map[id.TopicID]bool
+	idle       idleGroups
 }
 
 // DoubtClock sets whether the local wall clock may be wrong. While it may be, no group expires.
@@ -54,18 +55,39 @@ func (c *Coordinator) expireGroups() {
 	if c.sweep.clockSuspect {
 		return
 	}
-	emptyFor := func(g *Group, d time.Duration) bool {
-		return len(g.Members) == 0 && g.Emptied <= c.now.Time-id.Timestamp(d.Milliseconds())
-	}
 	for _, name := range c.machine.names() {
-		switch g := c.machine.groups[name]; {
-		case emptyFor(g, vacantFor) && c.discardable(g):
+		if g := c.machine.groups[name]; c.emptyFor(g, vacantFor) && c.discardable(g) {
 			c.proposeRemoval(name, &discard{Group: name})
-		case emptyFor(g, c.limits.Kept) && c.isUnused(g) && c.machine.pending.offsets[name] == nil && !c.tracksMirror(g):
-			c.sweep.expiring = append(c.sweep.expiring, Group{Name: name, Commits: slices.Clone(g.Commits)})
-			c.proposeRemoval(name, &expire{Group: name, Emptied: g.Emptied})
 		}
 	}
+	if !c.hasChosenRetention() {
+		c.sweepIdle()
+		return
+	}
+	c.sweep.idle = idleGroups{}
+	for _, g := range c.expirable(c.limits.Kept) {
+		c.expireGroup(g)
+	}
+}
+
+func (c *Coordinator) emptyFor(g *Group, d time.Duration) bool {
+	return len(g.Members) == 0 && g.Emptied <= c.now.Time-id.Timestamp(d.Milliseconds())
+}
+
+// expirable returns the groups that have been idle for d and that nothing protects, ordered by name.
+func (c *Coordinator) expirable(d time.Duration) (all []*Group) {
+	for _, name := range c.machine.names() {
+		if g := c.machine.groups[name]; c.emptyFor(g, d) && c.isUnused(g) && c.machine.pending.offsets[name] == nil &&
+			!c.tracksMirror(g) {
+			all = append(all, g)
+		}
+	}
+	return all
+}
+
+func (c *Coordinator) expireGroup(g *Group) {
+	c.sweep.expiring = append(c.sweep.expiring, Group{Name: g.Name, Commits: slices.Clone(g.Commits)})
+	c.proposeRemoval(g.Name, &expire{Group: g.Name, Emptied: g.Emptied})
 }
 
 // requestPurges asks to purge the older half of the deleted topics with commits here, if commits count toward a

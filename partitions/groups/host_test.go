@@ -28,6 +28,7 @@ type host struct {
 	enlists  []partitions.Enlist // that have no response yet
 	releases []Release
 	purges   []id.TopicID
+	logStart id.Offset // of every partition
 }
 
 func newHost(t testing.TB, l Limits) *host {
@@ -78,6 +79,10 @@ func (h *host) run() {
 		h.enlists = append(h.enlists, out.Enlists...)
 		h.releases = append(h.releases, out.Releases...)
 		h.purges = append(h.purges, out.Purges...)
+		if len(out.Probes) > 0 {
+			h.c.Probed(out.Probes[0], h.logStart)
+			continue
+		}
 		if h.paused || len(h.taken) == 0 {
 			return
 		}

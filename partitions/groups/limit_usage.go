@@ -18,7 +18,7 @@ func (c *Coordinator) AppendLimitUsage(all []partitions.LimitUsage) []partitions
 		return all
 	}
 	all = append(all, usage(partitions.LimitAllGroupBytes, "", c.measured.bytes, l.Bytes))
-	return append(all, c.measured.largest...)
+	return append(append(all, c.measured.largest...), c.sweep.idle.usage...)
 }
 
 func usage(l partitions.Limit, group string, used, limit int) partitions.LimitUsage {

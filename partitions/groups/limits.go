@@ -31,7 +31,10 @@ type Limits struct {
 	SessionMost  time.Duration // max session timeout; default 30 min
 	Session      time.Duration // for a member of a heartbeat group that requests none; default 45 s
 	Heartbeat    time.Duration // heartbeat interval of such members, at most a third of the session; default 5 s
-	Kept         time.Duration // retention of an empty group's offsets; default 7 days
+	Kept         time.Duration // min retention of an empty group's offsets; default 7 days
+	// IdleGroups and IdleBytes limit the groups in one partition of __groups that are kept for longer: see
+	// idle_groups.go. Above them, the longest idle ones expire. The defaults are 1,000 and 4 MiB.
+	IdleGroups, IdleBytes int
 }
 
 // DefaultLimits has the defaults for zero fields of Limits.
@@ -53,6 +56,8 @@ var DefaultLimits = Limits{
 	Session:       45 * time.Second,
 	Heartbeat:     5 * time.Second,
 	Kept:          7 * 24 * time.Hour,
+	IdleGroups:    1000,
+	IdleBytes:     4 << 20,
 }
 
 func (l Limits) orDefaults() Limits {
@@ -73,6 +78,8 @@ func (l Limits) orDefaults() Limits {
 	orDefault(&l.Session, DefaultLimits.Session)
 	orDefault(&l.Heartbeat, DefaultLimits.Heartbeat)
 	orDefault(&l.Kept, DefaultLimits.Kept)
+	orDefault(&l.IdleGroups, DefaultLimits.IdleGroups)
+	orDefault(&l.IdleBytes, DefaultLimits.IdleBytes)
 	return l
 }
 

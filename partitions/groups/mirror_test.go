@@ -9,6 +9,7 @@ import (
 
 func TestMigrationProgressExpiresOnlyAfterConfirmation(t *testing.T) {
 	h := newHost(t, Limits{Kept: time.Minute})
+	h.logStart = 9
 	advance := func(phase catalog.RestorePhase) {
 		state := atNewestLevel("t:2")
 		mirror := *state.Topic("t")

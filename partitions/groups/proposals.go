@@ -72,6 +72,7 @@ func (c *Coordinator) Outbox() Outbox {
 	var out Outbox
 	out.Expiring, c.sweep.expiring = c.sweep.expiring, nil
 	out.Purges, c.sweep.purges = c.sweep.purges, nil
+	out.Probes = c.sweep.idle.takeProbes()
 	for len(c.gathered) > 0 {
 		// A proposal holds only commands that agree on whether they may use the reserve.
 		run, reserve := c.gathered, c.gathered[0].reserve

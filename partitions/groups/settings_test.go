@@ -64,7 +64,10 @@ func TestOffsetsRetentionSetting(t *testing.T) {
 	h.configureCluster(map[string]string{catalog.OffsetsRetention: "50000"})
 	h.pass(2 * sweepInterval)
 	h.expectGroups("monthly")
-	h.configureCluster(nil)
+	h.configureCluster(nil) // its records still wait
+	h.pass(2 * sweepInterval)
+	h.expectGroups("monthly")
+	h.configureCluster(map[string]string{catalog.OffsetsRetention: "10080"})
 	h.pass(sweepInterval)
 	h.expectGroups()
 	if e := h.expiring; len(e) != 1 || e[0].Name != "monthly" || e[0].Commits[0].Offset != 5 {

@@ -31,6 +31,11 @@ func (g *Group) size() int {
 	return n
 }
 
+// sizeOf is the size of a stored group with its subscriptions.
+func (f *StateMachine) sizeOf(g *Group) int {
+	return g.size() + subscriptionBytes*len(f.subscriptions[g.Name])
+}
+
 func (m *Member) size() int {
 	n := 64 + len(m.ID) + len(m.Instance) + len(m.Client) + len(m.Host) + len(m.Assignment) + len(m.Pattern) + len(m.Assignor)
 	for _, p := range m.Protocols {
@@ -73,7 +78,7 @@ func (c *Coordinator) measure() {
 	m := measurement{at: c.now.Elapsed}
 	for _, name := range c.machine.names() {
 		g := c.machine.groups[name]
-		size := g.size() + subscriptionBytes*len(c.machine.subscriptions[name])
+		size := c.machine.sizeOf(g)
 		members := usage(partitions.LimitGroupMembers, name, len(g.Members), c.limits.Members)
 		if g.Kind == Share {
 			members = usage(partitions.LimitShareGroupMembers, name, len(g.Members), c.limits.ShareMembers)

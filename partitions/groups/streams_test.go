@@ -455,6 +455,7 @@ func TestEmptyGroupChangesItsKindAndKeepsItsOffsets(t *testing.T) {
 // KAFKA-19372: the offsets of an empty streams group never expired.
 func TestEmptyStreamsGroupExpires(t *testing.T) {
 	h := newHost(t, Limits{Kept: time.Minute})
+	h.logStart = 9
 	h.c.Know(streamsCatalog("t:2 c:2"))
 	a := h.thread("a")
 	a.beat()

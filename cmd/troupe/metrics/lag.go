@@ -40,6 +40,8 @@ const (
 	// abandonedAfter is how long a group must have had no members and no commits before other groups
 	// take precedence over it. A group whose consumers have just crashed keeps its series.
 	abandonedAfter = 24 * time.Hour
+	// dormantAfter is when such a group is no longer exported at all, so that its lag raises no alert.
+	dormantAfter = 7 * 24 * time.Hour
 )
 
 // lagCollector measures the lag of the groups that a broker coordinates, at every scrape.
@@ -80,7 +82,8 @@ func (c *lagCollector) Collect(to chan<- prometheus.Metric) {
 	for group, n := range notReady(all, c.series) {
 		send(notReadyDesc, n, group)
 	}
-	shown, omitted := selectGroups(all, report.IdleSince(), router.Now().Time, c.series)
+	idleSince, now := report.IdleSince(), router.Now().Time
+	shown, omitted := selectGroups(withoutDormant(all, idleSince, now), idleSince, now, c.series)
 	for _, g := range shown {
 		for _, t := range g.Topics {
 			sendSum(t.LagSum, g.Group, t.Topic)
@@ -115,6 +118,14 @@ func notReady(all []protocol.GroupLag, limit int) map[string]int64 {
 		}
 	}
 	return counts
+}
+
+// withoutDormant removes the groups that have been idle for dormantAfter. It modifies all.
+func withoutDormant(all []protocol.GroupLag, idleSince map[string]id.Timestamp, now id.Timestamp) []protocol.GroupLag {
+	return slices.DeleteFunc(all, func(g protocol.GroupLag) bool {
+		since, idle := idleSince[g.Group]
+		return idle && int64(now-since) >= dormantAfter.Milliseconds()
+	})
 }
 
 // selectGroups chooses the groups that get their own series, for at most limit topics in total.

@@ -108,6 +108,15 @@ func TestLagSeriesLimit(t *testing.T) {
 	}
 }
 
+func TestDormantGroupsHaveNoLag(t *testing.T) {
+	now := id.Timestamp(dormantAfter.Milliseconds())
+	all := []protocol.GroupLag{{Group: "dormant"}, {Group: "idle"}, {Group: "running"}}
+	got := withoutDormant(all, map[string]id.Timestamp{"dormant": 0, "idle": 1}, now)
+	if len(got) != 2 || got[0].Group != "idle" {
+		t.Errorf("exported %+v", got)
+	}
+}
+
 func TestSelectGroups(t *testing.T) {
 	reading := func(name string, topics int) protocol.GroupLag {
 		return protocol.GroupLag{Group: name, Topics: make([]protocol.TopicLag, topics)}

@@ -81,6 +81,10 @@ func (o *observer) Fetch(p id.Partition, q partitions.Fetch, done func(partition
 
 // ListOffsets implements exchange.Broker.
 func (o *observer) ListOffsets(p id.Partition, q partitions.ListOffsets, done func(partitions.OffsetAnswer)) {
+	if q.At == partitions.OffsetAppended { // the gateway's own question, whose answer the process does not see
+		o.FullBroker.ListOffsets(p, q, done)
+		return
+	}
 	c := o.checker()
 	log := c.log(p)
 	o.FullBroker.ListOffsets(p, q, func(a partitions.OffsetAnswer) {

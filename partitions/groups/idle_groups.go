@@ -1,0 +1,130 @@
+package groups
+
+import (
+	"cmp"
+	"slices"
+	"time"
+
+	"troupe/partitions"
+	"troupe/partitions/catalog"
+	"troupe/partitions/id"
+)
+
+// Unless offsets.retention.minutes is set, a group that has been idle for Limits.Kept expires only if its
+// offsets are of no use, because each is below its partition's log start. The coordinator looks the log
+// starts up in rounds, one partition at a time.
+//
+// The other idle groups are bounded by Limits.IdleGroups and Limits.IdleBytes, and leave a quarter of the
+// limits on all groups free. Beyond that the longest idle ones expire. They count a little before they can
+// expire, so that the usage names them first.
+
+// These divide Limits.Kept. By default they give an hour between two rounds, and a day of notice.
+const (
+	roundsPerKept  = 7 * 24
+	noticesPerKept = 7
+)
+
+// idleGroups is the coordinator's state for these rules.
+type idleGroups struct {
+	nextRound time.Duration // monotonic
+	// A round is in progress while unprobed is not empty. Its first partition is in the next Outbox if
+	// ask is set, and was in an earlier one otherwise.
+	unprobed  []id.Partition
+	ask       bool
+	logStarts map[id.Partition]id.Offset // that the round has found
+
+	usage []partitions.LimitUsage // as of the last decision; empty without idle groups
+}
+
+// sweepIdle starts a round if one is due, and otherwise decides without log starts.
+func (c *Coordinator) sweepIdle() {
+	idle := &c.sweep.idle
+	if c.now.Elapsed >= idle.nextRound {
+		if len(idle.unprobed) > 0 { // it takes too long
+			c.expireIdle()
+		}
+		c.startRound()
+	}
+	if len(idle.unprobed) == 0 {
+		c.expireIdle()
+	}
+}
+
+func (c *Coordinator) startRound() {
+	var all []id.Partition
+	seen := map[id.Partition]bool{}
+	for _, g := range c.expirable(c.limits.Kept) {
+		for _, o := range g.Commits {
+			if !seen[o.Partition] && c.exists(o.Partition) {
+				seen[o.Partition], all = true, append(all, o.Partition)
+			}
+		}
+	}
+	if idle := &c.sweep.idle; len(all) > 0 {
+		idle.unprobed, idle.ask, idle.logStarts = all, true, map[id.Partition]id.Offset{}
+		idle.nextRound = c.now.Elapsed + c.limits.Kept/roundsPerKept
+	}
+}
+
+// takeProbes returns Outbox.Probes.
+func (idle *idleGroups) takeProbes() []id.Partition {
+	if !idle.ask {
+		return nil
+	}
+	idle.ask = false
+	return idle.unprobed[:1:1]
+}
+
+// Probed passes the log start of a partition from Outbox.Probes, or 0 if it is unknown.
+func (c *Coordinator) Probed(p id.Partition, logStart id.Offset) {
+	idle := &c.sweep.idle
+	if len(idle.unprobed) == 0 || idle.unprobed[0] != p {
+		return // from an earlier round
+	}
+	idle.logStarts[p], idle.unprobed = logStart, idle.unprobed[1:]
+	if idle.ask = len(idle.unprobed) > 0; !idle.ask && !c.sweep.clockSuspect {
+		c.expireIdle()
+	}
+}
+
+// expireIdle ends the round, if there is one, and expires the idle groups that need not or cannot be kept.
+func (c *Coordinator) expireIdle() {
+	idle, l := &c.sweep.idle, &c.limits
+	logStarts := idle.logStarts
+	*idle = idleGroups{nextRound: idle.nextRound}
+	var kept []*Group
+	bytes, otherBytes, others := 0, c.measured.bytes, len(c.machine.groups)-len(c.removing)
+	for _, g := range c.expirable(l.Kept - l.Kept/noticesPerKept) {
+		others, otherBytes = others-1, otherBytes-c.machine.sizeOf(g)
+		if c.emptyFor(g, l.Kept) && !mayResume(g, logStarts) {
+			c.expireGroup(g)
+		} else {
+			kept, bytes = append(kept, g), bytes+c.machine.sizeOf(g)
+		}
+	}
+	slices.SortStableFunc(kept, func(a, b *Group) int { return cmp.Compare(a.Emptied, b.Emptied) })
+	maxGroups := max(min(l.IdleGroups, l.Groups-l.Groups/4-others), 0)
+	maxBytes := max(min(l.IdleBytes, l.Bytes-l.Bytes/4-otherBytes), 0)
+	for ; (len(kept) > maxGroups || bytes > maxBytes) && c.emptyFor(kept[0], l.Kept); kept = kept[1:] {
+		bytes -= c.machine.sizeOf(kept[0])
+		c.expireGroup(kept[0])
+	}
+	if len(kept) > 0 {
+		idle.usage = []partitions.LimitUsage{
+			usage(partitions.Limit(40), kept[0].Name, len(kept), maxGroups),
+			usage(partitions.Limit(41), kept[0].Name, bytes, maxBytes),
+		}
+	}
+}
+
+// mayResume reports whether a group could continue at one of its offsets. A log start that is missing counts as 0.
+func mayResume(g *Group, logStarts map[id.Partition]id.Offset) bool {
+	return !isMirrorGroup(g.Name) &&
+		slices.ContainsFunc(g.Commits, func(o Commit) bool { return o.Offset >= logStarts[o.Partition] })
+}
+
+// hasChosenRetention reports whether offsets.retention.minutes is set.
+func (c *Coordinator) hasChosenRetention() bool {
+	_, set := c.topics.ClusterDuration(catalog.OffsetsRetention)
+	return set
+}
