@@ -16,22 +16,28 @@ import (
 //
 //	34 queue   op u8 | queue | member | session | max records u32 | max bytes u32 | wait u32: milliseconds |
 //	           whole batches u8 | detail u8 | offset | min bytes u32 | list of ack | list of span |
-//	           if op is opResetZones: list of zone
+//	           if op is opResetZones: list of zone | if op is opResetKept: list of zone, list of span
 //
 //	           term | acked u8 | list of error | lock | lock duration: nanoseconds | ready u32 |
 //	           list of { span | count u16 } | list of { length u32, batch } | list of span: redriven |
 //	           0 u8, or 1 u8 and a status, or from level 29 on 2 u8, a status and a schedule |
-//	           from level 26 on, and only for a suspect record: 1 u8
+//	           from level 26 on, and only for a suspect record: 1 u8 |
+//	           from level 31 on, and only if there are kept records: 2 u8 and kept
 //
 //	span       first | next
 //	ack        span | type u8 | lock | delay: nanoseconds | reason: text
 //	status     queue | started u8 | the numbers of queueStatusNumbers | limit: text | problem: text | list of span
 //	schedule   scheduled | next due | head | delay: nanoseconds | held bytes | blocked: text | list of zone
 //	zone       span | count | cursor's timestamp | cursor's offset | latest
+//	kept       the status's count | its list of span | list of { span | count u16 | cause u8 | time | reason: text }
 const (
 	reqQueue = 34
 	// opResetZones stands for a queues.OpReset with zones. It needs level 29.
 	opResetZones = 0x80 | byte(queues.OpReset)
+	// opResetKept stands for a queues.OpReset with kept records. It needs level 31.
+	opResetKept = 0xc0 | byte(queues.OpReset)
+	// keptFollows begins the last part of a response.
+	keptFollows = 2
 
 	spanBytes          = 2 * 8
 	zoneBytes          = spanBytes + 4*8
@@ -46,8 +52,11 @@ const (
 
 func queueRequestSize(q *queues.Request) int {
 	size := queueRequestBytes + len(q.Acks)*ackBytes + len(q.Spans)*spanBytes
-	if len(q.Zones) > 0 {
+	if len(q.Zones)+len(q.Kept) > 0 {
 		size += 4 + len(q.Zones)*zoneBytes
+	}
+	if len(q.Kept) > 0 {
+		size += 4 + len(q.Kept)*spanBytes
 	}
 	for i := range q.Acks {
 		size += min(len(q.Acks[i].Reason), maxReasonBytes)
@@ -56,8 +65,10 @@ func queueRequestSize(q *queues.Request) int {
 }
 
 func appendQueueRequest(b []byte, q *queues.Request, now time.Duration) []byte {
-	op, zones := byte(q.Op), q.Op == queues.OpReset && len(q.Zones) > 0
-	if zones {
+	op := byte(q.Op)
+	if q.Op == queues.OpReset && len(q.Kept) > 0 {
+		op = opResetKept
+	} else if q.Op == queues.OpReset && len(q.Zones) > 0 {
 		op = opResetZones
 	}
 	b = appendNumbers(append(b, op), int64(q.Queue), int64(q.Holder.Member), int64(q.Holder.Session))
@@ -72,8 +83,10 @@ func appendQueueRequest(b []byte, q *queues.Request, now time.Duration) []byte {
 		b = appendNumbers(append(appendSpan(b, ack.Span), byte(ack.Type)), int64(ack.Lock), int64(ack.Delay))
 		b = appendBytes(b, ack.Reason[:min(len(ack.Reason), maxReasonBytes)])
 	}
-	if b = appendSpans(b, q.Spans); zones {
+	if b = appendSpans(b, q.Spans); op == opResetZones {
 		b = appendZones(b, q.Zones)
+	} else if op == opResetKept {
+		b = appendSpans(appendZones(b, q.Zones), q.Kept)
 	}
 	return b
 }
@@ -101,6 +114,9 @@ func (r *frameReader) queueRequest(now time.Duration) (queues.Request, error) {
 	if byte(q.Op) == opResetZones {
 		q.Op, q.Zones = queues.OpReset, r.zones()
 		r.short = r.short || q.Zones == nil
+	} else if byte(q.Op) == opResetKept {
+		q.Op, q.Zones, q.Kept = queues.OpReset, r.zones(), readList(r, spanBytes, r.span)
+		r.short = r.short || q.Kept == nil
 	}
 	return q, r.end("queue request")
 }
@@ -129,7 +145,7 @@ func (q peerRequest) queued(a queues.Answer) []byte {
 	if a.Suspect {
 		b = appendBool(b, true)
 	}
-	return b
+	return appendKept(b, &a)
 }
 
 // queued decodes the response to a request that had the given number of acknowledgements. Its
@@ -156,8 +172,46 @@ func (r *frameReader) queued(acks int) (queues.Answer, error) {
 	if len(r.rest) > 0 && len(a.Acquired) == 1 {
 		a.Suspect = r.bool()
 		r.short = r.short || !a.Suspect
+	} else if len(r.rest) > 0 {
+		r.kept(&a)
 	}
 	return a, r.end("queue response")
+}
+
+// appendKept appends the kept records of a response and of its status, if there are any.
+func appendKept(b []byte, a *queues.Answer) []byte {
+	var s queues.Status
+	if a.Status != nil {
+		s = *a.Status
+	}
+	if s.Kept == 0 && len(a.Kept) == 0 {
+		return b
+	}
+	b = appendCount(appendSpans(appendNumbers(append(b, keptFollows), s.Kept), s.KeptSpans), len(a.Kept))
+	for i := range a.Kept {
+		k := &a.Kept[i]
+		b = append(binary.LittleEndian.AppendUint16(appendSpan(b, k.Span), uint16(k.Count)), byte(k.Cause))
+		b = appendBytes(appendNumbers(b, int64(k.Until)), k.Reason)
+	}
+	return b
+}
+
+func (r *frameReader) kept(a *queues.Answer) {
+	tag, count, spans := r.u8(), int64(r.u64()), readList(r, spanBytes, r.resultSpan)
+	if a.Status != nil {
+		a.Status.Kept, a.Status.KeptSpans = count, spans
+	}
+	var listed int64
+	a.Kept = readList(r, acquiredBytes+1+8+4, func() queues.Range {
+		k := queues.Range{
+			Span: r.resultSpan(), Phase: queues.Dead, Count: int16(r.u8()) | int16(r.u8())<<8, Cause: queues.Cause(r.u8()),
+			Until: id.Timestamp(r.u64()), Reason: string(r.bytes()),
+		}
+		listed += int64(min(k.Len(), queues.MaxListedKept+1))
+		return k
+	})
+	r.short = r.short || tag != keptFollows || listed > queues.MaxListedKept || count == 0 && (a.Kept == nil || spans != nil) ||
+		count != 0 && a.Status == nil
 }
 
 // What follows the redriven spans of a response.

@@ -118,6 +118,32 @@ func TestQueueFramesAreBounded(t *testing.T) {
 	}
 }
 
+func TestQueueFramesOfKeptRecords(t *testing.T) {
+	req := queues.Request{Op: queues.OpReset, Offset: 9, Kept: []queues.Span{span(1, 3)}}
+	encoded := appendQueueRequest(nil, &req, 0)
+	r := frameReader{rest: encoded}
+	if got, err := r.queueRequest(0); err != nil || !cmp.Equal(req, got) || encoded[0] != 0xc7 {
+		t.Errorf("got %+v and %v from %x", got, err, encoded)
+	}
+
+	kept := queues.Range{Span: span(1, 3), Phase: queues.Dead, Cause: queues.Exhausted, Count: 12, Until: 7, Reason: "x"}
+	sent := queues.Answer{Status: new(queues.Status)}
+	plain := queueHead.queued(sent)
+	sent.Status.Kept, sent.Status.KeptSpans, sent.Kept = 2, req.Kept, []queues.Range{kept}
+	frame := queueHead.queued(sent)
+	const one, three = "0100000000000000", "0300000000000000"
+	want := "02" + "0200000000000000" + "01000000" + one + three +
+		"01000000" + one + three + "0c00" + "02" + "0700000000000000" + "01000000" + "78"
+	got, err := decodeQueued(frame, 0)
+	if err != nil || !cmp.Equal(sent, got, cmpopts.EquateComparable(kept)) || fmt.Sprintf("%x", frame[len(plain):]) != want {
+		t.Errorf("got %+v and %v from %x", got, err, frame)
+	}
+	sent.Kept[0].Next += queues.MaxListedKept
+	if _, err := decodeQueued(queueHead.queued(sent), 0); !errors.Is(err, partitions.ErrMalformed) {
+		t.Errorf("too many kept records: %v", err)
+	}
+}
+
 func TestQueueFrameOfASuspect(t *testing.T) {
 	sent := queues.Answer{Acquired: []queues.Acquired{{Span: span(4, 5), Count: 5}}}
 	plain := queueHead.queued(sent)

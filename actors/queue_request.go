@@ -30,6 +30,10 @@ func (r *Router) Queue(p id.Partition, q queues.Request, done func(queues.Answer
 		call.reject(r.plannerInput(state).Below("scheduled records need", catalog.Scheduling))
 		return func() {}
 	}
+	if state := r.Catalog(); (len(q.Kept) > 0 || q.Op >= queues.OpListKept) && state.Level < catalog.SafeDefaults {
+		call.reject(r.plannerInput(state).Below("keeping dead records needs", catalog.SafeDefaults))
+		return func() {}
+	}
 	w := &routedRequest{router: r, partition: p}
 	member := queueMember{p, q.Queue, q.Holder.Member}
 	switch {
@@ -51,7 +55,7 @@ func (r *Router) checkQueueRequest(p id.Partition, op queues.Op) error {
 	switch {
 	case p.Topic < catalog.FirstUserTopic:
 		return fmt.Errorf("partition %v belongs to an internal topic: %w", p, catalog.ErrInvalidName)
-	case op == queues.OpDescribe:
+	case onlyDescribes(op):
 	case r.shared.fence.err() != nil:
 		return r.shared.fence.err()
 	}
@@ -112,8 +116,10 @@ func (q *queueRequest) appendTo(b []byte, now time.Duration) []byte {
 // writes reports whether the request may have changed the queue.
 func (q *queueRequest) writes() bool { return !q.awaitsCatalog && changesQueue(&q.req) }
 
+func onlyDescribes(op queues.Op) bool { return op == queues.OpDescribe || op == queues.OpListKept }
+
 func changesQueue(req *queues.Request) bool {
-	return len(req.Acks) > 0 || req.Op != queues.OpDescribe && req.Op != queues.OpAwait
+	return len(req.Acks) > 0 || !onlyDescribes(req.Op) && req.Op != queues.OpAwait
 }
 
 func (q *queueRequest) respond(a queues.Answer) {
@@ -153,11 +159,11 @@ func (q *queueRequest) readResponse(r *frameReader, h responseContext) error {
 	return nil
 }
 
-// rejectStale replaces the response to OpDescribe if it comes from an earlier leader than the
+// rejectStale replaces the response to OpDescribe or OpListKept if it comes from an earlier leader than the
 // newest known. Any other response reports committed changes, and is valid whichever leader sends
 // it.
 func (q *queueRequest) rejectStale(r *route, a queues.Answer) queues.Answer {
-	if q.req.Op == queues.OpDescribe {
+	if onlyDescribes(q.req.Op) {
 		if err := r.stale(a.Term, a.Err); err != nil {
 			return queues.Answer{Err: err}
 		}

@@ -72,7 +72,7 @@ func (s *Session) redriveLetters(c call, r *protocol.RedriveLettersRequest, seen
 func checkLetterRanges(all []protocol.RedriveRange) error {
 	var previous protocol.RedriveRange
 	for _, r := range all {
-		if r.Next >= r.End || r.Partition < previous.Partition || r.Partition == previous.Partition && r.Next < previous.End {
+		if order := r.ComparePartition(previous); r.Next >= r.End || order < 0 || order == 0 && r.Next < previous.End {
 			return fmt.Errorf("the ranges of the cursor must be non-empty and in ascending order: %w", queues.ErrInvalid)
 		}
 		previous = r

@@ -1,6 +1,7 @@
 package gateway
 
 import (
+	"fmt"
 	"slices"
 	"strings"
 
@@ -52,6 +53,11 @@ func showsQueueSettings(seen exchange.CatalogView, name string) bool {
 	return seen.Identity.May(seen.Security, catalog.OperationDescribeConfigs, catalog.ResourceGroup, name)
 }
 
+// errKeptUnknown stops a backup or a standby of an earlier release, which would take the kept records for
+// finished.
+var errKeptUnknown = fmt.Errorf("the queue keeps dead records, which this client cannot export; "+
+	"use a newer troupe command or client: %w", queues.ErrInvalid)
+
 var describeQueueNeeds = access.Needs{Group: catalog.OperationDescribe, Topic: catalog.OperationDescribe}
 
 var describeQueueAPI = api{
@@ -97,6 +103,8 @@ func (s *Session) describeQueue(c call, r *protocol.DescribeQueueRequest, seen e
 			status := &statuses[i]
 			if status.Schedule != nil && len(status.Schedule.Zones) > 0 && !r.Zones {
 				*status = exchange.QueueStatus{Partition: status.Partition, Err: errZonesUnknown, Oldest: -1}
+			} else if len(status.KeptSpans) > 0 && !r.Kept {
+				*status = exchange.QueueStatus{Partition: status.Partition, Err: errKeptUnknown, Oldest: -1}
 			}
 			resp.Partitions = append(resp.Partitions, s.queuePartition(seen.Topics.At(status.Partition.Topic), status))
 		}
@@ -132,7 +140,7 @@ func (s *Session) queuePartition(t *catalog.Topic, status *exchange.QueueStatus)
 		Delivered: totals.Delivered, Accepted: totals.Accepted, Released: totals.Released, Expired: totals.Expired,
 		Rejected: totals.Rejected, Exhausted: totals.Exhausted, DeadLettered: totals.DeadLettered,
 		Trimmed: totals.Trimmed, Redriven: totals.Redriven, Limit: status.Limit, Problem: status.Problem,
-		Schedule: queueSchedule(status.Schedule, s.broker.Now().Time),
+		Schedule: queueSchedule(status.Schedule, s.broker.Now().Time), Kept: status.Kept,
 	}
 	if !status.Started {
 		p.Start, p.Next = protocol.NoOffset, protocol.NoOffset
@@ -145,6 +153,9 @@ func (s *Session) queuePartition(t *catalog.Topic, status *exchange.QueueStatus)
 	}
 	for _, span := range status.Unfinished {
 		p.Unfinished = append(p.Unfinished, protocol.OffsetSpan(span))
+	}
+	for _, span := range status.KeptSpans {
+		p.KeptOffsets = append(p.KeptOffsets, protocol.OffsetSpan(span))
 	}
 	return p
 }

@@ -40,6 +40,9 @@ func (s *Session) resetQueue(c call, r *protocol.ResetQueueRequest, seen exchang
 	for _, span := range r.Unfinished {
 		reset.Unfinished = append(reset.Unfinished, queues.Span(span))
 	}
+	for _, span := range r.KeptOffsets {
+		reset.Kept = append(reset.Kept, queues.Span(span))
+	}
 	resets := slices.Repeat([]exchange.QueueReset{reset}, len(all))
 	for i, p := range all {
 		resets[i].Partition = p
@@ -83,7 +86,7 @@ func partitionsToReset(seen exchange.CatalogView, r *protocol.ResetQueueRequest)
 		return nil, fmt.Errorf("the topic is not a mirror, or has been cut over: %w", queues.ErrInvalid)
 	case len(r.Partitions) > 0 && r.Topic == "":
 		return nil, fmt.Errorf("a request that lists partitions must also name a topic: %w", queues.ErrInvalid)
-	case len(r.Unfinished)+len(r.Zones) > 0 && (r.To != protocol.ResetOffset || len(r.Partitions) != 1):
+	case len(r.Unfinished)+len(r.Zones)+len(r.KeptOffsets) > 0 && (r.To != protocol.ResetOffset || len(r.Partitions) != 1):
 		return nil, fmt.Errorf("a request can list unfinished offsets only if it resets a single partition "+
 			"to a specific offset: %w", queues.ErrInvalid)
 	case len(r.Partitions) == 0:
@@ -127,7 +130,8 @@ func (s *Session) redriveQueue(c call, r *protocol.RedriveQueueRequest, seen exc
 	})
 }
 
-// deadLetterTopic returns the dead-letter topic of a queue, if the client may read both.
+// deadLetterTopic returns the dead-letter topic of a queue, if the client may read both. It is empty if
+// the queue keeps its dead records itself.
 func deadLetterTopic(seen exchange.CatalogView, queue string) (string, error) {
 	if err := checkQueue(seen, queue, false); err != nil {
 		return "", err
@@ -136,9 +140,11 @@ func deadLetterTopic(seen exchange.CatalogView, queue string) (string, error) {
 		return "", err
 	}
 	name := string(seen.QueueSettings(queue).DeadLetterTopic)
-	if name == "" {
-		return "", fmt.Errorf("there is nothing to redrive or list, because %s is not set: %w",
-			catalog.QueueDeadLetterTopic, catalog.ErrInvalidSetting)
+	if name == "" && seen.Level < catalog.SafeDefaults {
+		return "", fmt.Errorf("there is nothing to redrive or list, because %s is not set, and queues keep dead records "+
+			"only from feature level %d on: %w", catalog.QueueDeadLetterTopic, catalog.SafeDefaults, catalog.ErrInvalidSetting)
+	} else if name == "" {
+		return "", nil
 	}
 	t, err := seen.Resolve(name, 0)
 	if err == nil {

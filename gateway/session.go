@@ -84,7 +84,7 @@ func newSession(t exchange.ConnConfig) *Session {
 		parking: exchange.NewParking(t.Shared, t.Limits), backlog: exchange.NewBacklog(t.Broker, t.Run),
 		disconnected: t.Disconnected, quota: t.Quota, activity: t.Activity,
 		protocol: cmp.Or(t.Protocol, "native"), sharedRotation: t.Rotation, reserveLate: t.ReserveLate,
-		pipeline: exchange.NewPipeline(t.Broker), queues: exchange.NewQueues(t.Broker, queues.StartEarliest),
+		pipeline: exchange.NewPipeline(t.Broker), queues: exchange.NewQueues(t.Broker, queues.StartEarliest).WithRetries(),
 	}
 }
 

@@ -17,6 +17,12 @@ func (c *Client) ExportQueueWithZones(ctx context.Context, queue string) (*Descr
 	return c.exportQueue(ctx, &protocol.DescribeQueueRequest{Queue: queue, Detail: true, Zones: true})
 }
 
+// ExportWholeQueue is [Client.ExportQueueWithZones] for a caller that also restores the dead records that the
+// queue keeps. With the other exports, a partition that has such records has an error.
+func (c *Client) ExportWholeQueue(ctx context.Context, queue string) (*DescribeQueueResponse, error) {
+	return c.exportQueue(ctx, &protocol.DescribeQueueRequest{Queue: queue, Detail: true, Zones: true, Kept: true})
+}
+
 func (c *Client) exportQueue(ctx context.Context, req *protocol.DescribeQueueRequest) (*DescribeQueueResponse, error) {
 	resp := new(protocol.DescribeQueueResponse)
 	if err := c.cluster.query(ctx, "export queue "+req.Queue, req, resp); err != nil {

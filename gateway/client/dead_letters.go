@@ -25,7 +25,10 @@ type DeadLetterOptions struct {
 // would do with each. They are ordered by their position in the dead-letter topic, and exclude those
 // that are written after the call. An error ends the sequence.
 //
-// Error codes: UNKNOWN_QUEUE, and INVALID_SETTING if the queue has no dead-letter topic.
+// For a queue without a dead-letter topic, it yields the exhausted records that the queue keeps, ordered
+// by topic, partition and offset.
+//
+// Error codes: UNKNOWN_QUEUE.
 func (c *Client) DeadLetters(ctx context.Context, queue string, o DeadLetterOptions) iter.Seq2[DeadLetter, error] {
 	return func(yield func(DeadLetter, error) bool) {
 		req := &protocol.ListDeadLettersRequest{
@@ -51,8 +54,8 @@ func (c *Client) DeadLetters(ctx context.Context, queue string, o DeadLetterOpti
 }
 
 // RedriveLetters is like [Client.RedriveQueue], but covers only the given dead letters. It uses only
-// their LetterPartition and LetterOffset, and ignores those that a redrive has already covered. Later
-// redrives skip the given dead letters, and still cover all others.
+// their LetterTopicID, LetterPartition and LetterOffset, and ignores those that a redrive has already
+// covered. Later redrives skip the given dead letters, and still cover all others.
 func (c *Client) RedriveLetters(ctx context.Context, queue string, letters []DeadLetter,
 	missing Missing) (RedriveResult, error) {
 	total, _, err := c.redriveLetters(ctx, protocol.RedriveLettersRequest{Queue: queue, Missing: missing}, letters)
@@ -60,7 +63,7 @@ func (c *Client) RedriveLetters(ctx context.Context, queue string, letters []Dea
 }
 
 // DiscardLetters makes [Client.DeadLetters] and all redrives skip the given dead letters. They stay
-// in the dead-letter topic. It returns how many were discarded, even if there is an error.
+// in their topic. It returns how many were discarded, even if there is an error.
 func (c *Client) DiscardLetters(ctx context.Context, queue string, letters []DeadLetter) (int64, error) {
 	_, n, err := c.redriveLetters(ctx, protocol.RedriveLettersRequest{Queue: queue, Discard: true}, letters)
 	return n, err

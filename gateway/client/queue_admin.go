@@ -39,7 +39,8 @@ const (
 // CreateQueue creates a queue that reads the given topics, with group settings such as
 // {"share.retry.backoff.ms": "1s"}. If they name a dead-letter topic, the broker creates or enables
 // that topic. A queue with default settings needs no CreateQueue: see [Client.Queue]. Unless
-// share.isolation.level is set, the queue gets the value read_committed.
+// share.isolation.level is set, the queue gets the value read_committed. Unless they are set, it also gets a
+// back-off of 1 s and 12 deliveries.
 //
 // Error codes: QUEUE_EXISTS, UNKNOWN_TOPIC_OR_PARTITION, INVALID_SETTING, QUEUE_LIMIT, and
 // OUTCOME_UNKNOWN if the response was lost.
@@ -110,11 +111,11 @@ func (c *Client) DeleteQueue(ctx context.Context, req DeleteQueueRequest) error 
 
 // A RedriveResult counts the dead letters that [Client.RedriveQueue] has read.
 type RedriveResult struct {
-	DeadLetterTopic string
-	Redriven        int64 // the original record is available again
-	Copied          int64 // the original is gone, and the dead letter's copy was produced to its topic
-	Missing         int64 // the original is gone, and nothing was produced
-	Skipped         int64 // the original is unfinished anyway
+	DeadLetterTopic string // empty if the queue has none
+	Redriven        int64  // the original record is available again
+	Copied          int64  // the original is gone, and the dead letter's copy was produced to its topic
+	Missing         int64  // the original is gone, and nothing was produced
+	Skipped         int64  // the original is unfinished anyway
 	// Compacted counts those of the Missing dead letters whose topic is compacted. [MissingCopy] does
 	// not apply to them, because a copy could replace a newer value or restore a deleted key.
 	Compacted int64
@@ -131,7 +132,8 @@ func (r *RedriveResult) add(step *protocol.RedriveQueueResponse) {
 
 // RedriveQueue makes the original records of a queue's dead letters available again, to this queue
 // only and with a delivery count of 0. It covers the dead letters that exist when it starts and that
-// no earlier redrive has covered. The result is valid even if there is an error.
+// no earlier redrive has covered, or in a queue without a dead-letter topic the exhausted records that it
+// keeps. The result is valid even if there is an error.
 //
 // Error codes: UNKNOWN_QUEUE, and QUEUE_LIMIT if a partition has too many unfinished records. Call it
 // again once workers have finished some.

@@ -30,8 +30,8 @@ type WorkResult struct {
 	// Err is nil if the cluster confirmed the acknowledgement. See Queue.Acknowledge for the errors.
 	Err error
 	// Exhausted reports whether a confirmed AckRelease ended the record's last allowed delivery. The
-	// record is then not retried: it becomes a dead letter, or is skipped if the queue has no
-	// dead-letter topic.
+	// record is then not retried: it becomes a dead letter, or the queue keeps it if it has no
+	// dead-letter topic. See Client.RedriveQueue.
 	Exhausted bool
 }
 

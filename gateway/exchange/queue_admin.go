@@ -238,6 +238,8 @@ type QueueReset struct {
 
 	// Zones are the scheduled records below the position.
 	Zones []queues.Zone
+	// Kept is queues.Request.Kept.
+	Kept []queues.Span
 }
 
 // Reset moves a queue that is open for the partitions' topics. If it completes with an error, such as
@@ -286,7 +288,7 @@ func (q *Queues) reset(config *queues.Config, r *QueueReset, status *QueueStatus
 		case dryRun:
 			r.Offset = max(min(offset, status.HighWatermark), status.LogStart)
 		default:
-			request := queues.Request{Op: queues.OpReset, Offset: offset, Spans: r.Unfinished, Zones: r.Zones}
+			request := queues.Request{Op: queues.OpReset, Offset: offset, Spans: r.Unfinished, Zones: r.Zones, Kept: r.Kept}
 			q.Do(config.Name, r.Partition, request, func(a queues.Answer) {
 				r.Err = a.Err
 				if a.Err == nil {

@@ -18,8 +18,9 @@ func QueueBrokerOf(b Broker) QueueBroker { return withAllRoles(b) }
 // Queues performs the operations on queues that both protocols need. It has no state, and checks no
 // permissions. Its completions follow the rules of Broker.
 type Queues struct {
-	broker FullBroker
-	start  queues.StartPolicy
+	broker  FullBroker
+	start   queues.StartPolicy
+	retries bool // see WithRetries
 }
 
 // NewQueues returns the operations for a client. defaultStart applies to the queues that it opens, unless
@@ -27,6 +28,12 @@ type Queues struct {
 // only committed records by default.
 func NewQueues(b Broker, defaultStart queues.StartPolicy) *Queues {
 	return &Queues{broker: withAllRoles(b), start: defaultStart}
+}
+
+// WithRetries returns the operations for a native client, whose new queues get catalog.OpenQueue.Retries.
+// Kafka's clients expect a released record back at once.
+func (q *Queues) WithRetries() *Queues {
+	return &Queues{broker: q.broker, start: q.start, retries: true}
 }
 
 // Do sends one request to a partition, and fills in Request.Queue unless it is set. It neither opens
@@ -71,6 +78,7 @@ func (q *Queues) Open(name string, topics []id.TopicID, done func(error)) {
 	command := q.OpenCommand(name, topics)
 	exists := state.Queue(name) != nil
 	command.ReadCommitted = command.Earliest && state.Level >= catalog.QueueKeys
+	command.Retries = q.retries && !exists && state.Level >= catalog.SafeDefaults
 	if exists && len(command.Missing(state)) == 0 {
 		done(nil)
 		return

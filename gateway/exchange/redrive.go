@@ -31,6 +31,8 @@ const (
 // are its unfinished records. Nothing acquires them. A step reads that state and some letters, makes
 // their originals available, and only then stores the new state with an OpReset. So an interrupted step
 // is repeated, and a concurrent step can only store a state in which more letters are pending.
+//
+// In a queue without a dead-letter topic, a step covers the records that the queue keeps; see keptStep.
 type Redrive struct {
 	Queue   string
 	Missing protocol.Missing
@@ -103,12 +105,21 @@ func (q *Queues) Redrive(r *Redrive, done func(error)) {
 	s := &redriveStep{Redrive: r, queues: q, done: done, position: catalog.RedrivePrefix + r.Queue}
 	state := q.broker.Catalog()
 	name := state.QueueSettings(r.Queue).DeadLetterTopic
+	s.Cursor = slices.Clone(s.Cursor)
+	if slices.ContainsFunc(s.Cursor, func(r protocol.RedriveRange) bool { return (r.TopicID == 0) == (name == "") }) {
+		done(fmt.Errorf("the cursor must have topic IDs exactly if the queue has no dead-letter topic; list the "+
+			"dead records again, with a current troupe command or client: %w", queues.ErrInvalid))
+		return
+	}
+	if name == "" {
+		s.redriveKept()
+		return
+	}
 	s.topic = state.Topic(name)
 	if s.topic == nil {
 		done(fmt.Errorf("the dead-letter topic %q does not exist: %w", name, partitions.ErrUnknownTopic))
 		return
 	}
-	s.Cursor = slices.Clone(s.Cursor)
 	begin := s.describe
 	if len(s.Cursor) == 0 && s.Chosen {
 		s.Done = true

@@ -22,7 +22,7 @@ func (s *redriveStep) selective() bool { return s.Chosen || s.List != nil }
 // ranges returns the ranges of the cursor that this step may cover. They are in one partition.
 func (s *redriveStep) ranges() []protocol.RedriveRange {
 	n := 1
-	for s.selective() && n < len(s.Cursor) && s.Cursor[n].Partition == s.at.Number {
+	for s.selective() && n < len(s.Cursor) && s.Cursor[n].ComparePartition(s.Cursor[0]) == 0 {
 		n++
 	}
 	return s.Cursor[:n]

@@ -20,7 +20,8 @@ const (
 
 // ListDeadLettersRequest is one bounded step of listing the dead letters that no redrive has covered,
 // oldest first in each partition of the dead-letter topic. It changes nothing, and so is also the dry
-// run of a redrive. The client repeats it with each response's Cursor until Done is set.
+// run of a redrive. For a queue without a dead-letter topic, it lists the records that the queue keeps,
+// in the order of their offsets. The client repeats it with each response's Cursor until Done is set.
 type ListDeadLettersRequest struct {
 	Queue string
 	// Missing is the choice for which DeadLetter.Outcome is computed.
@@ -64,6 +65,10 @@ type DeadLetter struct {
 	Err     *Error
 	// KeySchema and ValueSchema are the values of the copy's schema ID headers, if it has any.
 	KeySchema, ValueSchema []byte
+	// LetterTopicID is set for a record that the queue keeps. LetterPartition and LetterOffset then locate
+	// the original in that topic, Copy is complete or deleted, and Time is when the record died. After a
+	// restore or a failover to a standby, Time is NoTimestamp and Deliveries is 0.
+	LetterTopicID id.TopicID
 }
 
 // RedriveOutcome is what a redrive does with a dead letter. It is encoded as a string.
@@ -107,20 +112,25 @@ func LetterRanges(letters []DeadLetter) []RedriveRange {
 	all := make([]RedriveRange, len(letters))
 	for i := range letters {
 		l := &letters[i]
-		all[i] = RedriveRange{Partition: l.LetterPartition, Next: l.LetterOffset, End: l.LetterOffset + 1}
+		all[i] = RedriveRange{Partition: l.LetterPartition, Next: l.LetterOffset, End: l.LetterOffset + 1, TopicID: l.LetterTopicID}
 	}
 	slices.SortFunc(all, func(a, b RedriveRange) int {
-		return cmp.Or(cmp.Compare(a.Partition, b.Partition), cmp.Compare(a.Next, b.Next))
+		return cmp.Or(a.ComparePartition(b), cmp.Compare(a.Next, b.Next))
 	})
 	merged := all[:0]
 	for _, r := range all {
-		if n := len(merged); n > 0 && merged[n-1].Partition == r.Partition && merged[n-1].End >= r.Next {
+		if n := len(merged); n > 0 && merged[n-1].ComparePartition(r) == 0 && merged[n-1].End >= r.Next {
 			merged[n-1].End = r.End
 		} else {
 			merged = append(merged, r)
 		}
 	}
 	return merged
+}
+
+// ComparePartition orders the ranges of a cursor by their topics and partitions.
+func (r RedriveRange) ComparePartition(other RedriveRange) int {
+	return cmp.Or(cmp.Compare(r.TopicID, other.TopicID), cmp.Compare(r.Partition, other.Partition))
 }
 
 // API returns APIListDeadLetters.
@@ -161,6 +171,7 @@ func (l *DeadLetter) layout() []field {
 		intField("value_size", &l.ValueSize, -1), wordField("outcome", &l.Outcome, redriveOutcomeNames),
 		errorField(&l.Err), valueField("key_schema", &l.KeySchema, (*writer).copied, owned),
 		valueField("value_schema", &l.ValueSchema, (*writer).copied, owned),
+		omitZero(uintField("letter_topic_id", &l.LetterTopicID), &l.LetterTopicID),
 	}
 }
 

@@ -49,6 +49,8 @@ type DescribeQueueRequest struct {
 	Detail bool // fills QueuePartition.Unfinished
 	// Zones makes Detail fill QueueSchedule.Zones too. Without it, a partition that has zones has an error.
 	Zones bool
+	// Kept makes Detail fill QueuePartition.KeptOffsets too. Without it, a partition that has any has an error.
+	Kept bool
 }
 
 // DescribeQueueResponse describes a queue.
@@ -86,6 +88,10 @@ type QueuePartition struct {
 	Unfinished []OffsetSpan
 	// Schedule is nil unless the queue is scheduled, or still holds records back.
 	Schedule *QueueSchedule
+	// Kept counts the exhausted records that the queue keeps for a redrive, because it has no dead-letter
+	// topic. They are not unfinished. KeptOffsets lists them, if the request asked for that.
+	Kept        int64
+	KeptOffsets []OffsetSpan
 }
 
 // OffsetSpan is the offsets from First to below Next.
@@ -125,6 +131,9 @@ type ResetQueueRequest struct {
 	// Zones locates scheduled records below the position, in ascending order. It has the needs of
 	// Unfinished. Brokers of earlier releases ignore it, so check that the feature level is at least 29.
 	Zones []QueueZone
+	// KeptOffsets lists dead records below the position that the queue keeps, in addition to those that it
+	// has there; in a mirror, in their place. It has the needs of Zones, but with feature level 31.
+	KeptOffsets []OffsetSpan
 }
 
 // ResetQueueResponse has a result for each partition, ordered by topic and number.
@@ -170,11 +179,14 @@ type RedriveQueueRequest struct {
 type RedriveRange struct {
 	Partition int32
 	Next, End id.Offset
+	// TopicID is 0 for the dead-letter topic. Otherwise the range has records of that topic which the
+	// queue keeps.
+	TopicID id.TopicID
 }
 
 // RedriveQueueResponse is the result of one step. The counts are valid even if Err is set.
 type RedriveQueueResponse struct {
-	DeadLetterTopic string
+	DeadLetterTopic string // empty if the queue has none
 	Cursor          []RedriveRange
 	Done            bool
 	// Err is why the step stopped early. After CodeQueueLimit, the same Cursor works again once

@@ -31,7 +31,7 @@ func (m *ListQueuesResponse) layout() []field {
 func (m *DescribeQueueRequest) layout() []field {
 	zones := boolField("zones", &m.Zones)
 	zones.omit = func() bool { return !m.Zones }
-	return []field{queueField(&m.Queue), boolField("detail", &m.Detail), zones}
+	return []field{queueField(&m.Queue), boolField("detail", &m.Detail), zones, omitZero(boolField("kept", &m.Kept), &m.Kept)}
 }
 
 func (m *DescribeQueueResponse) layout() []field {
@@ -51,6 +51,7 @@ func (p *QueuePartition) layout() []field {
 		intField("dead_lettered", &p.DeadLettered, 0), intField("trimmed", &p.Trimmed, 0),
 		intField("redriven", &p.Redriven, 0), textField("limit", &p.Limit), textField("problem", &p.Problem),
 		listField("unfinished", &p.Unfinished, maxResponseItems), optionalField("schedule", &p.Schedule),
+		omitZero(intField("kept", &p.Kept, 0), &p.Kept), keptField(&p.KeptOffsets),
 	}
 }
 
@@ -63,7 +64,7 @@ func (m *ResetQueueRequest) layout() []field {
 		queueField(&m.Queue), textField("topic", &m.Topic), numbersField("partitions", &m.Partitions),
 		wordField("to", &m.To, resetToNames).required(), intField("offset", &m.Offset, 0), intField("time", &m.Time, 0),
 		listField("unfinished", &m.Unfinished, maxResponseItems), boolField("dry_run", &m.DryRun),
-		boolField("mirror_only", &m.MirrorOnly), zonesField(&m.Zones),
+		boolField("mirror_only", &m.MirrorOnly), zonesField(&m.Zones), keptField(&m.KeptOffsets),
 	}
 }
 
@@ -91,7 +92,7 @@ func (m *RedriveQueueRequest) layout() []field {
 func (r *RedriveRange) layout() []field {
 	return []field{
 		intField("partition", &r.Partition, 0).required(), intField("next", &r.Next, 0).required(),
-		intField("end", &r.End, 0).required(),
+		intField("end", &r.End, 0).required(), omitZero(topicIDField(&r.TopicID), &r.TopicID),
 	}
 }
 

@@ -11,7 +11,7 @@ func queueSamples() []sample {
 	settings := map[string]string{"share.order": "key"}
 	info := QueueInfo{Queue: "mail", Topics: []string{"jobs"}, Settings: settings}
 	spans := []OffsetSpan{{First: 12, Next: 14}}
-	cursor := []RedriveRange{{Partition: 1, Next: 20, End: 90}}
+	cursor := []RedriveRange{{Partition: 1, Next: 20, End: 90, TopicID: 17}}
 	return []sample{
 		{"AcquireRequest", &AcquireRequest{
 			Queue: "mail", Topics: []string{"jobs"}, Acks: acks, MaxRecords: 8, MaxBytes: 4096, WaitMillis: 9000,
@@ -32,7 +32,7 @@ func queueSamples() []sample {
 		{"AlterQueueResponse", &AlterQueueResponse{info}},
 		{"ListQueuesRequest", &ListQueuesRequest{}},
 		{"ListQueuesResponse", &ListQueuesResponse{Queues: []QueueInfo{info}}},
-		{"DescribeQueueRequest", &DescribeQueueRequest{Queue: "mail", Detail: true, Zones: true}},
+		{"DescribeQueueRequest", &DescribeQueueRequest{Queue: "mail", Detail: true, Zones: true, Kept: true}},
 		{"DescribeQueueResponse", &DescribeQueueResponse{
 			QueueInfo: info, Defaults: map[string]string{"share.delivery.count.limit": "5"}, Members: 2,
 			Partitions: []QueuePartition{{
@@ -40,6 +40,7 @@ func queueSamples() []sample {
 				LogStart: 10, HighWatermark: 50, Waiting: 1, Locked: 2, Delayed: 3, Dead: 4, OldestAgeMillis: 5,
 				Delivered: 6, Accepted: 7, Released: 8, Expired: 9, Rejected: 10, Exhausted: 11, DeadLettered: 12,
 				Trimmed: 13, Redriven: 14, Limit: "locks", Problem: "no such topic", Unfinished: spans,
+				Kept: 2, KeptOffsets: spans,
 				Schedule: &QueueSchedule{
 					Scheduled: 15, NextDue: 1700000000123, OverdueMillis: 16, HeldBytes: 17, Blocked: "a clock",
 					Zones: []QueueZone{{12, 30, 15, 1700000000123, 14, 1700000000456}},
@@ -49,6 +50,7 @@ func queueSamples() []sample {
 		{"ResetQueueRequest", &ResetQueueRequest{
 			Queue: "mail", Topic: "jobs", Partitions: []int32{3}, To: ResetOffset, Offset: 40, Time: 1700000000123,
 			Unfinished: spans, DryRun: true, MirrorOnly: true, Zones: []QueueZone{{12, 30, 15, -1, 14, 1700000000456}},
+			KeptOffsets: spans,
 		}},
 		{"ResetQueueResponse", &ResetQueueResponse{Partitions: []ResetPartition{
 			{Topic: "jobs", Partition: 3, Err: sampleLeader(), Before: 12, Offset: 40},
@@ -66,7 +68,7 @@ func queueSamples() []sample {
 				LetterPartition: 1, LetterOffset: 19, Time: 1700000000123, Topic: "jobs", Partition: 3, Offset: 43,
 				Deliveries: 5, Reason: "no address", Copy: "complete", Key: []byte("an"), Value: []byte("he"),
 				KeySize: 3, ValueSize: 5, Outcome: RedriveCopy, Err: sampleLeader(),
-				KeySchema: []byte{0, 0, 0, 0, 1}, ValueSchema: []byte{0, 0, 0, 0, 2},
+				KeySchema: []byte{0, 0, 0, 0, 1}, ValueSchema: []byte{0, 0, 0, 0, 2}, LetterTopicID: 17,
 			}},
 		}},
 		{"RedriveLettersRequest", &RedriveLettersRequest{Queue: "mail", Missing: MissingCopy, Discard: true, Cursor: cursor}},

@@ -320,7 +320,9 @@ func testResetAndDelete(t *testing.T, q *queueConn, c *client.Client) {
 	roundTrip[*protocol.DeleteQueueResponse](q, &protocol.DeleteQueueRequest{Queue: q.queue, Force: true})
 	q.wantRejected(&protocol.AcquireRequest{Queue: q.queue, Topics: []string{q.queue}, Existing: true, MaxRecords: 1},
 		protocol.CodeUnknownQueue, "does not exist")
-	if info := q.create(q.queue, nil); len(info.Settings) != 1 || info.Settings[catalog.QueueIsolationLevel] == "" {
+	if info := q.create(q.queue, nil); !cmp.Equal(info.Settings, map[string]string{
+		catalog.QueueIsolationLevel: "read_committed", catalog.QueueBackoff: "1000", catalog.QueueDeliveryLimit: "12",
+	}) {
 		t.Errorf("the new queue inherits %v", info.Settings)
 	}
 	wantJobs(t, q.take(4), "a", "b", "c", "d")

@@ -36,9 +36,10 @@ func TestQueuesAndAbortedTransactions(t *testing.T) {
 	if p := created.describe()[0]; p.Waiting != 1 {
 		t.Errorf("after the next record: %+v", p)
 	}
-	for _, q := range []*queueConn{chosen, restored, kafka} {
+	for _, q := range []*queueConn{chosen, restored} {
 		wantJobs(t, q.take(2, "jobs"), "aborted", "plain")
 	}
+	wantJobs(t, kafka.take(1, "jobs"), "plain")
 	if _, err := c.DeleteRecords(ctx, "jobs", map[int32]client.Offset{0: created.describe()[0].HighWatermark}); err != nil {
 		t.Fatal(err)
 	}

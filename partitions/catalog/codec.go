@@ -66,6 +66,7 @@ import (
 //	51 UndeleteTopic    as kind 49 | replace uvarint, not 0 | keep as string
 //	52 PurgeDeleted     as kind 48 | reason string, not empty
 //	53 RestartDeleted   at varint
+//	54 OpenQueue        as kind 42 | mirrors bool, with Retries set
 //
 //	string     uvarint length, bytes
 //	settings   uvarint n, n × (string name, string value), names ascending
@@ -162,13 +163,17 @@ const (
 	kindPurgeWithReason commandKind = 52
 	kindRestartDeleted  commandKind = 53
 
-	newestKind = kindRestartDeleted
+	kindOpenQueueRetries commandKind = 54
+
+	newestKind = kindOpenQueueRetries
 )
 
 // since returns the feature level that introduced a kind of command. A release without that level
 // cannot decode the kind. Commands other than Raise are rejected until the cluster has reached it.
 func (k commandKind) since() id.Level {
 	switch {
+	case k >= kindOpenQueueRetries:
+		return SafeDefaults
 	case k >= kindHideTopicBy:
 		return SafeDeletion
 	case k >= kindKeepDeletedTopics:
@@ -332,7 +337,7 @@ func decodeBody(kind commandKind, r *reader) Command {
 		return decodeCreateInternal(r)
 	case kindAdvertiseKafka:
 		return decodeAdvertiseKafka(r)
-	case kindOpenQueue, kindOpenQueueCommitted, kindOpenQueueMirrors, kindDeleteQueue:
+	case kindOpenQueue, kindOpenQueueCommitted, kindOpenQueueMirrors, kindOpenQueueRetries, kindDeleteQueue:
 		return decodeQueueCommand(kind, r)
 	case kindDrain:
 		return Drain{Node: id.Node(r.fixed()), On: r.bool()}

@@ -145,6 +145,7 @@ var golden = []struct {
 	{PurgeDeleted{Topic: 16, Version: 3}, "0130" + "10" + "06"},
 	{PurgeDeleted{Topic: 16, Version: 3, Reason: "x"}, "0134" + "10" + "06" + "0178"},
 	{RestartDeleted{At: 5}, "0135" + "0a"},
+	{OpenQueue{Name: "q", Topics: []id.TopicID{16}, ReadCommitted: true, Retries: true}, "0136" + "0171" + "0110" + "00000100"},
 	{UndeleteTopic{Topic: 16, Name: "a", AllowNewReaders: true, At: 5}, "0131" + "10" + "0161" + "01" + "0a"},
 	{HideTopic{Topic: 16, At: 5, By: "u"}, "0132" + "10" + "0a" + "0175"},
 	{UndeleteTopic{Topic: 16, At: 5, Replace: 17, KeepAs: "b"}, "0133" + "10" + "00" + "00" + "0a" + "11" + "0162"},

@@ -199,9 +199,10 @@ func (c Raise) apply(next *State) (Result, error) {
 		// The majority that an earlier epoch lost may have reached this level and assigned IDs.
 		next.LastQueue = queues.ID(next.Epoch.Number()) * InheritedIDs
 	}
-	if from < QueueKeys && c.Level >= QueueKeys || from < SafeDeletion && c.Level >= SafeDeletion {
+	if from < QueueKeys && c.Level >= QueueKeys || from < SafeDeletion && c.Level >= SafeDeletion ||
+		from < SafeDefaults && c.Level >= SafeDefaults {
 		for name := range next.Queues.Keys() {
-			next.reconfigureQueue(name) // for queues.Config.StoreKeys and IsolateSuspects
+			next.reconfigureQueue(name) // for queues.Config.StoreKeys, IsolateSuspects and KeepExhausted
 		}
 	}
 	if from < SafeDeletion && c.Level >= SafeDeletion {

@@ -55,7 +55,8 @@ var queueSettings = []Setting{
 		"read_uncommitted", "read_committed"),
 	integer(QueueDeliveryLimit, "count", 5, 1, queues.MaxDeliveries,
 		"max delivery attempts per record; if all of them fail, the record goes to the dead-letter topic, "+
-			"or is skipped if the queue has no such topic").
+			"or else the queue keeps it for a redrive; unless the cluster has a value, a queue that Troupe's own "+
+			"protocol or HTTP creates gets 12").
 		revisedAt(Queues, atLeast(2)),
 	integer(QueueMaxLocks, "count", 2000, 1, queues.MaxLocks,
 		"max records per partition that a queue's workers can have locked at once").revisedAt(Queues, atLeast(100)),
@@ -64,7 +65,7 @@ var queueSettings = []Setting{
 	boolean(QueueRenew, true, "whether workers can renew their locks"),
 	integer(QueueBackoff, "ms", 0, 0, maxDelayMillis,
 		"delay before a record is redelivered after it was released or its lock expired; "+
-			"the delay doubles with each failed attempt").
+			"the delay doubles with each failed attempt; a queue that Troupe's own protocol or HTTP creates gets 1000").
 		addedAt(Queues),
 	integer(QueueMaxBackoff, "ms", 15*60_000, 0, maxDelayMillis,
 		"max delay before a record is redelivered; if this setting is unset and "+QueueBackoff+
@@ -117,6 +118,7 @@ func (s *State) QueueSettings(name string) queues.Config {
 		KeyOrder:        stored[QueueOrder] == "key",
 		StoreKeys:       s.Level >= QueueKeys,
 		IsolateSuspects: s.Level >= SafeDeletion,
+		KeepExhausted:   s.Level >= SafeDefaults,
 		Internal:        internal,
 		Backoff:         stored.duration(QueueBackoff),
 		MaxBackoff:      max(stored.duration(QueueBackoff), stored.duration(QueueMaxBackoff)),

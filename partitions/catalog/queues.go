@@ -118,6 +118,9 @@ type OpenQueue struct {
 	// Mirrors allows topics that are not cut over, so that a standby can hold the queue's position.
 	// Workers still get no records from them. It needs feature level Interoperability.
 	Mirrors bool
+	// Retries sets a back-off and a delivery limit that outlast an outage, if the command creates the queue
+	// and these settings have no value. It needs feature level SafeDefaults.
+	Retries bool
 }
 
 // DeleteQueue is a command that removes a queue's IDs for some topics, or without Topics the whole
@@ -168,7 +171,7 @@ func (c OpenQueue) Check(s *State) error {
 	case s.queueIndex.configs.Len()+len(missing) > MaxQueueTopics:
 		return fmt.Errorf("the cluster has reached its limit of %d queue-topic pairs; "+
 			"delete some queues: %w", MaxQueueTopics, queues.ErrLimit)
-	case c.setsIsolation(s) && s.GroupSettings.At(c.Name) == nil && s.GroupSettings.Len() >= MaxConfigured:
+	case len(c.creationSettings(s)) > 0 && s.GroupSettings.At(c.Name) == nil && s.GroupSettings.Len() >= MaxConfigured:
 		return fmt.Errorf("the cluster has reached its limit of %d queues and groups with individual settings; "+
 			"delete some queues, or remove the settings of some groups: %w", MaxConfigured, queues.ErrLimit)
 	}
@@ -197,10 +200,6 @@ func (c OpenQueue) Check(s *State) error {
 	return nil
 }
 
-func (c OpenQueue) setsIsolation(s *State) bool {
-	return c.ReadCommitted && s.Queue(c.Name) == nil && s.GroupSettings.At(c.Name)[QueueIsolationLevel] == ""
-}
-
 // Check implements QueueCommand.
 func (c DeleteQueue) Check(s *State) error {
 	if err := s.requireLevel(Queues, "a queue"); err != nil {
@@ -220,8 +219,7 @@ func (c OpenQueue) apply(next *State) (Result, error) {
 	if err := c.Check(next); err != nil {
 		return Result{}, err
 	}
-	if c.setsIsolation(next) {
-		settings := map[string]string{QueueIsolationLevel: "read_committed"}
+	if settings := c.creationSettings(next); len(settings) > 0 {
 		maps.Copy(settings, next.GroupSettings.At(c.Name))
 		next.GroupSettings = next.GroupSettings.With(c.Name, settings)
 	}

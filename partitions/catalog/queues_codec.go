@@ -10,6 +10,9 @@ import (
 // The formats are drawn in codec.go (commands) and snapshot.go.
 
 func (c OpenQueue) kind() commandKind {
+	if c.Retries {
+		return kindOpenQueueRetries
+	}
 	if c.Mirrors {
 		return kindOpenQueueMirrors
 	}
@@ -24,8 +27,11 @@ func (DeleteQueue) kind() commandKind { return kindDeleteQueue }
 func (c OpenQueue) encode(b []byte) []byte {
 	b = appendTopics(appendString(b, c.Name), c.Topics)
 	b = appendBool(binary.AppendVarint(b, int64(c.Time)), c.Earliest)
-	if c.Mirrors {
+	if c.Mirrors || c.Retries {
 		b = appendBool(b, c.ReadCommitted)
+	}
+	if c.Retries {
+		b = appendBool(b, c.Mirrors)
 	}
 	return b
 }
@@ -42,8 +48,9 @@ func decodeQueueCommand(kind commandKind, r *reader) Command {
 	}
 	return OpenQueue{
 		Name: name, Topics: topics, Time: id.Timestamp(r.varint()), Earliest: r.bool(),
-		ReadCommitted: kind == kindOpenQueueCommitted || kind == kindOpenQueueMirrors && r.bool(),
-		Mirrors:       kind == kindOpenQueueMirrors,
+		ReadCommitted: kind == kindOpenQueueCommitted || kind >= kindOpenQueueMirrors && r.bool(),
+		Mirrors:       kind == kindOpenQueueMirrors || kind == kindOpenQueueRetries && r.bool(),
+		Retries:       kind == kindOpenQueueRetries,
 	}
 }
 

@@ -28,7 +28,7 @@ func (q *queue) acknowledge(c *call) error {
 			for k := range errs {
 				errs[k] = err
 			}
-			u.Ranges = nil
+			u.Ranges, u.Kept = nil, nil
 			break
 		}
 	}
@@ -131,9 +131,10 @@ func (q *queue) retry(r Range, delay time.Duration, reason string, u *Update) {
 	}
 }
 
-// giveUp makes records dead, or finishes them if the queue has no dead-letter topic.
+// giveUp makes records dead. Without a dead-letter topic, it keeps exhausted ones and finishes rejected ones.
 func (q *queue) giveUp(r Range, cause Cause, reason string, u *Update) {
-	if q.config.DeadLetterTopic == "" {
+	letters := q.config.DeadLetterTopic != ""
+	if !letters && (cause == Rejected || !q.config.KeepExhausted) {
 		u.set(Range{Span: r.Span})
 		return
 	}
@@ -141,7 +142,12 @@ func (q *queue) giveUp(r Range, cause Cause, reason string, u *Update) {
 		reason = ""
 	}
 	reason = strings.Clone(strings.ToValidUTF8(reason[:min(len(reason), MaxReasonBytes)], ""))
-	u.set(Range{Span: r.Span, Phase: Dead, Count: r.Count, Cause: cause, Reason: reason})
+	dead := Range{Span: r.Span, Phase: Dead, Count: r.Count, Cause: cause, Reason: reason}
+	if letters {
+		u.set(dead)
+	} else {
+		q.keep(dead, u)
+	}
 }
 
 // releaseAll releases the locks that the call's member took in the matching sessions, and ends

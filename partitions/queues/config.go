@@ -18,7 +18,7 @@ const (
 	// MaxLocks bounds Config.MaxLocks, and the locks that Request.WholeBatches may add to that.
 	MaxLocks = 10_000
 	// MaxStateBytes is the size of all queues' state in a partition at which they admit no more.
-	// Admitted records can still add to it, up to one range each.
+	// Admitted records can still add to it, up to one range each. Kept records count toward it.
 	MaxStateBytes = 8 << 20
 	// MaxPerTopic bounds the queues of a topic. The catalog enforces it.
 	MaxPerTopic = 100
@@ -58,7 +58,7 @@ type Config struct {
 	// MaxBackoff. With 0, a record is available again at once.
 	Backoff, MaxBackoff time.Duration
 
-	// DeadLetterTopic receives rejected and exhausted records. If it is empty, they are only counted.
+	// DeadLetterTopic receives rejected and exhausted records. If it is empty, see KeepExhausted.
 	DeadLetterTopic id.Topic
 	// CopyRecords puts a record's key, value and headers into its dead letter.
 	CopyRecords bool
@@ -70,6 +70,10 @@ type Config struct {
 	// level 29, and excludes KeyOrder.
 	Scheduled bool
 	Delay     time.Duration
+
+	// KeepExhausted allows State.Kept, which needs feature level 31. It is not a setting. Without it and a
+	// DeadLetterTopic, exhausted records are only counted.
+	KeepExhausted bool
 }
 
 // StartPolicy selects where a queue starts in a partition that it has not read yet.

@@ -20,6 +20,7 @@ type deadLetterWriter struct {
 	job   *DeadLetters // nil if there is none
 	after uint64       // how many updates must be committed before the host gets job
 	sent  bool
+	kept  bool // job has kept records, which are from before the queue got its dead-letter topic
 	// With done, the letters of the job's records below through are written.
 	done    bool
 	through id.Offset
@@ -55,28 +56,43 @@ func (q *queue) writeDeadLetters() error {
 	if w.done {
 		u := q.update()
 		for _, d := range w.job.Records {
-			q.finishDead(Span{d.First, min(d.Next, w.through)}, &u)
+			written := Span{d.First, min(d.Next, w.through)}
+			if w.kept {
+				u.Kept = q.appendKeptRemovals(u.Kept, written)
+			} else {
+				q.finishDead(written, &u)
+			}
 		}
-		u.Totals.DeadLettered = recordsIn(u.Ranges)
+		u.Totals.DeadLettered = recordsIn(u.Ranges) + recordsIn(u.Kept)
 		if err := q.commitRanges(&u, nil); err != nil {
 			return err
 		}
-		if w.problem != "" || len(u.Ranges) == 0 {
+		if w.problem != "" || u.Totals.DeadLettered == 0 {
 			w.retryAt = q.leader.view.Now + deadLetterRetry
 		}
 		w.forget()
 	}
 	switch {
 	case w.job != nil:
-	case q.records[Dead] == 0:
+	case q.records[Dead] == 0 && (len(q.Kept) == 0 || q.config.DeadLetterTopic == "" || q.leader.view.Mirror):
 		*w = deadLetterWriter{}
 	case q.config.DeadLetterTopic == "": // the setting was removed
 		u := q.update()
-		q.finishDead(Span{0, q.Next}, &u)
+		for _, r := range q.Ranges {
+			if r.Phase == Dead && q.config.KeepExhausted {
+				q.keep(r, &u)
+			} else if r.Phase == Dead {
+				u.set(Range{Span: r.Span})
+			}
+		}
 		*w = deadLetterWriter{}
 		return q.commitRanges(&u, nil)
 	case q.leader.view.Now >= w.retryAt:
-		w.job, w.after = q.newDeadLetters(), q.leader.proposed
+		from := q.Ranges
+		if w.kept = q.records[Dead] == 0; w.kept {
+			from = q.Kept
+		}
+		w.job, w.after = q.newDeadLetters(from), q.leader.proposed
 		q.sendDeadLetters()
 	}
 	return nil
@@ -97,14 +113,14 @@ func recordsIn(ranges []Range) (n int64) {
 	return n
 }
 
-func (q *queue) newDeadLetters() *DeadLetters {
+func (q *queue) newDeadLetters(from []Range) *DeadLetters {
 	v := &q.leader.view
 	job := &DeadLetters{
 		Queue: q.Queue, Config: q.config, LogStart: v.LogStart, Until: v.HighWatermark, Generation: q.generation,
 	}
 	remaining := id.Offset(maxDeadLetters)
-	for i := 0; i < len(q.Ranges) && remaining > 0; i++ {
-		if r := &q.Ranges[i]; r.Phase == Dead {
+	for i := 0; i < len(from) && remaining > 0; i++ {
+		if r := &from[i]; r.Phase == Dead {
 			span := Span{r.First, min(r.Next, r.First+remaining)}
 			remaining -= span.Next - span.First
 			job.Records = append(job.Records, DeadRecords{Span: span, Count: r.Count, Cause: r.Cause, Reason: r.Reason})

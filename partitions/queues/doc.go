@@ -10,6 +10,8 @@
 //	             ▲                         │       ▲
 //	             └─────────────────────────┴──► dead (rejected or exhausted; awaits its dead letter)
 //
+// Without a dead-letter topic, exhausted records are kept apart until a user decides (kept.go).
+//
 // The state lives in the partition's own Raft log. Only an Update changes it, and an Update holds
 // the resulting ranges rather than the request, so replicas need no settings and no clock.
 //
@@ -26,7 +28,7 @@
 //   - With Config.KeyOrder, a record is locked only if no earlier record with its key is unfinished.
 //   - Markers and aborted records are not counted as waiting or lost, within the bounds of a lookahead.
 //   - With Config.Scheduled, no record is admitted or released before it is due by the leader's confirmed clock.
-//   - Memory depends on the number of unfinished records and zones, not on the backlog.
+//   - Memory depends on the number of unfinished and kept records and zones, not on the backlog.
 //
 // Like package partitions, this package has no clock, I/O or goroutine. Start reading at request.go,
 // then state.go and leader.go.

@@ -7,6 +7,7 @@ import (
 	"fmt"
 	"os"
 	"reflect"
+	"slices"
 	"testing"
 )
 
@@ -42,6 +43,14 @@ var zonedUpdates = []Update{
 	{Queue: 1, Next: 5, Zones: &ZoneUpdate{Clear: true}},
 }
 
+// keptUpdates have the format of feature level 31.
+var keptUpdates = []Update{
+	{Queue: 3, Next: 900, Ranges: []Range{{Span: Span{102, 104}}}, Kept: []Range{
+		{Span: Span{102, 104}, Phase: Dead, Count: 12, Cause: Exhausted, Reason: "timeout", Until: 1_800_000_000_000},
+	}},
+	{Queue: 3, Next: 900, Zones: &ZoneUpdate{From: 900}, Kept: []Range{{Span: Span{102, 103}}}},
+}
+
 func sampleTable(t testing.TB) (table Table) {
 	for _, u := range sampleUpdates {
 		if err := table.Apply(u.AppendTo(nil)); err != nil {
@@ -71,12 +80,14 @@ func TestFormats(t *testing.T) {
 	fmt.Fprintf(&got, "table\n%s", hex.Dump(sampleTable(t).Encode()))
 	dump(keyedUpdate)
 	table := sampleTable(t)
-	for _, u := range zonedUpdates {
-		if dump(u); table.Apply(u.AppendTo(nil)) != nil {
-			t.Errorf("%v was rejected", u)
+	for _, updates := range [][]Update{zonedUpdates, keptUpdates} {
+		for _, u := range updates {
+			if dump(u); table.Apply(u.AppendTo(nil)) != nil {
+				t.Errorf("%v was rejected", u)
+			}
 		}
+		fmt.Fprintf(&got, "table\n%s", hex.Dump(table.Encode()))
 	}
-	fmt.Fprintf(&got, "table\n%s", hex.Dump(table.Encode()))
 
 	const path = "testdata/formats.txt"
 	if *updateGolden {
@@ -91,7 +102,7 @@ func TestFormats(t *testing.T) {
 
 func FuzzQueueUpdate(f *testing.F) {
 	f.Add(keyedUpdate.AppendTo(nil))
-	for _, u := range append(zonedUpdates, sampleUpdates...) {
+	for _, u := range slices.Concat(zonedUpdates, keptUpdates, sampleUpdates) {
 		f.Add(u.AppendTo(nil))
 	}
 	f.Fuzz(func(t *testing.T, b []byte) {

@@ -22,6 +22,9 @@ func (q *queue) trim() error {
 			return err
 		}
 	}
+	if err := q.trimKept(); err != nil {
+		return err
+	}
 	logStart := q.leader.view.LogStart
 	if q.start() >= logStart {
 		return nil
@@ -69,6 +72,9 @@ func (q *queue) reset(c *call) error {
 	for r := range target.cover(Span{0, u.Next}) {
 		u.set(r)
 	}
+	if err := q.resetKept(c, &u); err != nil {
+		return err
+	}
 	if len(q.Zones)+len(c.Zones) > 0 || q.config.Scheduled {
 		u.Zones = &ZoneUpdate{Clear: true, Changes: additions(ClipZones(c.Zones, Span{v.LogStart, u.Next}))}
 	}
@@ -102,7 +108,8 @@ func (q *queue) redrive(c *call) error {
 				"in this partition, and the limit is %d: %w",
 				n, q.unfinished(), MaxUnfinished, ErrLimit)
 		}
-		if q.leader.full() {
+		kept := recordsIn(q.keptAmong(redriven...))
+		if kept < n && q.leader.full() { // kept records are part of the state already
 			return fmt.Errorf(RedriveRefused+" records: %s: %w", stateLimit, ErrLimit)
 		}
 		q.keys = nil
@@ -110,7 +117,7 @@ func (q *queue) redrive(c *call) error {
 		if err := q.commit(&u, c); err != nil {
 			return err
 		}
-		if q.records[Dead] < dead {
+		if q.records[Dead] < dead || kept > 0 {
 			q.letters.forget()
 			q.generation++
 		}
@@ -135,6 +142,7 @@ var (
 	locksLimit      = "share.partition.max.record.locks"
 	unfinishedLimit = fmt.Sprintf("max %d unfinished records per partition", MaxUnfinished)
 	stateLimit      = fmt.Sprintf("max %d MiB of queue state per partition", MaxStateBytes>>20)
+	keptLimit       = stateLimit + "; redrive or discard the dead records that the topic's queues keep"
 )
 
 func (q *queue) status(detail bool) *Status {
@@ -145,6 +153,7 @@ func (q *queue) status(detail bool) *Status {
 		Waiting: q.records[Available] + backlog, Locked: q.records[Locked], Delayed: q.records[Delayed],
 		Dead: q.records[Dead], Totals: q.Totals, Problem: q.letters.problem,
 	}
+	q.describeKept(s, detail)
 	if q.schedule != nil {
 		q.schedule.describe(s, detail)
 	}
@@ -155,6 +164,8 @@ func (q *queue) status(detail bool) *Status {
 	case s.Waiting == q.records[Available] || q.deliverable() > 0:
 	case q.unfinished() >= MaxUnfinished:
 		s.Limit = unfinishedLimit
+	case q.leader.keptFull():
+		s.Limit = keptLimit
 	case backlog > 0 && q.leader.full():
 		s.Limit = stateLimit
 	}

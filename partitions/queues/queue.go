@@ -74,7 +74,7 @@ func (q *queue) configure(c *Config) {
 
 func (r *Request) validate() error {
 	switch {
-	case r.Op < OpAcquire || r.Op > OpRedrive:
+	case r.Op < OpAcquire || r.Op > OpDiscardKept:
 		return fmt.Errorf("unknown operation %d: %w", r.Op, ErrInvalid)
 	case r.Op > OpReleaseAll && len(r.Acks) > 0:
 		return fmt.Errorf("operation %d takes no acknowledgements: %w", r.Op, ErrInvalid)
@@ -83,14 +83,18 @@ func (r *Request) validate() error {
 	case r.Offset < End:
 		return fmt.Errorf("offset %d is negative: %w", r.Offset, ErrInvalid)
 	}
+	return cmp.Or(checkSpans(r.Spans), checkSpans(r.Kept), CheckZones(r.Zones, math.MaxInt64))
+}
+
+func checkSpans(spans []Span) error {
 	var previous Span
-	for _, s := range r.Spans {
+	for _, s := range spans {
 		if s.First < previous.Next || s.Next <= s.First {
 			return fmt.Errorf("offset ranges must be non-empty and in ascending order: %w", ErrInvalid)
 		}
 		previous = s
 	}
-	return CheckZones(r.Zones, math.MaxInt64)
+	return nil
 }
 
 // handle responds to a call or makes it wait, unless it returns an error.
@@ -117,6 +121,10 @@ func (q *queue) handle(c *call) (err error) {
 		err = q.reset(c)
 	case OpRedrive:
 		err = q.redrive(c)
+	case OpListKept:
+		q.listKept(c)
+	case OpDiscardKept:
+		err = q.discardKept(c)
 	}
 	if err == nil {
 		q.leader.respondCommitted(c)
@@ -163,7 +171,7 @@ func (q *queue) commit(u *Update, c *call) error {
 
 // commitRanges is commit, unless the update has no ranges.
 func (q *queue) commitRanges(u *Update, c *call) error {
-	if len(u.Ranges) == 0 {
+	if len(u.Ranges)+len(u.Kept) == 0 {
 		return nil
 	}
 	return q.commit(u, c)

@@ -29,11 +29,17 @@ const (
 	// OpStart is OpReset for a queue that has not started in the partition. Otherwise it does nothing.
 	OpStart Op = 6
 	// OpReset continues the queue at Offset, which is clamped to the log's bounds. Below it, only Spans,
-	// Zones and the dead records are unfinished. It fails with ErrInUse while records are locked.
+	// Zones and the dead records are unfinished. Kept records there stay, unless the partition is a mirror,
+	// and Request.Kept joins them. It fails with ErrInUse while records are locked.
 	OpReset Op = 7
-	// OpRedrive makes the finished and dead records among Spans available, with a delivery count of 0.
+	// OpRedrive makes the finished, kept and dead records among Spans available, with a delivery count of 0.
 	// It ignores offsets below the log start, and fails with ErrLimit above MaxUnfinished.
 	OpRedrive Op = 8
+	// OpListKept returns the first MaxRecords kept records among Spans, and at most MaxListedKept. It needs
+	// feature level 31.
+	OpListKept Op = 9
+	// OpDiscardKept finishes the kept records among Spans. It needs feature level 31.
+	OpDiscardKept Op = 10
 )
 
 // PromiseTime is how long records are set aside for an OpAwait that was woken.
@@ -66,10 +72,12 @@ type Request struct {
 
 	Offset id.Offset
 	Spans  []Span // ascending and disjoint
-	// Detail makes OpDescribe fill Status.Unfinished and ScheduleStatus.Zones.
+	// Detail makes OpDescribe fill Status.Unfinished, Status.KeptSpans and ScheduleStatus.Zones.
 	Detail bool
 	// Zones are those that an OpReset restores.
 	Zones []Zone
+	// Kept has the kept records that an OpReset restores, ordered as Spans are. It needs feature level 31.
+	Kept []Span
 }
 
 // Holder identifies a member of a Kafka share group. Kafka's protocol has no lock numbers, so for a
@@ -154,7 +162,7 @@ type Answer struct {
 	// Ready estimates how many more records an OpAcquire could lock now.
 	Ready int32
 
-	// Redriven lists the offsets that an OpRedrive has made available.
+	// Redriven lists the offsets that an OpRedrive has made available, or that an OpDiscardKept has finished.
 	Redriven []Span
 	// Status is set for OpDescribe, OpStart, OpReset and OpRedrive.
 	Status *Status
@@ -162,6 +170,9 @@ type Answer struct {
 	// Suspect is set if Acquired is one record that may have killed earlier workers. The worker should
 	// hold no other record while it runs this one. It is never set for a member.
 	Suspect bool
+
+	// Kept is the result of an OpListKept, as in State.Kept.
+	Kept []Range
 }
 
 // Acquired is a span of locked records with the same delivery count, which is 1 for a first delivery.
@@ -192,6 +203,11 @@ type Status struct {
 	Unfinished []Span
 	// Schedule is nil unless the queue is scheduled or has zones. Waiting includes their due records.
 	Schedule *ScheduleStatus
+
+	// Kept counts the records in State.Kept, which are not part of the lag. KeptSpans lists them, if
+	// Request.Detail is set.
+	Kept      int64
+	KeptSpans []Span
 }
 
 // Lag returns the number of unfinished records, without the scheduled ones that are not due.

@@ -34,6 +34,9 @@ func (s *schedule) ready() int {
 func (s *schedule) release(want int) (bool, error) {
 	q, cutoff := s.queue, s.cutoff()
 	want = min(want, int(MaxUnfinished-q.unfinished()))
+	if q.leader.keptFull() { // any of the records could end up there
+		want = 0
+	}
 	var records []timedRecord
 	bytes := s.released.bytes
 	more := func() bool { return len(records) < want && bytes < maxReleasedBytes }

@@ -34,7 +34,7 @@ type Range struct {
 	Count int16 // deliveries so far
 
 	// Millis is the duration of a lock or delay, and Until its end in entry time. They are read only
-	// by the next leader.
+	// by the next leader. In State.Kept, Until is when the records died, or 0 if they were restored.
 	Millis int32
 	Until  id.Timestamp
 
@@ -95,13 +95,21 @@ type State struct {
 
 	records     [Dead + 1]int64 // in Ranges, by phase
 	reasonBytes int             // in Ranges
+
+	// Kept has the exhausted records that no dead-letter topic takes; see kept.go. Its ranges are Dead, and
+	// ordered as Ranges are.
+	Kept            []Range
+	keptRecords     int64
+	keptReasonBytes int
 }
 
 // rangeBytes is what a range counts toward MaxStateBytes, apart from its reason. It is about the
 // encoded size of a locked one.
 const rangeBytes = 48
 
-func (s *State) size() int { return len(s.Ranges)*rangeBytes + s.reasonBytes + len(s.Zones)*zoneBytes }
+func (s *State) size() int {
+	return len(s.Ranges)*rangeBytes + s.reasonBytes + len(s.Zones)*zoneBytes + s.keptBytes()
+}
 
 func (s *State) unfinished() int64 {
 	return s.records[Available] + s.records[Locked] + s.records[Delayed] + s.records[Dead]
@@ -157,6 +165,7 @@ func (s *State) apply(u *Update) {
 	}
 	s.moveNext(u.Next)
 	s.overwrite(u.Ranges)
+	s.applyKept(u)
 	if u.Zones != nil {
 		for _, c := range u.Zones.Changes {
 			s.changeZone(c)
@@ -174,6 +183,7 @@ func (s *State) moveNext(next id.Offset) {
 	case next < s.Next:
 		s.overwrite([]Range{{Span: Span{next, s.Next}}})
 		s.cutZones(next)
+		s.cutKept(next)
 	}
 	s.Next = next
 }

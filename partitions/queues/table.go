@@ -13,7 +13,7 @@ import (
 //	table  count | count × update | count | count × dropped ID
 //
 // Each Update creates the state of one queue: Lock is the last lock, offsets outside Ranges are
-// finished, and Zones is set only to add some. An empty table is encoded as nothing.
+// finished, and Zones and Kept are set only to add some. An empty table is encoded as nothing.
 type Table struct {
 	// States are in ascending order of their IDs.
 	States []*State
@@ -72,7 +72,7 @@ func (t Table) Encode() []byte {
 	c := codec.Writer(nil)
 	codec.List(c, &t.States, func(p **State) {
 		s := *p
-		u := Update{Queue: s.Queue, Next: s.Next, Lock: s.LastLock, Totals: s.Totals, Ranges: s.Ranges}
+		u := Update{Queue: s.Queue, Next: s.Next, Lock: s.LastLock, Totals: s.Totals, Ranges: s.Ranges, Kept: s.Kept}
 		if len(s.Zones) > 0 {
 			u.Zones = &ZoneUpdate{Changes: additions(s.Zones)}
 		}
@@ -95,12 +95,13 @@ func ParseTable(b []byte) (Table, error) {
 	codec.List(c, &t.States, func(s **State) {
 		var u Update
 		u.code(c)
-		*s = (&State{Queue: u.Queue, Next: u.Next, LastLock: u.Lock, Totals: u.Totals, Ranges: u.Ranges})
+		*s = (&State{Queue: u.Queue, Next: u.Next, LastLock: u.Lock, Totals: u.Totals, Ranges: u.Ranges, Kept: u.Kept})
 		if u.Drop || u.Queue <= last || !(*s).addZones(u.Zones) || (*s).checkRanges() != nil {
 			c.Refuse()
 			return
 		}
 		(*s).count(u.Ranges, 1)
+		(*s).keptRecords, (*s).keptReasonBytes = (*s).keptSums()
 		last = u.Queue
 	})
 	codec.List(c, &t.Dropped, func(q *ID) { codec.Uint(c, q) })
@@ -132,11 +133,18 @@ func (t Table) Check() error {
 		if sums.records != s.records || sums.reasonBytes != s.reasonBytes {
 			return fmt.Errorf("queue %d counts %v records, but has %v", s.Queue, s.records, sums.records)
 		}
+		if records, bytes := s.keptSums(); records != s.keptRecords || bytes != s.keptReasonBytes {
+			return fmt.Errorf("queue %d counts %d kept records, but has %d", s.Queue, s.keptRecords, records)
+		}
 	}
 	return nil
 }
 
 func (s *State) checkRanges() error {
+	return cmp.Or(s.checkOrder(), CheckZones(s.Zones, s.Next), s.checkKept())
+}
+
+func (s *State) checkOrder() error {
 	var previous Range
 	for _, r := range s.Ranges {
 		if r.First < previous.Next || r.First >= r.Next || r.Next > s.Next || r.Phase == Finished || r.Phase > Dead ||
@@ -145,5 +153,5 @@ func (s *State) checkRanges() error {
 		}
 		previous = r
 	}
-	return CheckZones(s.Zones, s.Next)
+	return nil
 }

@@ -32,7 +32,7 @@ func (q *queue) timed(r Range, d time.Duration) Range {
 func (l *Leader) inherit(s *State) *queue {
 	q := newQueue(l, *s)
 	q.Ranges = slices.Clone(s.Ranges)
-	q.Zones = slices.Clone(s.Zones)
+	q.Zones, q.Kept = slices.Clone(s.Zones), slices.Clone(s.Kept)
 	q.resumeTimers()
 	q.inheritSuspects()
 	return q

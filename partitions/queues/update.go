@@ -16,7 +16,8 @@ var ErrMalformed = errors.New("queues: malformed state")
 // Update changes the state of one queue. It is the payload of a queue entry. Numbers are varints,
 // signed ones (s) in zigzag form:
 //
-//	update  queue | kind | next | lock | totals | count | count × range | zones, if kind is 2
+//	update  queue | kind | next | lock | totals | count | count × range | zones, if kind is 2 or 4 |
+//	        kept, if kind is 3 or 4
 //	totals  delivered s | accepted s | released s | expired s | rejected s | exhausted s |
 //	        dead-lettered s | trimmed s | redriven s
 //	range   distance from the end of the previous range, or from 0 | length | phase | and then for
@@ -29,9 +30,10 @@ var ErrMalformed = errors.New("queues: malformed state")
 //	zones   from | clear | count | count × zone
 //	zone    distance and length, as of a range | records s | latest s | cursor | replaced cursor
 //	cursor  timestamp s | offset s
+//	kept    count, from 1 | count × (range: finished or dead | time of death s, if dead)
 //
-// If kind is 1, the update drops the queue and ends there. Kind 2 needs feature level 29. Phase 5, keyed,
-// is a locked range with a Range.Key. It needs feature level 10.
+// If kind is 1, the update drops the queue and ends there. Kind 2 needs feature level 29, and kinds
+// 3 and 4 level 31. Phase 5, keyed, is a locked range with a Range.Key. It needs feature level 10.
 type Update struct {
 	Queue ID
 	// Drop deletes the queue's state, and adds its ID to Table.Dropped.
@@ -48,32 +50,43 @@ type Update struct {
 	Ranges []Range
 	// Zones is set in every update of a scheduled queue, and in those that change zones.
 	Zones *ZoneUpdate
+	// Kept overwrite State.Kept, and are Dead or Finished. They are ordered as Ranges are. A record that
+	// Ranges make unfinished leaves State.Kept anyway.
+	Kept []Range
 }
 
 // The kinds of an encoded Update.
 const (
-	plainUpdate uint8 = 0
-	dropUpdate  uint8 = 1
-	zonedUpdate uint8 = 2
+	plainUpdate     uint8 = 0
+	dropUpdate      uint8 = 1
+	zonedUpdate     uint8 = 2
+	keptUpdate      uint8 = 3
+	zonedKeptUpdate uint8 = 4
 )
 
-// codeKind codes whether the update has Drop or Zones.
-func (u *Update) codeKind(c *codec.Coder) {
+// codeKind codes whether the update has Drop, Zones or Kept, and reports the last.
+func (u *Update) codeKind(c *codec.Coder) (kept bool) {
 	kind := plainUpdate
-	if u.Drop {
+	switch {
+	case u.Drop:
 		kind = dropUpdate
-	} else if u.Zones != nil {
+	case u.Zones != nil && len(u.Kept) > 0:
+		kind = zonedKeptUpdate
+	case u.Zones != nil:
 		kind = zonedUpdate
+	case len(u.Kept) > 0:
+		kind = keptUpdate
 	}
 	switch codec.Uint(c, &kind); {
-	case !c.Reading(), kind == plainUpdate:
+	case !c.Reading(), kind == plainUpdate, kind == keptUpdate:
 	case kind == dropUpdate:
 		u.Drop = true
-	case kind == zonedUpdate:
+	case kind == zonedUpdate, kind == zonedKeptUpdate:
 		u.Zones = new(ZoneUpdate)
 	default:
 		c.Refuse()
 	}
+	return kind == keptUpdate || kind == zonedKeptUpdate
 }
 
 // AppendTo appends the encoded update to dst.
@@ -96,7 +109,7 @@ func ParseUpdate(payload []byte) (Update, error) {
 
 func (u *Update) code(c *codec.Coder) {
 	codec.Uint(c, &u.Queue)
-	u.codeKind(c)
+	kept := u.codeKind(c)
 	if u.Drop {
 		return
 	}
@@ -115,6 +128,24 @@ func (u *Update) code(c *codec.Coder) {
 	}
 	if u.Zones != nil {
 		u.Zones.code(c, u.Next)
+	}
+	if kept {
+		u.codeKept(c)
+	}
+}
+
+func (u *Update) codeKept(c *codec.Coder) {
+	var end id.Offset
+	codec.List(c, &u.Kept, func(r *Range) {
+		if r.code(c, end); r.Phase == Dead {
+			codec.Int(c, &r.Until)
+		} else if r.Phase != Finished {
+			c.Refuse()
+		}
+		end = r.Next
+	})
+	if c.Reading() && (len(u.Kept) == 0 || end > u.Next) {
+		c.Refuse()
 	}
 }
 
@@ -184,6 +215,13 @@ func (u Update) String() string {
 		if r.Count > 0 {
 			fmt.Fprintf(&b, " (delivery %d)", r.Count)
 		}
+	}
+	for _, r := range u.Kept {
+		what := "kept"
+		if r.Phase == Finished {
+			what = "no longer kept"
+		}
+		fmt.Fprintf(&b, "; %d-%d %s", r.First, r.Next-1, what)
 	}
 	if u.Zones != nil {
 		for _, z := range u.Zones.Changes {

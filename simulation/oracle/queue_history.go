@@ -32,6 +32,9 @@ type QueueHistory struct {
 	// End is the queue's status after the last fault, once the workers have drained it and all its
 	// dead letters were read. If it is nil, Check does not require that anything has finished.
 	End *QueueEnd
+	// KeepsExhausted is set if the queue has never had a dead-letter topic, and the cluster has had feature
+	// level 31 since before the queue's creation.
+	KeepsExhausted bool
 
 	// WrongClocksSince is when a broker's wall clock first went wrong, or 0 if none did. From then on,
 	// locks and delays may end early when the leader changes.
@@ -132,6 +135,8 @@ type QueueEnd struct {
 	Lag int64
 	// Totals is nil if the protocol does not report them.
 	Totals *queues.Totals
+	// Kept lists the dead records that the queue keeps.
+	Kept []queues.Span
 }
 
 // latest returns the last time at which a request may have taken effect.

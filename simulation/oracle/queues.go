@@ -14,6 +14,7 @@ import (
 //	queue-count        Delivery counts rise, and stay within the limit.
 //	queue-unfinished   In the end every record is accepted, rejected, exhausted or removed, and lag is 0.
 //	queue-dead-letter  Exactly the rejected and the exhausted records have dead letters.
+//	queue-dropped      Without a dead-letter topic, exactly the exhausted records are kept.
 //	queue-early        With sound clocks, no lock expires and no delay ends early.
 //	queue-key-order    With key order, no record is locked before its predecessors are finished.
 //	queue-inherited    A queue's totals count only what its own workers did.
@@ -37,7 +38,7 @@ func (h *QueueHistory) Check() *Violation {
 	if v := checkKeyOrder(records); v != nil || h.End == nil {
 		return v
 	}
-	return cmp.Or(h.checkTotals(records), h.checkFinished(records), h.checkMissingLetters(records))
+	return cmp.Or(h.checkTotals(records), h.checkFinished(records), h.checkMissingLetters(records), h.checkKept(records))
 }
 
 // byRecord splits the history by record.

@@ -172,6 +172,23 @@ var queueCases = []struct {
 		s.Letters = []DeadLetter{{Count: 3}}
 		return []func(){func() { a.Outcome = OutcomeUnknown }, func() { s.rewind(0, 0, 500) }}
 	}},
+	{"an exhausted record is not kept", "queue-dropped", func(s *script) []func() {
+		s.KeepsExhausted = true
+		s.end(queues.Totals{Exhausted: 1, Delivered: 3})
+		return []func(){
+			func() { s.End.Kept = []queues.Span{{Next: 1}} },
+			func() { s.ack(s.deliver(0, 1, 0), reject, 100).Outcome = OutcomeUnknown },
+			func() { s.Records[0].Removable = true },
+			func() { s.KeepsExhausted = false },
+		}
+	}},
+	{"an accepted record is kept", "queue-dropped", func(s *script) []func() {
+		s.KeepsExhausted = true
+		a := s.ack(s.deliver(0, 3, 0), accept, 100)
+		s.end(queues.Totals{Exhausted: 1, Delivered: 3})
+		s.End.Kept = []queues.Span{{Next: 1}}
+		return []func(){func() { a.Outcome = OutcomeUnknown }, func() { s.rewind(0, 0, 500) }}
+	}},
 	{"a dead letter comes before the limit", "queue-dead-letter", func(s *script) []func() {
 		a := s.ack(s.deliver(0, 2, 0), release, 100)
 		s.Letters = []DeadLetter{{Count: 2}}

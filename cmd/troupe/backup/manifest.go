@@ -21,7 +21,8 @@ const (
 	schemaFormat  = 4 // a manifest with schemas or the ACLs of subjects
 	quotaFormat   = 5 // a manifest with client quotas
 	zoneFormat    = 6 // a manifest with scheduled records
-	formatVersion = zoneFormat
+	keptFormat    = 7 // a manifest with dead records that a queue keeps
+	formatVersion = keptFormat
 )
 
 // Manifest describes one complete backup. It is stored as JSON.
@@ -178,6 +179,9 @@ func (r partitionRef) segmentKey(s Segment) string { return path.Join(r.generati
 
 // lowestFormat returns the lowest format version whose readers interpret the manifest correctly.
 func (m *Manifest) lowestFormat() int {
+	if slices.ContainsFunc(m.Queues, func(q Queue) bool { return slices.ContainsFunc(q.Topics, QueueTopic.hasKept) }) {
+		return keptFormat
+	}
 	if slices.ContainsFunc(m.Queues, func(q Queue) bool { return slices.ContainsFunc(q.Topics, QueueTopic.hasZones) }) {
 		return zoneFormat
 	}

@@ -30,7 +30,7 @@ type QueueTopic struct {
 	Partitions []QueuePosition `json:"partitions"`
 }
 
-// QueuePosition records that the offsets below Next are finished, except for those in Unfinished and Zones.
+// QueuePosition records that the offsets below Next are finished, except for those in Unfinished, Zones and Kept.
 // The zero value, for a partition in which the queue has not started, has no finished offsets.
 type QueuePosition struct {
 	Next id.Offset `json:"next"`
@@ -38,6 +38,8 @@ type QueuePosition struct {
 	Unfinished [][2]id.Offset `json:"unfinished,omitempty"`
 	// Zones locates the scheduled records, in ascending order.
 	Zones []QueueZone `json:"zones,omitempty"`
+	// Kept lists the dead records that the queue keeps, in the form of Unfinished.
+	Kept [][2]id.Offset `json:"kept,omitempty"`
 }
 
 // QueueZone has the fields of protocol.QueueZone.
@@ -52,6 +54,39 @@ type QueueZone struct {
 
 func (t QueueTopic) hasZones() bool {
 	return slices.ContainsFunc(t.Partitions, func(p QueuePosition) bool { return len(p.Zones) > 0 })
+}
+
+func (t QueueTopic) hasKept() bool {
+	return slices.ContainsFunc(t.Partitions, func(p QueuePosition) bool { return len(p.Kept) > 0 })
+}
+
+// validSpans reports whether ranges are ascending, not empty, and below next.
+func validSpans(spans [][2]id.Offset, next id.Offset) bool {
+	var at id.Offset
+	for _, s := range spans {
+		if s[0] < at || s[1] <= s[0] || s[1] > next {
+			return false
+		}
+		at = s[1]
+	}
+	return true
+}
+
+func savedSpans(spans []protocol.OffsetSpan) (saved [][2]id.Offset) {
+	for _, s := range spans {
+		saved = append(saved, [2]id.Offset{s.First, s.Next})
+	}
+	return saved
+}
+
+// spansWithin returns the parts of saved ranges from start to below end.
+func spansWithin(saved [][2]id.Offset, start, end id.Offset) (spans []protocol.OffsetSpan) {
+	for _, s := range saved {
+		if first, next := max(s[0], start), min(s[1], end); first < next {
+			spans = append(spans, protocol.OffsetSpan{First: first, Next: next})
+		}
+	}
+	return spans
 }
 
 // internal reports whether the queue holds the position of another queue's redrive.
@@ -89,14 +124,13 @@ func (q *Queue) validate(partitions map[string]int) error {
 				q.Name, len(t.Partitions), t.Topic, n)
 		}
 		for i, p := range t.Partitions {
-			var at id.Offset
-			for _, s := range p.Unfinished {
-				if s[0] < at || s[1] <= s[0] || s[1] > p.Next {
-					return fmt.Errorf("queue %q has invalid unfinished offsets in %s/%d", q.Name, t.Topic, i)
-				}
-				at = s[1]
+			if !validSpans(p.Unfinished, p.Next) {
+				return fmt.Errorf("queue %q has invalid unfinished offsets in %s/%d", q.Name, t.Topic, i)
 			}
-			at = 0
+			if !validSpans(p.Kept, p.Next) {
+				return fmt.Errorf("queue %q has invalid kept records in %s/%d", q.Name, t.Topic, i)
+			}
+			var at id.Offset
 			for _, z := range p.Zones {
 				if z.First < at || z.Next <= z.First || z.Next > p.Next || z.Count <= 0 || z.Count > int64(z.Next-z.First) {
 					return fmt.Errorf("queue %q has invalid scheduled records in %s/%d", q.Name, t.Topic, i)
@@ -152,7 +186,7 @@ func (b *creation) readQueues(ctx context.Context, topics []Topic) ([]Queue, err
 // readQueue fills in a queue's topics, if it exists. It retries while a partition has no leader.
 func (b *creation) readQueue(ctx context.Context, q *Queue, topics map[client.TopicID]*Topic) error {
 	for deadline := time.Now().Add(leaderTimeout); ; {
-		described, err := b.client.ExportQueueWithZones(ctx, q.Name)
+		described, err := b.client.ExportWholeQueue(ctx, q.Name)
 		if errors.Is(err, protocol.CodeUnknownQueue) {
 			return nil
 		} else if err != nil {
@@ -182,10 +216,7 @@ func positionsOf(q *protocol.DescribeQueueResponse, topics map[client.TopicID]*T
 		}
 		if p.Started {
 			position := &all[len(all)-1].Partitions[p.Partition]
-			position.Next = p.Next
-			for _, s := range p.Unfinished {
-				position.Unfinished = append(position.Unfinished, [2]id.Offset{s.First, s.Next})
-			}
+			position.Next, position.Unfinished, position.Kept = p.Next, savedSpans(p.Unfinished), savedSpans(p.KeptOffsets)
 			for i := 0; p.Schedule != nil && i < len(p.Schedule.Zones); i++ {
 				position.Zones = append(position.Zones, QueueZone(p.Schedule.Zones[i]))
 			}
@@ -258,11 +289,8 @@ func (r *restoration) checkSchedule(ctx context.Context, queue string) error {
 // position, and the offsets after its end will be given to new records.
 func (p QueuePosition) within(bounds Partition) protocol.ResetQueueRequest {
 	reset := protocol.ResetQueueRequest{To: protocol.ResetOffset, Offset: bounds.position(p.Next)}
-	for _, s := range p.Unfinished {
-		if first, next := max(s[0], bounds.Start), min(s[1], reset.Offset, bounds.End); first < next {
-			reset.Unfinished = append(reset.Unfinished, protocol.OffsetSpan{First: first, Next: next})
-		}
-	}
+	end := min(reset.Offset, bounds.End)
+	reset.Unfinished, reset.KeptOffsets = spansWithin(p.Unfinished, bounds.Start, end), spansWithin(p.Kept, bounds.Start, end)
 	for _, z := range p.Zones {
 		reset.Zones = append(reset.Zones, protocol.QueueZone(z)) // the broker clips them
 	}

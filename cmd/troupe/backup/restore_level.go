@@ -13,7 +13,7 @@ import (
 )
 
 // The feature levels that a cluster needs to restore any backup, compacted batches, queues, schemas,
-// client quotas, tiered topics and scheduled queues.
+// client quotas, tiered topics, scheduled queues and the dead records that queues keep.
 const (
 	restoreLevel    = 5
 	compactionLevel = 6
@@ -22,6 +22,7 @@ const (
 	quotaLevel      = 14
 	tieringLevel    = 15
 	scheduleLevel   = 29
+	keptLevel       = 31
 )
 
 // checkLevel sets r.level, and fails if it is too low for the topics.
@@ -53,7 +54,9 @@ func (r *restoration) checkLevel(ctx context.Context) error {
 	}
 	for _, q := range r.queues() {
 		for _, t := range q.Topics {
-			if cluster.Level < scheduleLevel && (t.hasZones() || catalog.Scheduled(r.savedSettings(q.Name))) {
+			if cluster.Level < keptLevel && t.hasKept() {
+				need, causes[t.Topic] = max(need, keptLevel), t.Topic+" (has dead records that a queue keeps)"
+			} else if cluster.Level < scheduleLevel && (t.hasZones() || catalog.Scheduled(r.savedSettings(q.Name))) {
 				need, causes[t.Topic] = max(need, scheduleLevel), t.Topic+" (is read by a scheduled queue)"
 			} else if cluster.Level < queueLevel {
 				need, causes[t.Topic] = max(need, queueLevel), t.Topic+" (is read by a queue)"

@@ -1,17 +1,20 @@
 package console
 
 import (
+	"cmp"
 	"context"
 	"errors"
 	"fmt"
 	"net/url"
 	"slices"
+	"strconv"
 	"strings"
 	"time"
 
 	"troupe/cmd/troupe/internal/schemaclient"
 	"troupe/gateway/protocol"
 	"troupe/partitions/batch"
+	"troupe/partitions/id"
 )
 
 // Limits of a list of dead letters.
@@ -24,7 +27,6 @@ const (
 // letterTable lists dead letters that no redrive has covered.
 type letterTable struct {
 	Rows        []letterRow
-	TopicPath   string // of the dead-letter topic
 	Selectable  bool   // rows have a checkbox
 	Outcomes    bool   // rows say what a redrive would do
 	Decoded     bool   // some row was decoded with a schema
@@ -34,7 +36,30 @@ type letterTable struct {
 
 type letterRow struct {
 	protocol.DeadLetter
-	Record *row // the copy in the dead-letter topic
+	Record    *row   // the copy in the dead-letter topic, or the original if the queue keeps it
+	TopicPath string // of Record
+}
+
+// Ref identifies the letter in a form.
+func (r letterRow) Ref() string { return keptPrefix(r.LetterTopicID) + r.Record.ID() }
+
+// keptPrefix returns what precedes the position of a record that the queue keeps: its topic's ID and a dot.
+// It is empty for the dead-letter topic.
+func keptPrefix(topic id.TopicID) string {
+	if topic == 0 {
+		return ""
+	}
+	return strconv.FormatUint(uint64(topic), 10) + "."
+}
+
+// cutKeptPrefix is the inverse of keptPrefix. It leaves an invalid prefix in the rest.
+func cutKeptPrefix(text string) (topic id.TopicID, rest string) {
+	prefix, rest, found := strings.Cut(text, ".")
+	n, err := strconv.ParseUint(prefix, 10, 64)
+	if !found || err != nil {
+		return 0, text
+	}
+	return id.TopicID(n), rest
 }
 
 // outcomeLabels say what a redrive would do with a dead letter.
@@ -61,10 +86,11 @@ func (v *visit) listLetters(t *letterTable, req *protocol.ListDeadLettersRequest
 		if err := v.request(v.r.Context(), req, resp); err != nil {
 			return nil, err
 		}
-		t.TopicPath, req.Cursor = topicPath(resp.DeadLetterTopic), resp.Cursor
+		req.Cursor = resp.Cursor
 		for _, l := range resp.Letters {
-			shown := v.letterCopy(resp.DeadLetterTopic, &l, decoder, deadline)
-			t.Rows = append(t.Rows, letterRow{l, shown})
+			topic := cmp.Or(resp.DeadLetterTopic, l.Topic)
+			shown := v.letterCopy(topic, &l, decoder, deadline)
+			t.Rows = append(t.Rows, letterRow{l, shown, topicPath(topic)})
 			t.Decoded = t.Decoded || shown.Key.Schema != nil || shown.Value.Schema != nil
 		}
 		switch {
@@ -132,20 +158,27 @@ func (v *visit) pendingLetters(queue string, selectable bool) (*letterTable, err
 
 // writeCursor encodes ranges of dead letters for a URL or a form.
 func writeCursor(cursor []protocol.RedriveRange) string {
-	var ranges []offsetRange
+	var words []string
 	for _, r := range cursor {
-		ranges = append(ranges, offsetRange{Partition: r.Partition, From: r.Next, Until: r.End})
+		if word := writeLeft([]offsetRange{{Partition: r.Partition, From: r.Next, Until: r.End}}); word != "" {
+			words = append(words, keptPrefix(r.TopicID)+word)
+		}
 	}
-	return writeLeft(ranges)
+	return strings.Join(words, ",")
 }
 
 // readCursor is the inverse of writeCursor. It rejects an empty cursor, which would select all.
 func readCursor(text string) (cursor []protocol.RedriveRange, err error) {
-	ranges, err := readLeft(text)
-	for _, r := range ranges {
-		cursor = append(cursor, protocol.RedriveRange{Partition: r.Partition, Next: r.From, End: r.Until})
+	for word := range strings.SplitSeq(text, ",") {
+		topic, rest := cutKeptPrefix(word)
+		ranges, err := readLeft(rest)
+		if err != nil {
+			return nil, err
+		}
+		r := ranges[0]
+		cursor = append(cursor, protocol.RedriveRange{TopicID: topic, Partition: r.Partition, Next: r.From, End: r.Until})
 	}
-	return cursor, err
+	return cursor, nil
 }
 
 // redrivePreviewPage is the dry run of a redrive of chosen dead letters.
@@ -203,7 +236,7 @@ func (v *visit) redriveLetters() error {
 	return show()
 }
 
-// parseLetters parses the positions of dead letters, in the format of row.ID.
+// parseLetters parses the positions of dead letters, in the format of letterRow.Ref.
 func parseLetters(refs []string) ([]protocol.DeadLetter, error) {
 	refs = slices.Compact(slices.Sorted(slices.Values(refs)))
 	if len(refs) == 0 || len(refs) > lettersShown {
@@ -212,6 +245,7 @@ func parseLetters(refs []string) ([]protocol.DeadLetter, error) {
 	letters := make([]protocol.DeadLetter, len(refs))
 	for i, ref := range refs {
 		var ok bool
+		letters[i].LetterTopicID, ref = cutKeptPrefix(ref)
 		if letters[i].LetterPartition, letters[i].LetterOffset, ok = parseRecordID(ref); !ok {
 			return nil, &formError{"nothing was redriven: the selection is invalid; reload the page"}
 		}

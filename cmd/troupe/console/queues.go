@@ -58,6 +58,7 @@ func sumQueue(partitions []protocol.QueuePartition, topic string) (s queueSum) {
 		s.Accepted, s.Released, s.Expired = s.Accepted+p.Accepted, s.Released+p.Released, s.Expired+p.Expired
 		s.Rejected, s.Exhausted = s.Rejected+p.Rejected, s.Exhausted+p.Exhausted
 		s.DeadLettered, s.Redriven, s.Trimmed = s.DeadLettered+p.DeadLettered, s.Redriven+p.Redriven, s.Trimmed+p.Trimmed
+		s.Kept += p.Kept
 		if p.Schedule != nil {
 			s.addSchedule(p.Schedule)
 		}
@@ -94,6 +95,8 @@ func (s queueSum) State() state {
 		return state{Sign: "bad", Word: "schedule blocked", rank: 4}
 	case s.Schedule != nil && s.Schedule.OverdueMillis >= overdueAfter.Milliseconds():
 		return state{Sign: "warn", Word: "overdue", rank: 3}
+	case s.Kept > 0:
+		return state{Sign: "warn", Word: "keeps dead records", rank: 3}
 	case s.Locked > 0:
 		return state{Sign: "busy", Word: "working", rank: 2}
 	case s.Waiting+s.Delayed+s.Dead > 0:
@@ -206,7 +209,7 @@ type queuePage struct {
 	May             rights
 	At              string
 
-	Letters *letterTable // nil without a dead-letter topic
+	Letters *letterTable // nil without a dead-letter topic or kept records
 
 	Reset, Redrive, Chosen, Delete string // addresses of the forms
 	queueForms
@@ -231,7 +234,7 @@ func (v *visit) describeQueue(name string, forms queueForms) error {
 		Chosen: pathWithName("/queue/letters", name),
 	}
 	// A live update leaves the list alone, so that the user's selection stays.
-	if hidden := len(p.SettingRows) == 0; (p.DeadLetterTopic != "" || hidden) && v.r.Header.Get("Accept") != events {
+	if hidden := len(p.SettingRows) == 0; (p.DeadLetterTopic != "" || p.Total.Kept > 0 || hidden) && v.r.Header.Get("Accept") != events {
 		letters, err := v.pendingLetters(name, p.May.Read)
 		if err != nil {
 			return err

@@ -59,8 +59,9 @@ func (v *visit) forecastRedrive(queue string, cursor []protocol.RedriveRange,
 			l := &resp.Letters[i]
 			counts[l.Outcome]++
 			basis.add(l)
-			if len(counted) == 0 || counted[len(counted)-1].Partition != l.LetterPartition {
-				counted = append(counted, protocol.RedriveRange{Partition: l.LetterPartition})
+			in := protocol.RedriveRange{TopicID: l.LetterTopicID, Partition: l.LetterPartition}
+			if len(counted) == 0 || counted[len(counted)-1].ComparePartition(in) != 0 {
+				counted = append(counted, in)
 			}
 			counted[len(counted)-1].End = l.LetterOffset + 1
 		}

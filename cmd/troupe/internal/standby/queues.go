@@ -56,7 +56,7 @@ func (p *Pass) CopyQueues(ctx context.Context, mirrors func() (map[string]bool, 
 	if err != nil {
 		return err
 	}
-	c := queueCopier{p, mirrored, cluster.Level >= int64(catalog.Scheduling)}
+	c := queueCopier{p, mirrored, cluster.Level >= int64(catalog.Scheduling), cluster.Level >= int64(catalog.SafeDefaults)}
 	for name, q := range targets {
 		if !slices.Contains(p.ExcludeGroups, name) {
 			err = cmp.Or(err, c.followDeletion(ctx, q, sources[name].Topics))
@@ -109,6 +109,7 @@ type queueCopier struct {
 	*Pass
 	mirrored map[string]bool
 	zones    bool // the target can restore scheduled records
+	kept     bool // and the dead records that a queue keeps
 }
 
 func (c queueCopier) mirrorsAmong(topics []string) []string {
@@ -194,7 +195,7 @@ func (c queueCopier) copySettings(ctx context.Context, want, have client.QueueIn
 func (c queueCopier) export(ctx context.Context, from *client.Client, name string) ([]protocol.QueuePartition, error) {
 	export := from.ExportQueue // it has an error where there are zones
 	if c.zones {
-		export = from.ExportQueueWithZones
+		export = from.ExportWholeQueue
 	}
 	q, err := export(ctx, name)
 	if errors.Is(err, protocol.CodeUnknownQueue) {
@@ -237,17 +238,23 @@ func (c queueCopier) copyPosition(ctx context.Context, name string, want, have p
 			want.Topic, want.Partition)
 	}
 	start := max(want.LogStart, have.LogStart)
+	kept := spansFrom(start, want.KeptOffsets)
+	if len(kept) > 0 && !c.kept {
+		mirror.Addf(&c.Losses, "the dead records that queue %q keeps in %s/%d are not copied, because the target is below "+
+			"feature level %d; upgrade it, or redrive or discard them", name, want.Topic, want.Partition, catalog.SafeDefaults)
+		kept = nil
+	}
 	next, unfinished := positionFrom(start, want)
 	zones := zonesFrom(start, want)
 	if n, u := positionFrom(start, have); have.Started && n == next && slices.Equal(u, unfinished) &&
-		slices.Equal(zonesFrom(start, have), zones) {
+		slices.Equal(zonesFrom(start, have), zones) && slices.Equal(spansFrom(start, have.KeptOffsets), kept) {
 		return nil
 	}
 	return c.apply(func() error {
 		// The broker limits the position to the records that are copied. A later pass raises it.
 		results, err := c.Target.ResetQueue(ctx, client.ResetQueueRequest{
 			Queue: name, Topic: want.Topic, Partitions: []int32{want.Partition}, To: protocol.ResetOffset, Offset: next,
-			Unfinished: unfinished, Zones: zones, MirrorOnly: true,
+			Unfinished: unfinished, Zones: zones, KeptOffsets: kept, MirrorOnly: true,
 		})
 		if err == nil && len(results) > 0 && results[0].Err != nil {
 			return results[0].Err
@@ -276,10 +283,15 @@ func positionFrom(start id.Offset, p protocol.QueuePartition) (next id.Offset, u
 	if !p.Started {
 		return start, nil
 	}
-	for _, s := range p.Unfinished {
+	return max(p.Next, start), spansFrom(start, p.Unfinished)
+}
+
+// spansFrom returns spans without the offsets below start.
+func spansFrom(start id.Offset, spans []protocol.OffsetSpan) (rest []protocol.OffsetSpan) {
+	for _, s := range spans {
 		if s.First = max(s.First, start); s.First < s.Next {
-			unfinished = append(unfinished, s)
+			rest = append(rest, s)
 		}
 	}
-	return max(p.Next, start), unfinished
+	return rest
 }

@@ -24,9 +24,10 @@ type QueueCounts struct {
 	InFlight int64 `json:"in_flight"`
 	Delayed  int64 `json:"delayed"`
 	// Dead counts the records that have failed permanently since the queue started. DeadPending
-	// counts those whose dead letter is not written yet.
+	// counts those whose dead letter is not written yet, and Kept those that the queue keeps for a redrive.
 	Dead        int64 `json:"dead"`
 	DeadPending int64 `json:"dead_pending"`
+	Kept        int64 `json:"kept"`
 	Lag         int64 `json:"lag"`           // the unfinished records that are due
 	OldestAge   int64 `json:"oldest_age_ms"` // of the oldest unfinished record; -1 without one
 
@@ -67,6 +68,7 @@ func CountQueue(partitions []client.QueuePartition, topic string) QueueCounts {
 		c.InFlight += p.Locked
 		c.Delayed += p.Delayed
 		c.DeadPending += p.Dead
+		c.Kept += p.Kept
 		c.OldestAge = max(c.OldestAge, p.OldestAgeMillis)
 		c.Delivered += p.Delivered
 		c.Accepted += p.Accepted
@@ -170,6 +172,8 @@ func SummarizeQueue(q *client.DescribeQueueResponse, topic string) QueueRow {
 		row.State = "schedule blocked"
 	case row.Overdue >= overdueAfter.Milliseconds():
 		row.State = "overdue"
+	case row.Kept > 0:
+		row.State = "keeps dead records"
 	}
 	return row
 }

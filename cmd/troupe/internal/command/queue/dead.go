@@ -26,7 +26,8 @@ func queueDeadCommand(s *cli.Session) *cobra.Command {
 		Use:   "dead QUEUE",
 		Short: "List a queue's dead records and why they failed",
 		Long: `List the records that a queue has rejected or exhausted, oldest first, unless they were redriven or discarded.
-The queue needs a dead-letter topic. The column REDRIVE shows what "troupe queue redrive" would do:
+A queue without a dead-letter topic lists only exhausted records, by partition and offset.
+The column REDRIVE shows what "troupe queue redrive" would do:
 
   redrive    deliver the original record again
   missing    nothing, because the original is gone; --copy may recreate it
@@ -66,11 +67,23 @@ const letterCellBytes = 32
 var letterTitles = []string{"RECORD", "DIED", "DELIVERIES", "KEY", "VALUE", "REDRIVE", "REASON"}
 
 func letterRow(l *letter) []string {
+	deliveries := "-"
+	if l.Deliveries > 0 {
+		deliveries = strconv.Itoa(int(l.Deliveries))
+	}
 	return []string{
-		view.Printable(recordName(&l.DeadLetter)), terminal.TimeText(l.Time), strconv.Itoa(int(l.Deliveries)),
+		view.Printable(recordName(&l.DeadLetter)), cmp.Or(l.died(), "-"), deliveries,
 		letterCell(l.Key, l.KeySize, l.key != nil), letterCell(l.Value, l.ValueSize, l.value != nil),
 		l.Outcome.String(), view.Printable(l.Reason),
 	}
+}
+
+// died returns when the record died, or "" if that is unknown, as after a restore.
+func (l *letter) died() string {
+	if l.Time < 0 {
+		return ""
+	}
+	return terminal.TimeText(l.Time)
 }
 
 func letterCell(b []byte, size int32, decoded bool) string {
@@ -136,6 +149,7 @@ type jsonLetter struct {
 	KeySchema   *recordjson.Decoded `json:"key_schema,omitempty"`
 	ValueSchema *recordjson.Decoded `json:"value_schema,omitempty"`
 
+	// These are -1 for a record that the queue keeps.
 	LetterPartition int32 `json:"dead_letter_partition"`
 	LetterOffset    int64 `json:"dead_letter_offset"`
 }
@@ -149,9 +163,12 @@ func printLettersJSON(ctx context.Context, s *cli.Session, broker *client.Client
 	err := filter.each(ctx, broker, queue, options, func(l *letter) bool {
 		j := jsonLetter{
 			Record: recordName(&l.DeadLetter), Topic: l.Topic, Partition: l.Partition, Offset: int64(l.Offset),
-			Died: terminal.TimeText(l.Time), Deliveries: l.Deliveries, Reason: l.Reason, Copy: l.Copy,
+			Died: l.died(), Deliveries: l.Deliveries, Reason: l.Reason, Copy: l.Copy,
 			Truncated: int(l.KeySize) > len(l.Key) || int(l.ValueSize) > len(l.Value), Redrive: l.Outcome.String(),
 			LetterPartition: l.LetterPartition, LetterOffset: int64(l.LetterOffset),
+		}
+		if l.LetterTopicID != 0 {
+			j.LetterPartition, j.LetterOffset = -1, -1
 		}
 		j.Key, j.KeyBase64 = letterField(l.Key, l.KeySize, l.key)
 		j.Value, j.ValueBase64 = letterField(l.Value, l.ValueSize, l.value)

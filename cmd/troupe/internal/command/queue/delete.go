@@ -88,6 +88,9 @@ func deleteQueue(ctx context.Context, s *cli.Session, broker *client.Client, req
 	}
 	c := view.CountQueue(q.Partitions, "")
 	records := terminal.Plural(c.Lag, "unfinished record")
+	if c.Kept > 0 {
+		records += ", " + terminal.Plural(c.Kept, "kept dead record")
+	}
 	if c.Scheduled > 0 {
 		records += " and " + terminal.Plural(c.Scheduled, "scheduled record")
 		if dryRun && !req.Force && q.Settings[catalog.QueueScheduleProtection] != "false" {

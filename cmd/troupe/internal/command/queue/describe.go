@@ -112,10 +112,14 @@ func queueNotes(q *client.DescribeQueueResponse, c view.QueueCounts) []string {
 	if c.DeadPending > 0 {
 		notes = append(notes, terminal.Plural(c.DeadPending, "dead letter")+" not written yet")
 	}
-	if skipped := c.Dead - c.DeadPending - c.DeadLettered; skipped > 0 && !queueSettingsHidden(q) &&
+	if c.Kept > 0 {
+		notes = append(notes, terminal.Plural(c.Kept, "dead record")+" kept for `troupe queue redrive` or `troupe queue "+
+			"discard`; list them with `troupe queue dead`")
+	}
+	if skipped := c.Rejected - c.DeadPending - c.DeadLettered; skipped > 0 && !queueSettingsHidden(q) &&
 		q.Settings[catalog.QueueDeadLetterTopic] == "" {
 		notes = append(notes, fmt.Sprintf("%s skipped without a dead letter; to keep such records in future, run "+
-			"`troupe queue alter` with --dead-letters", terminal.Plural(skipped, "dead record")))
+			"`troupe queue alter` with --dead-letters", terminal.Plural(skipped, "rejected record")))
 	}
 	if c.Trimmed > 0 {
 		notes = append(notes, terminal.Plural(c.Trimmed, "unfinished record")+

@@ -113,7 +113,7 @@ const maxChosenLetters = 1_000_000
 func (f *letterFilter) choose(ctx context.Context, broker *client.Client, queue string) ([]client.DeadLetter, error) {
 	var all []client.DeadLetter
 	err := f.each(ctx, broker, queue, client.DeadLetterOptions{}, func(l *letter) bool {
-		all = append(all, client.DeadLetter{LetterPartition: l.LetterPartition, LetterOffset: l.LetterOffset})
+		all = append(all, client.DeadLetter{LetterTopicID: l.LetterTopicID, LetterPartition: l.LetterPartition, LetterOffset: l.LetterOffset})
 		return len(all) <= maxChosenLetters
 	})
 	if len(all) > maxChosenLetters {

@@ -16,9 +16,9 @@ func Command(s *cli.Session) *cobra.Command {
 		queueCreateCommand(s), queueWorkCommand(s), queueListCommand(s), queueDescribeCommand(s), queueAlterCommand(s),
 		queueResetCommand(s), queueDeadCommand(s), queueRedriveCommand(s), queueDiscardCommand(s), queueDeleteCommand(s))
 	command.Long = `A queue distributes the records of its topics among any number of workers. Each record goes to one
-worker, which accepts, releases or rejects it. Failed records are retried, and can end up in a dead-letter topic.
-Kafka calls a queue a share group.`
-	command.Example = `  troupe queue create mail --topic jobs --backoff 1s --dead-letters jobs.dead
+worker, which accepts, releases or rejects it. Failed records are retried. After their last delivery, the queue
+keeps them for a redrive, or writes them to a dead-letter topic. Kafka calls a queue a share group.`
+	command.Example = `  troupe queue create mail --topic jobs --dead-letters jobs.dead
   troupe queue work mail --parallel 8 -- ./send.sh
   troupe queue describe mail`
 	return command

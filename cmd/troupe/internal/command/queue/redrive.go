@@ -21,10 +21,10 @@ func queueRedriveCommand(s *cli.Session) *cobra.Command {
 	var filter letterFilter
 	command := &cobra.Command{
 		Use:   "redrive QUEUE",
-		Short: "Retry the records that a queue sent to its dead-letter topic",
-		Long: `Retry the records that a queue sent to its dead-letter topic. The queue delivers each original record
+		Short: "Retry a queue's dead records",
+		Long: `Retry the records that "troupe queue dead" lists. The queue delivers each original record
 again, and its delivery count restarts at 0. Nothing is written to the original topic, so other consumers are not
-affected. Workers can keep running. The dead letters stay in the dead-letter topic, but a later redrive skips them.
+affected. Workers can keep running. Dead letters stay in the dead-letter topic, but a later redrive skips them.
 
 With --record, --reason or --key, only the matching records are redriven. The others stay in "troupe queue dead".
 
@@ -72,7 +72,7 @@ compacted topic, where a copy could replace a newer value or restore a deleted k
 func redriveQueue(ctx context.Context, s *cli.Session, broker *client.Client, name string, missing client.Missing,
 	filter *letterFilter) error {
 	r, failure := redriveMatching(ctx, broker, name, missing, filter)
-	if failure != nil && r.DeadLetterTopic == "" {
+	if failure != nil && r == (client.RedriveResult{}) {
 		return failure
 	}
 	switch {
@@ -86,8 +86,10 @@ func redriveQueue(ctx context.Context, s *cli.Session, broker *client.Client, na
 			"redriven": r.Redriven, "copied": r.Copied, "missing": r.Missing, "skipped": r.Skipped,
 			"compacted": r.Compacted}))
 	}
-	line := fmt.Sprintf("redrove %s of queue %s from %s", terminal.Plural(r.Redriven, "record"), view.Printable(name),
-		r.DeadLetterTopic)
+	line := fmt.Sprintf("redrove %s of queue %s", terminal.Plural(r.Redriven, "record"), view.Printable(name))
+	if r.DeadLetterTopic != "" {
+		line += " from " + r.DeadLetterTopic
+	}
 	if r.Copied > 0 {
 		line += "; produced " + terminal.Plural(r.Copied, "record") + " again"
 	}
@@ -169,6 +171,9 @@ func missingOriginalsError(r client.RedriveResult, missing client.Missing) error
 	var problems []string
 	switch n := r.Missing - r.Compacted; {
 	case n == 0:
+	case r.DeadLetterTopic == "":
+		problems = append(problems, fmt.Sprintf("cannot redrive %s: the original is gone from the log; use "+
+			"--discard-missing to skip such records", terminal.Plural(n, "record")))
 	case missing == client.MissingCopy:
 		problems = append(problems, fmt.Sprintf("cannot redrive %s: the original is gone, and the dead letter has "+
 			"no usable copy; use --discard-missing to skip such records", terminal.Plural(n, "record")))
@@ -196,7 +201,8 @@ func queueDiscardCommand(s *cli.Session) *cobra.Command {
 		Use:   "discard QUEUE",
 		Short: "Give up on dead records, so that no redrive retries them",
 		Long: `Give up on some of a queue's dead records. "troupe queue dead" no longer lists them, and no redrive retries them.
-This cannot be undone, but their dead letters stay in the dead-letter topic.`,
+This cannot be undone, but dead letters stay in the dead-letter topic. Records that the queue itself has kept can
+then expire.`,
 		Example: `  troupe queue discard mail --record jobs/0@17
   troupe queue discard mail --reason 'no address' --dry-run`,
 		Args:              oneQueue,

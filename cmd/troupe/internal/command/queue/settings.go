@@ -18,9 +18,9 @@ import (
 
 // queueSettingFlags are the flags of create and alter that each set one group setting.
 var queueSettingFlags = []struct{ flag, setting, usage string }{
-	{"backoff", catalog.QueueBackoff, "`DURATION` to wait before the first retry; doubles with each retry (default 0s)"},
+	{"backoff", catalog.QueueBackoff, "`DURATION` to wait before the first retry; doubles with each retry (1s in a new queue)"},
 	{"max-backoff", catalog.QueueMaxBackoff, "max `DURATION` to wait before a retry (default 15m)"},
-	{"max-deliveries", catalog.QueueDeliveryLimit, "stop retrying a record after `N` deliveries (default 5)"},
+	{"max-deliveries", catalog.QueueDeliveryLimit, "stop retrying a record after `N` deliveries (12 in a new queue)"},
 	{"dead-letters", catalog.QueueDeadLetterTopic,
 		"`TOPIC` for records that are rejected or reach --max-deliveries; created if necessary"},
 	{"lock-duration", catalog.QueueLockDuration,

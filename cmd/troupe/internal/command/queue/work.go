@@ -38,13 +38,13 @@ environment variables:
 The command's exit code decides what happens to the record:
 
   0      accept: the record is finished
-  65     reject: the record becomes a dead letter
+  65     reject: the record becomes a dead letter, or is skipped if the queue has no dead-letter topic
   other  release: the record is retried after the queue's back-off
 
-A record that fails its last allowed delivery is reported as exhausted, and is not retried. Like a rejected record, it
-becomes a dead letter, or is skipped if the queue has no dead-letter topic.
+A record that fails its last allowed delivery is reported as exhausted, and is not retried until
+"troupe queue redrive". It becomes a dead letter, or the queue keeps it if there is no dead-letter topic.
 
-A dead letter stores the last part of the command's standard error as the failure reason. The record's lock is
+"troupe queue dead" shows the last part of the command's standard error as the failure reason. The record's lock is
 renewed while the command runs. If the lock is lost or --timeout expires, the command gets SIGTERM, and SIGKILL
 2 seconds later. Any background processes that the command leaves behind are killed.
 
