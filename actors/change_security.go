@@ -40,6 +40,12 @@ func (r *Router) ChangeSecurity(c catalog.SecurityCommand, done func(error)) {
 	if _, quotas := c.(catalog.AlterQuotas); quotas && err == nil && state.Level < catalog.Quotas {
 		err = r.plannerInput(state).Below("client quotas need", catalog.Quotas)
 	}
+	switch c.(type) {
+	case catalog.CopyRules, catalog.CopyUser:
+		if err == nil && state.Level < catalog.SafeDefaults {
+			err = r.plannerInput(state).Below("following the users and ACLs of another cluster needs", catalog.SafeDefaults)
+		}
+	}
 	if _, restores := c.(catalog.RestoreUser); restores && err == nil {
 		err = r.canRestore()
 	}

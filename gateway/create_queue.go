@@ -140,7 +140,7 @@ func (q *queueChange) check() error {
 		}
 	}
 	if q.bare {
-		return nil
+		return q.checkLoading()
 	}
 	if err := checkServing(q.seen, q.added); err != nil || topic == "" {
 		return err
@@ -166,6 +166,15 @@ func (q *queueChange) checkOpen() error {
 		return err
 	}
 	return nil
+}
+
+// checkLoading lets only an administrator add a topic that is being restored or mirrored, because the
+// catalog skips the check of dead letters for it.
+func (q *queueChange) checkLoading() error {
+	if !slices.ContainsFunc(q.added, func(t *catalog.Topic) bool { return t.Restore.Phase == catalog.RestoreLoading }) {
+		return nil
+	}
+	return q.seen.Identity.Check(q.seen.Security, administrator)
 }
 
 // opensMirrors reports whether the change copies a queue to a standby.

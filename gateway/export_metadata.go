@@ -19,7 +19,8 @@ var exportMetadataAPI = api{
 	needs: administrator, run: by((*Session).exportMetadata),
 	size: sized(func(_ *Session, _ *protocol.ExportMetadataRequest, state *catalog.State) int {
 		items := state.Topics.Len() + state.GroupSettings.Len() + state.Security.Users.Len() + len(state.RetiredMirrors)
-		return items*exportedItemBytes + len(state.Security.Rules)*listedRuleBytes +
+		items += len(state.Security.CopiedUsers) + state.DeadLetterUsers.Len()
+		return items*exportedItemBytes + (len(state.Security.Rules)+len(state.Security.CopiedRules))*listedRuleBytes +
 			len(state.Security.Revocations)*listedRevocationBytes + len(state.Security.Quotas)*listedQuotaBytes
 	}),
 }
@@ -63,10 +64,19 @@ func exported(state *catalog.State, credentials bool) *protocol.ExportMetadataRe
 		resp.RetiredMirrors = append(resp.RetiredMirrors, protocol.RetiredMirror{Topic: string(m.Name), Backup: m.Source})
 	}
 	for group, settings := range state.GroupSettings.All() {
-		resp.Groups = append(resp.Groups, protocol.ExportedGroup{Group: group, Settings: settings})
+		g := protocol.ExportedGroup{Group: group, Settings: settings}
+		// Below SafeDefaults, this cluster could not restore a backup that has the user.
+		if p := state.DeadLetterUsers.At(group); p != nil && p.User != "" && state.Level >= catalog.SafeDefaults {
+			g.ChosenBy = protocol.DeadLetterUser{User: p.User, Host: p.Host, Certified: p.Certified, Token: p.Token, Groups: p.Groups}
+		}
+		resp.Groups = append(resp.Groups, g)
 	}
+	resp.CopiedRules, resp.CopiedUsers = exportedCopies(state.Security)
 	for u := range state.Security.Users.Values() {
 		user := protocol.ExportedUser{User: u.Name}
+		for _, c := range u.Credentials {
+			user.Salts = append(user.Salts, c.Salt...)
+		}
 		if credentials {
 			for _, one := range u.Credentials {
 				user.Credentials = append(user.Credentials, protocol.StoredCredential{
@@ -78,4 +88,14 @@ func exported(state *catalog.State, credentials bool) *protocol.ExportMetadataRe
 		resp.Users = append(resp.Users, user)
 	}
 	return resp
+}
+
+func exportedCopies(s *catalog.Security) (rules []protocol.CopiedRule, users []protocol.CopiedUser) {
+	for _, m := range s.CopiedRules {
+		rules = append(rules, protocol.CopiedRule{Rule: listedRule(m.Rule), Source: m.Source})
+	}
+	for _, m := range s.CopiedUsers {
+		users = append(users, protocol.CopiedUser{User: m.Name, Source: m.Source})
+	}
+	return rules, users
 }

@@ -33,7 +33,11 @@ var restoreUserAPI = api{
 
 func (s *Session) restoreUser(c call, r *protocol.RestoreUserRequest, _ exchange.CatalogView) {
 	command := restoreUserCommand(r.ExportedUser)
-	s.broker.ChangeSecurity(command, func(err error) {
+	change := catalog.SecurityCommand(command)
+	if r.Source != 0 {
+		change = catalog.CopyUser{Source: r.Source, User: command.User, Credentials: command.Credentials}
+	}
+	s.broker.ChangeSecurity(change, func(err error) {
 		if err != nil {
 			c.reject(s.restoreError("restore user", err))
 			return
@@ -87,8 +91,25 @@ func restoreGroupCommand(state *catalog.State, g protocol.ExportedGroup) (catalo
 	if len(settings) == 0 && len(g.Settings) > 0 {
 		return command, false, nil
 	}
+	topic, stored := settings[catalog.QueueDeadLetterTopic], state.GroupSettings.At(g.Group)
+	if u := g.ChosenBy; topic != "" && state.Level >= catalog.SafeDefaults {
+		command.ChosenBy = &catalog.Principal{
+			User: u.User, Host: u.Host, Certified: u.Certified, Token: u.Token, Groups: u.Groups, Copied: true,
+		}
+		if stored[catalog.QueueDeadLetterTopic] == topic && readsOnlyMirrors(state, g.Group) {
+			command.Set, stored = nil, nil // a standby's queue follows the source's user
+		}
+	}
 	err := command.Check(state)
-	return command, err == nil && state.GroupSettings.At(g.Group) == nil, err
+	return command, err == nil && stored == nil, err
+}
+
+// readsOnlyMirrors reports whether a queue has topics, none of which is cut over or the cluster's own.
+func readsOnlyMirrors(state *catalog.State, queue string) bool {
+	q := state.Queue(queue)
+	return q != nil && q.Topics.Len() > 0 && !slices.ContainsFunc(slices.Collect(q.Topics.Keys()), func(t id.TopicID) bool {
+		return !state.Topics.At(t).Restore.Mirroring()
+	})
 }
 
 var restoreTopicAPI = api{

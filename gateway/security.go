@@ -59,12 +59,16 @@ func (s *Session) listRules(c call, _ *protocol.ListRulesRequest, _ exchange.Cat
 func listedRules(all []catalog.Rule) []protocol.Rule {
 	listed := make([]protocol.Rule, len(all))
 	for i, r := range all {
-		listed[i] = protocol.Rule{
-			User: catalog.ShortPrincipal(r.Principal), Host: r.Host, Deny: r.Permission == catalog.PermissionDeny,
-			Operation: r.Operation.String(), Resource: r.Resource.String(), Name: r.Name, Prefixed: r.Pattern == catalog.PatternPrefixed,
-		}
+		listed[i] = listedRule(r)
 	}
 	return listed
+}
+
+func listedRule(r catalog.Rule) protocol.Rule {
+	return protocol.Rule{
+		User: catalog.ShortPrincipal(r.Principal), Host: r.Host, Deny: r.Permission == catalog.PermissionDeny,
+		Operation: r.Operation.String(), Resource: r.Resource.String(), Name: r.Name, Prefixed: r.Pattern == catalog.PatternPrefixed,
+	}
 }
 
 // listSecurity refreshes the catalog before it responds, because an administrator may just have
@@ -125,6 +129,10 @@ func (s *Session) putRules(c call, r *protocol.PutRulesRequest, seen exchange.Ca
 			c.reject(s.securityError("users and ACLs", err))
 			return
 		}
+	}
+	if r.Source != 0 {
+		s.changeSecurity(c, catalog.CopyRules{Source: r.Source, Rules: command.Rules}, &protocol.PutRulesResponse{})
+		return
 	}
 	s.changeSecurity(c, command, &protocol.PutRulesResponse{})
 }

@@ -87,6 +87,13 @@ func (q *Queues) Open(name string, topics []id.TopicID, done func(error)) {
 		done(err)
 		return
 	}
+	// Only a restore may add a topic that it is loading, because the catalog skips the check of dead letters for it.
+	for _, topic := range command.Missing(state) {
+		if err := (CatalogView{}).Serves(state.Topics.At(topic), 0); err != nil {
+			done(err)
+			return
+		}
+	}
 	if exists {
 		q.broker.ChangeQueues(command, done)
 		return

@@ -23,7 +23,7 @@ func CheckSecurityChange(by *access.Identity, state *catalog.State, commands ...
 				}
 			}
 			continue
-		case catalog.PutRules, catalog.DeleteRules:
+		case catalog.PutRules, catalog.CopyRules, catalog.DeleteRules:
 			invalid = catalog.ErrInvalidRule
 		case catalog.DeleteCredentials:
 			invalid = catalog.ErrInvalidUser

@@ -130,7 +130,7 @@ func (s *Session) openAssigned(group string, topics []id.TopicID, then func()) {
 	state := s.cfg.Broker.Catalog()
 	topics = slices.DeleteFunc(topics, func(topic id.TopicID) bool {
 		t := state.Topics.At(topic)
-		return t == nil || t.Restore.Mirroring() ||
+		return t == nil || t.Restore.Phase == catalog.RestoreLoading ||
 			!s.cfg.Identity.May(state.Security, catalog.OperationRead, catalog.ResourceTopic, string(t.Name))
 	})
 	if len(topics) == 0 {

@@ -34,6 +34,9 @@ type ExportMetadataResponse struct {
 	RetiredMirrors []RetiredMirror
 	// DefaultSettings is as in ClusterSettingsResponse.
 	DefaultSettings map[string]string
+
+	CopiedRules []CopiedRule // those of Rules that are copies
+	CopiedUsers []CopiedUser // likewise
 }
 
 // RetiredMirror is a mirror that was deleted after its cut-over.
@@ -72,12 +75,16 @@ const mirrorVersion = 2
 type ExportedGroup struct {
 	Group    string
 	Settings map[string]string
+	ChosenBy DeadLetterUser // from feature level 31 on
 }
 
 // ExportedUser is a user, with credentials if they were requested.
 type ExportedUser struct {
 	User        string
 	Credentials []StoredCredential
+	// Salts joins the salts of the user's credentials, even if those were not requested. They tell one password
+	// from the next, and are not secret. Older brokers omit them, and a restore ignores them.
+	Salts []byte
 }
 
 // StoredCredential is what a broker stores of a password: the SCRAM keys of RFC 5802.
@@ -90,14 +97,20 @@ type StoredCredential struct {
 }
 
 // RestoreUserRequest creates a user, unless one of that name exists.
-type RestoreUserRequest struct{ ExportedUser }
+type RestoreUserRequest struct {
+	ExportedUser
+	// Source, unless it is 0, marks the user as a copy, and replaces the credentials of an earlier copy from
+	// that source: see CopiedUser. It needs feature level 31.
+	Source uint64
+}
 
 // RestoreUserResponse reports the outcome of a RestoreUserRequest.
 type RestoreUserResponse struct {
 	Kept bool // a user of that name exists with other credentials
 }
 
-// RestoreGroupRequest stores the settings of a group, unless it has some.
+// RestoreGroupRequest stores the settings of a group, unless it has some. A queue that reads only mirrors
+// and has the same dead-letter topic still gets ChosenBy.
 type RestoreGroupRequest struct{ ExportedGroup }
 
 // RestoreGroupResponse confirms a RestoreGroupRequest.

@@ -1,5 +1,7 @@
 package protocol
 
+import "bytes"
+
 func (m *ExportMetadataRequest) layout() []field {
 	return []field{boolField("credentials", &m.Credentials)}
 }
@@ -12,6 +14,7 @@ func (m *ExportMetadataResponse) layout() []field {
 		listField("revocations", &m.Revocations, maxSecurityItems), listField("quotas", &m.Quotas, maxSecurityItems),
 		listField("retired_mirrors", &m.RetiredMirrors, maxResponseItems),
 		settingsField("default_settings", &m.DefaultSettings),
+		listField("copied_rules", &m.CopiedRules, maxSecurityItems), listField("copied_users", &m.CopiedUsers, maxSecurityItems),
 	}
 }
 
@@ -30,11 +33,13 @@ func (m *ExportedTopic) layout() []field {
 }
 
 func (m *ExportedGroup) layout() []field {
-	return []field{textField("group", &m.Group).required(), settingsField("settings", &m.Settings)}
+	return append([]field{textField("group", &m.Group).required(), settingsField("settings", &m.Settings)}, m.ChosenBy.layout()...)
 }
 
 func (m *ExportedUser) layout() []field {
-	return []field{textField("user", &m.User).required(), listField("credentials", &m.Credentials, MaxCredentials)}
+	salts := valueField("salts", &m.Salts, (*writer).copied, func(r *reader) []byte { return bytes.Clone(r.bin()) })
+	salts.omit = func() bool { return len(m.Salts) == 0 }
+	return []field{textField("user", &m.User).required(), listField("credentials", &m.Credentials, MaxCredentials), salts}
 }
 
 func (m *StoredCredential) layout() []field {
@@ -43,6 +48,10 @@ func (m *StoredCredential) layout() []field {
 		bytesField("salt", &m.Salt).required(), bytesField("stored_key", &m.StoredKey).required(),
 		bytesField("server_key", &m.ServerKey).required(),
 	}
+}
+
+func (m *RestoreUserRequest) layout() []field {
+	return append(m.ExportedUser.layout(), hexField("source", &m.Source))
 }
 
 func (m *RestoreUserResponse) layout() []field {

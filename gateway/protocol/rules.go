@@ -39,6 +39,8 @@ type PutRulesRequest struct {
 	// Restored says that the ACLs come from a backup or another cluster. They are then accepted even if no
 	// topic, host or user can match them.
 	Restored bool
+	// Source, unless it is 0, marks the added ACLs as copies: see CopiedRule. It needs feature level 31.
+	Source uint64
 }
 
 // PutRulesResponse is sent once the responding broker has applied the change. The others follow
@@ -62,9 +64,9 @@ type ListRulesResponse struct{ Rules []Rule }
 func (*PutRulesRequest) API() API { return APIPutRules }
 
 func (m *PutRulesRequest) layout() []field {
-	restored := boolField("restored", &m.Restored)
-	restored.omit = func() bool { return !m.Restored }
-	return []field{listField("rules", &m.Rules, MaxRules).required(), restored}
+	return []field{
+		listField("rules", &m.Rules, MaxRules).required(), boolField("restored", &m.Restored), hexField("source", &m.Source),
+	}
 }
 
 func (m *PutRulesRequest) encode(w *writer) { w.put(m.layout()) }

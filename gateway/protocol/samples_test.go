@@ -41,7 +41,10 @@ func sampleExportedTopic() ExportedTopic {
 }
 
 func sampleExportedGroup() ExportedGroup {
-	return ExportedGroup{Group: "team", Settings: map[string]string{"consumer.session.timeout.ms": "50000"}}
+	return ExportedGroup{
+		Group: "team", Settings: map[string]string{"consumer.session.timeout.ms": "50000"},
+		ChosenBy: DeadLetterUser{User: "ann", Host: "10.0.0.7", Certified: true, Token: true, Groups: "dev"},
+	}
 }
 
 func sampleExportedUser() ExportedUser {
@@ -135,6 +138,7 @@ func samples() []sample {
 		{"CompactResponse", &CompactResponse{TopicID: 17, Partitions: []CompactedPartition{
 			{Partition: 1, Point: 500}, {Partition: 3, Err: sampleLeader(), Point: NoOffset}}}},
 		{"DescribeTopicResponse", &DescribeTopicResponse{Topic: "orders", TopicID: 17, Created: 1700000000000, Level: 2, UndeleteMillis: 60000,
+			DueTimes:  "honored",
 			Inherited: map[string]string{"flush.ms": "1"}, LegacyPolicy: true, SettingsHidden: true, Compacted: true, PartitionCount: 2,
 			Mirror:   RestoreLoading,
 			Settings: map[string]string{"retention.ms": "7d"},
@@ -239,7 +243,7 @@ func samples() []sample {
 		{"DeleteUserResponse", &DeleteUserResponse{}},
 		{"ListRulesRequest", &ListRulesRequest{}},
 		{"ListRulesResponse", &ListRulesResponse{Rules: []Rule{sampleRule()}}},
-		{"PutRulesRequest", &PutRulesRequest{Rules: []Rule{sampleRule()}}},
+		{"PutRulesRequest", &PutRulesRequest{Rules: []Rule{sampleRule()}, Restored: true, Source: 7}},
 		{"PutRulesResponse", &PutRulesResponse{}},
 		{"DeleteRulesRequest", &DeleteRulesRequest{Rules: []Rule{sampleRule()}}},
 		{"DeleteRulesResponse", &DeleteRulesResponse{}},
@@ -247,14 +251,16 @@ func samples() []sample {
 		{"ExportMetadataResponse", &ExportMetadataResponse{
 			DefaultSettings: map[string]string{"deleted.topic.retention.ms": "0"},
 			Cluster:         0xc1, Settings: map[string]string{"num.partitions": "6"}, Topics: []ExportedTopic{sampleExportedTopic()},
-			Groups: []ExportedGroup{sampleExportedGroup()}, Users: []ExportedUser{sampleExportedUser()}, Rules: []Rule{sampleRule()},
+			Groups: []ExportedGroup{sampleExportedGroup()}, Rules: []Rule{sampleRule()},
+			Users:       []ExportedUser{{"ann", sampleExportedUser().Credentials, []byte("s")}},
 			Revocations: sampleRevocations(), Quotas: sampleQuotas(), RetiredMirrors: []RetiredMirror{{Topic: "old", Backup: 7}},
+			CopiedRules: []CopiedRule{{sampleRule(), 7}}, CopiedUsers: []CopiedUser{{"ann", 7}},
 		}},
 		{"CopyOffsetsRequest", &CopyOffsetsRequest{Group: "billing", Force: true, DryRun: true, Offsets: []OffsetCommit{
 			{Topic: "orders", TopicID: 16, Partition: 3, Offset: 40, Metadata: "m"},
 		}}},
 		{"CopyOffsetsResponse", &CopyOffsetsResponse{Offsets: []CopiedOffset{{Offset: 41, Own: true, Err: sampleLeader()}}}},
-		{"RestoreUserRequest", &RestoreUserRequest{sampleExportedUser()}},
+		{"RestoreUserRequest", &RestoreUserRequest{sampleExportedUser(), 7}},
 		{"RestoreUserResponse", &RestoreUserResponse{Kept: true}},
 		{"RestoreGroupRequest", &RestoreGroupRequest{sampleExportedGroup()}},
 		{"RestoreGroupResponse", &RestoreGroupResponse{}},

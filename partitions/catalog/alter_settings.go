@@ -115,6 +115,9 @@ func (c AlterSettings) result(s *State) (map[string]string, error) {
 	if c.ChosenBy != nil && c.ChosenBy.Token && s.Level < OIDC { // earlier releases reject it as undecodable
 		return nil, s.requireLevel(OIDC, "a login with a token")
 	}
+	if c.ChosenBy != nil && c.ChosenBy.Copied && s.Level < SafeDefaults { // likewise
+		return nil, s.requireLevel(SafeDefaults, "restoring the user that chose a dead-letter topic")
+	}
 	stored := s.Stored(c.Scope, c.Name)
 	settings, err := c.Scope.table().altered(stored, c.Set, c.Unset, max(s.Level, KafkaParity))
 	switch {

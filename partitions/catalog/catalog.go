@@ -95,7 +95,7 @@ type State struct {
 	Queues    sorted.Map[string, *Queue]
 	LastQueue queues.ID
 	// DeadLetterUsers holds the user that chose each group's dead-letter topic. A group has no entry if
-	// it has no such topic, or if the topic was restored or chosen below feature level QueueKeys.
+	// it has no such topic, or if the topic was restored without that user or chosen below feature level QueueKeys.
 	DeadLetterUsers sorted.Map[string, *Principal]
 
 	totals       totals // of Topics

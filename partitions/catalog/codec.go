@@ -67,11 +67,13 @@ import (
 //	52 PurgeDeleted     as kind 48 | reason string, not empty
 //	53 RestartDeleted   at varint
 //	54 OpenQueue        as kind 42 | mirrors bool, with Retries set
+//	55 CopyRules        source u64 | rules
+//	56 CopyUser         source u64 | as kind 20
 //
 //	string     uvarint length, bytes
 //	settings   uvarint n, n × (string name, string value), names ascending
 //	principal  user string | host string | login u8: 0 password or none, 1 certificate, 2 token (from level 13 on)
-//	           | groups string, only for a token
+//	           | groups string, only for a token; from level 31 on, the bit 0x80 of login is Principal.Copied
 //	nodes      uvarint n, n × u64
 //	placements uvarint n, n × nodes
 //	partition  topic uvarint | number uvarint
@@ -165,7 +167,10 @@ const (
 
 	kindOpenQueueRetries commandKind = 54
 
-	newestKind = kindOpenQueueRetries
+	kindCopyRules commandKind = 55
+	kindCopyUser  commandKind = 56
+
+	newestKind = kindCopyUser
 )
 
 // since returns the feature level that introduced a kind of command. A release without that level
@@ -366,6 +371,10 @@ func decodeSecurityBody(kind commandKind, r *reader) Command {
 		return DeleteRules{Rules: r.rules()}
 	case kindRestoreUser:
 		return RestoreUser{User: r.string(), Credentials: r.credentials()}
+	case kindCopyRules:
+		return CopyRules{Source: r.fixed(), Rules: r.rules()}
+	case kindCopyUser:
+		return CopyUser{Source: r.fixed(), User: r.string(), Credentials: r.credentials()}
 	case kindAlterQuotas:
 		return decodeAlterQuotas(r)
 	case kindRevokeCertificates:

@@ -122,6 +122,11 @@ var golden = []struct {
 	},
 	{AdvanceRestore{Topic: 300, To: RestoreLoaded}, "011e" + "ac02" + "02"},
 	{RestoreUser{User: "ann"}, "011f" + "03616e6e" + "00"},
+	{
+		CopyRules{7, []Rule{{Resource: 4, Pattern: 3, Name: "k", Principal: "U", Host: "*", Operation: 12, Permission: 3}}},
+		"0137" + "0700000000000000" + "01" + "0403" + "016b" + "0155" + "012a" + "0c03",
+	},
+	{CopyUser{Source: 7, User: "ann"}, "0138" + "0700000000000000" + "03616e6e" + "00"},
 	{OpenQueue{Name: "q", Topics: []id.TopicID{300, 16}, Time: -1, Earliest: true}, "0122" + "0171" + "02ac0210" + "01" + "01"},
 	{DeleteQueue{Name: "q", Topics: []id.TopicID{16}}, "0123" + "0171" + "0110" + "00"},
 	{DeleteQueue{Name: "q", DropSettings: true}, "0123" + "0171" + "00" + "01"},

@@ -3,6 +3,7 @@ package catalog
 import (
 	"encoding/binary"
 	"fmt"
+	"slices"
 	"strings"
 
 	"troupe/partitions/id"
@@ -24,6 +25,9 @@ type Principal struct {
 	Token bool
 	// Groups are the token's groups, separated by line feeds. They are not updated later.
 	Groups string
+	// Copied is set if the client belongs to the cluster that a backup or a standby was taken from. It needs
+	// feature level SafeDefaults. Without a User, it says that the client is unknown.
+	Copied bool
 }
 
 // String describes the principal for messages.
@@ -40,10 +44,16 @@ type DeadLetterAccessError struct {
 	Queue    string
 	Topic    id.Topic
 	ChosenBy Principal
+	Unknown  bool // the queue has no such user
 }
 
 // Error names the missing permission and the remedies.
 func (e *DeadLetterAccessError) Error() string {
+	if e.Unknown {
+		return fmt.Sprintf("queue %q cannot read topic %q, because the cluster does not know who chose its dead-letter "+
+			"topic; check who may read that topic, and choose it again with `troupe queue alter --dead-letters`",
+			e.Queue, e.Topic)
+	}
 	return fmt.Sprintf("queue %q cannot read topic %q, because its dead-letter topic was chosen by %v, which has no "+
 		"read permission on %[2]q; grant that permission, or run `troupe queue alter` or `troupe queue create` "+
 		"with --dead-letters as a user that has it", e.Queue, e.Topic, e.ChosenBy)
@@ -51,6 +61,24 @@ func (e *DeadLetterAccessError) Error() string {
 
 // Unwrap returns queues.ErrInvalid.
 func (*DeadLetterAccessError) Unwrap() error { return queues.ErrInvalid }
+
+// checkJoiningTopics returns a *DeadLetterAccessError if a queue may not get further topics.
+func (s *State) checkJoiningTopics(queue string, topics []id.TopicID) error {
+	p := s.DeadLetterUsers.At(queue)
+	if s.Level >= SafeDefaults && s.GroupSettings.At(queue)[QueueDeadLetterTopic] != "" && (p == nil || p.Copied) {
+		// Only a restore or a standby adds a topic that is loading, and it has joined in the original cluster.
+		topics = slices.DeleteFunc(slices.Clone(topics), func(t id.TopicID) bool {
+			return s.Topics.At(t).Restore.Phase == RestoreLoading
+		})
+		if p == nil && len(topics) > 0 && (s.Security.RequiresLogin() || len(s.Security.Rules) > 0) {
+			return &DeadLetterAccessError{Queue: queue, Topic: s.Topics.At(topics[0]).Name, Unknown: true}
+		}
+	}
+	if p == nil {
+		return nil
+	}
+	return s.checkDeadLetterAccess(queue, *p, topics)
+}
 
 // checkDeadLetterAccess returns a *DeadLetterAccessError unless a principal may read all of the topics.
 func (s *State) checkDeadLetterAccess(queue string, p Principal, topics []id.TopicID) error {
@@ -106,7 +134,7 @@ func (s *Security) topicReader(p Principal) func(topic string) bool {
 // checkChosenBy checks that AlterSettings.ChosenBy may read the topics that the queue has already.
 func (c AlterSettings) checkChosenBy(s *State, settings groupValues) error {
 	q := s.Queue(c.Name)
-	if c.ChosenBy == nil || q == nil || settings[QueueDeadLetterTopic] == "" {
+	if c.ChosenBy == nil || c.ChosenBy.Copied || q == nil || settings[QueueDeadLetterTopic] == "" {
 		return nil
 	}
 	var topics []id.TopicID
@@ -119,6 +147,8 @@ func (c AlterSettings) checkChosenBy(s *State, settings groupValues) error {
 // recordChosenBy updates State.DeadLetterUsers for a group's new settings, before they are stored.
 func (c AlterSettings) recordChosenBy(next *State, settings groupValues) {
 	switch topic := settings[QueueDeadLetterTopic]; {
+	case c.ChosenBy != nil && c.ChosenBy.Copied && c.ChosenBy.User == "":
+		next.DeadLetterUsers = next.DeadLetterUsers.Without(c.Name)
 	case topic != "" && c.ChosenBy != nil:
 		next.DeadLetterUsers = next.DeadLetterUsers.With(c.Name, c.ChosenBy)
 	case topic != next.GroupSettings.At(c.Name)[QueueDeadLetterTopic]:
@@ -130,19 +160,29 @@ func (c AlterSettings) recordChosenBy(next *State, settings groupValues) {
 const (
 	loginCertificate = 1
 	loginToken       = 2
+	loginCopied      = 0x80 // a flag
 )
 
 func (p *Principal) encode(b []byte) []byte {
 	b = appendString(appendString(b, p.User), p.Host)
-	if p.Token {
-		return appendString(append(b, loginToken), p.Groups)
+	var flags byte
+	if p.Copied {
+		flags = loginCopied
 	}
-	return appendBool(b, p.Certified)
+	switch {
+	case p.Token:
+		return appendString(append(b, flags|loginToken), p.Groups)
+	case p.Certified:
+		return append(b, flags|loginCertificate)
+	}
+	return append(b, flags)
 }
 
 func (r *reader) principal() *Principal {
 	p := &Principal{User: r.string(), Host: r.string()}
-	switch r.within(int64(r.byte()), loginToken) {
+	login := r.byte()
+	p.Copied = login&loginCopied != 0
+	switch r.within(int64(login&^loginCopied), loginToken) {
 	case loginCertificate:
 		p.Certified = true
 	case loginToken:

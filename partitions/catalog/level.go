@@ -205,6 +205,9 @@ func (c Raise) apply(next *State) (Result, error) {
 			next.reconfigureQueue(name) // for queues.Config.StoreKeys, IsolateSuspects and KeepExhausted
 		}
 	}
+	if from < SafeDefaults && c.Level >= SafeDefaults {
+		next.markUnknownSources()
+	}
 	if from < SafeDeletion && c.Level >= SafeDeletion {
 		next.vacated = next.inferVacated()
 	}

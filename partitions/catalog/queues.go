@@ -194,10 +194,7 @@ func (c OpenQueue) Check(s *State) error {
 			return err
 		}
 	}
-	if p := s.DeadLetterUsers.At(c.Name); p != nil {
-		return s.checkDeadLetterAccess(c.Name, *p, missing)
-	}
-	return nil
+	return s.checkJoiningTopics(c.Name, missing)
 }
 
 // Check implements QueueCommand.

@@ -36,6 +36,10 @@ type Security struct {
 	LastUserDeleted bool
 	// Quotas has one element for each entity, sorted. There are none below feature level Quotas.
 	Quotas []Quota
+	// CopiedRules and CopiedUsers mark some of Rules and Users, in the same order. There are none below
+	// SafeDefaults.
+	CopiedRules []CopiedRule
+	CopiedUsers []CopiedUser
 	// OIDC is derived from the cluster settings.
 	OIDC OIDCSettings
 }
@@ -221,7 +225,7 @@ func applySecurity(c SecurityCommand, next *State) (Result, error) {
 	if next.Level >= Operations && next.Security.Users.Len() > 0 && changed.Users.Len() == 0 {
 		changed.LastUserDeleted = true // changed is a copy, because it has other users
 	}
-	next.Security = changed
+	next.Security = changed.unmark(c)
 	return Result{}, nil
 }
 

@@ -44,12 +44,15 @@ import (
 //	            from format 17 on
 //	deleted     see encodeDeleted; after demotions, from format 18 on
 //	names       see encodeNames; after deleted, from format 19 on
+//	copies      uvarint n, n × (index of a rule uvarint | source u64), ascending
+//	            | uvarint n, n × (user string | source u64), ascending; after names, from format 20 on
 //	topic ids   uvarint n, n × uvarint topic, ascending
 //	placed      replica uvarint | node u64
 //
 // The primitives are those of commands (codec.go). Equal states have equal snapshots. The feature level
 // determines the format:
 //
+//   - Format 20 is written while a user or an ACL is marked as a copy, which needs level SafeDefaults.
 //   - Format 18 is written unless its section is all zero, which needs level Undo. From level SafeDeletion on,
 //     format 19 takes its place.
 //   - Format 17 is written while any Node.Demotion is not zero, which needs level Demotions.
@@ -67,6 +70,7 @@ import (
 //   - Formats 1 and 2 are only read. Format 2 has no recoveries. In format 1 an assignment ends with
 //     replicas and the snapshot with doomed; its only node is the catalog's founder.
 const (
+	snapshotFormatCopies     = 20
 	snapshotFormatNames      = 19
 	snapshotFormatDeleted    = 18
 	snapshotFormatDemotions  = 17
@@ -94,6 +98,8 @@ func (s *State) Snapshot() []byte { return s.encode() }
 // format returns the oldest snapshot format that can represent the state.
 func (s *State) format() byte {
 	switch {
+	case s.Level >= SafeDefaults && s.Security.hasCopies():
+		return snapshotFormatCopies
 	case s.Level >= Undo && (s.keepsDeleted || s.Undeletions > 0 || s.Deleted.Len() > 0):
 		if s.Level >= SafeDeletion {
 			return snapshotFormatNames
@@ -210,6 +216,9 @@ func (s *State) encodeSections(b []byte, format byte) []byte {
 	if format >= snapshotFormatNames {
 		b = s.encodeNames(b)
 	}
+	if format >= snapshotFormatCopies {
+		b = s.Security.encodeCopies(b)
+	}
 	return b
 }
 
@@ -272,6 +281,8 @@ func newestFormat(maxLevel id.Level) byte {
 	switch {
 	case maxLevel < NodeLevels:
 		return snapshotFormatFresh
+	case maxLevel >= SafeDefaults:
+		return snapshotFormatCopies
 	case maxLevel >= SafeDeletion:
 		return snapshotFormatNames
 	case maxLevel >= Undo:
@@ -381,6 +392,9 @@ func decodeSections(r *reader, s *State, format byte) {
 	}
 	if format >= snapshotFormatNames {
 		s.decodeNames(r)
+	}
+	if format >= snapshotFormatCopies {
+		s.Security.decodeCopies(r)
 	}
 }
 

@@ -105,6 +105,7 @@ func (b *creation) complete(ctx context.Context, m *Manifest, groups []protocol.
 	if m.Groups, err = b.readGroups(ctx, groups, m.Topics); err != nil {
 		return err
 	}
+	m.DeadLetterUsers = deadLetterUsers(groups)
 	if m.Queues, err = b.readQueues(ctx, m.Topics); err != nil {
 		return err
 	}

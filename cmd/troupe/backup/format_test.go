@@ -3,6 +3,7 @@ package backup
 import (
 	"bytes"
 	"context"
+	"encoding/json"
 	"flag"
 	"os"
 	"path/filepath"
@@ -84,18 +85,40 @@ func TestGapsSurviveRestoreRestartAndBackup(t *testing.T) {
 	restoresTo(t, dir, c)
 }
 
+// keptManifest has the fields that format 7 has added.
+const keptManifest = `{"format":7,"number":1,"id":"1","cluster":"c1","started":"0001-01-01T00:00:00Z",` +
+	`"topics":[{"name":"t","id":16,"created":0,"feature_level":31,"partitions":[{"start":9,"end":9}]}],` +
+	`"queues":[{"name":"q","topics":[{"topic":"t","partitions":[{"next":9,"kept":[[2,4]]}]}]}],` +
+	`"dead_letter_users":{"q":{"user":"ann","host":"::1","certificate":true},` +
+	`"r":{"user":"ben","host":"::1","token":true,"groups":"dev\nops"}}}`
+
+func TestFormat7IsUnchanged(t *testing.T) {
+	m := must(decodeManifest("m", []byte(keptManifest)))
+	if diff := cmp.Diff(keptManifest, string(must(json.Marshal(m)))); diff != "" {
+		t.Errorf("-golden +written:\n%s", diff)
+	}
+	onlyKept, onlyUsers := *m, *m
+	onlyKept.DeadLetterUsers, onlyUsers.Queues = nil, nil
+	if kept, users := onlyKept.lowestFormat(), onlyUsers.lowestFormat(); kept != 7 || users != 7 {
+		t.Errorf("kept records need format %d and dead-letter users %d, want 7", kept, users)
+	}
+	_, err := decodeManifest("m", []byte(strings.Replace(keptManifest, "[2,4]", "[2,10]", 1)))
+	wantError(t, err, "invalid kept records")
+}
+
 func TestNewerFormatIsRefused(t *testing.T) {
 	dir := t.TempDir()
-	check(os.WriteFile(filepath.Join(dir, markerFile), []byte(`{"format":7,"cluster":"c1"}`), 0o600))
+	check(os.WriteFile(filepath.Join(dir, markerFile), []byte(`{"format":8,"cluster":"c1"}`), 0o600))
 	_, err := Open(dir)
 	wantError(t, err, "use a newer troupe")
-	_, err = decodeManifest("m", []byte(`{"format":7,"topics":7}`))
+	_, err = decodeManifest("m", []byte(`{"format":8,"topics":7}`))
 	wantError(t, err, "use a newer troupe")
 }
 
 func FuzzManifest(f *testing.F) {
 	f.Add(must(os.ReadFile(must(filepath.Glob(goldenDir + "/manifests/*"))[0])))
 	f.Add([]byte(tailManifest))
+	f.Add([]byte(keptManifest))
 	f.Fuzz(func(t *testing.T, text []byte) {
 		m, err := decodeManifest("m", text)
 		if err != nil {

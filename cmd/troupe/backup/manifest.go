@@ -21,7 +21,7 @@ const (
 	schemaFormat  = 4 // a manifest with schemas or the ACLs of subjects
 	quotaFormat   = 5 // a manifest with client quotas
 	zoneFormat    = 6 // a manifest with scheduled records
-	keptFormat    = 7 // a manifest with dead records that a queue keeps
+	keptFormat    = 7 // a manifest with dead records that a queue keeps, or with DeadLetterUsers
 	formatVersion = keptFormat
 )
 
@@ -51,6 +51,8 @@ type Manifest struct {
 	NoSchemas bool        `json:"no_schemas,omitempty"`
 	// DefaultSettings has the defaults that depend on how the cluster was created.
 	DefaultSettings map[string]string `json:"default_settings,omitempty"`
+	// DeadLetterUsers has the user that chose each group's dead-letter topic, where that is known.
+	DeadLetterUsers map[string]DeadLetterUser `json:"dead_letter_users,omitempty"`
 }
 
 // User is a user. It has no credentials if the backup was created without them.
@@ -179,7 +181,8 @@ func (r partitionRef) segmentKey(s Segment) string { return path.Join(r.generati
 
 // lowestFormat returns the lowest format version whose readers interpret the manifest correctly.
 func (m *Manifest) lowestFormat() int {
-	if slices.ContainsFunc(m.Queues, func(q Queue) bool { return slices.ContainsFunc(q.Topics, QueueTopic.hasKept) }) {
+	if len(m.DeadLetterUsers) > 0 ||
+		slices.ContainsFunc(m.Queues, func(q Queue) bool { return slices.ContainsFunc(q.Topics, QueueTopic.hasKept) }) {
 		return keptFormat
 	}
 	if slices.ContainsFunc(m.Queues, func(q Queue) bool { return slices.ContainsFunc(q.Topics, QueueTopic.hasZones) }) {

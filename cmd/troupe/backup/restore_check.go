@@ -20,6 +20,9 @@ func (r *restoration) check(ctx context.Context, users []User, acls []protocol.R
 	if err := r.checkLevel(ctx); err != nil {
 		return err
 	}
+	if err := r.checkDeadLetterLevel(); err != nil {
+		return err
+	}
 	err := r.checkTiering()
 	if err == nil {
 		err = r.keepQueueDefaults(ctx)
@@ -90,7 +93,7 @@ func (r *restoration) checkRequest(users []User, acls []protocol.Rule) *protocol
 	}
 	for _, g := range r.groups() {
 		if len(g.Settings) > 0 {
-			req.Groups = append(req.Groups, protocol.ExportedGroup{Group: g.Name, Settings: g.Settings})
+			req.Groups = append(req.Groups, r.exportedGroup(g))
 		}
 		reader := protocol.RestoredReader{Name: g.Name}
 		for _, o := range g.Offsets {

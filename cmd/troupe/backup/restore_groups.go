@@ -87,7 +87,7 @@ func (r *restoration) keepQueueDefaults(ctx context.Context) error {
 // restoreGroup stores the settings and offsets that a group does not have in the cluster.
 func (r *restoration) restoreGroup(ctx context.Context, g Group) error {
 	if len(g.Settings) > 0 {
-		if err := r.client.RestoreGroup(ctx, protocol.ExportedGroup{Group: g.Name, Settings: g.Settings}); err != nil {
+		if err := r.client.RestoreGroup(ctx, r.exportedGroup(g)); err != nil {
 			return err
 		}
 	}

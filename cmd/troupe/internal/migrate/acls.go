@@ -5,7 +5,6 @@ import (
 	"errors"
 	"fmt"
 	"slices"
-	"strings"
 
 	"github.com/twmb/franz-go/pkg/kerr"
 	"github.com/twmb/franz-go/pkg/kmsg"
@@ -26,34 +25,6 @@ type aclExport struct {
 	denials  []string // the denials that cannot be copied
 	complete bool     // rules has all that Kafka's protocol lists and Troupe supports
 	subjects bool     // rules has those for subjects too
-}
-
-// carryACLs adds the source's ACLs that are not among the target's. It never deletes one.
-func (m *Migration) carryACLs(ctx context.Context, existing []protocol.Rule, dryRun bool) (o mirror.Omissions, err error) {
-	acls, err := m.exportACLs(ctx)
-	if err != nil {
-		return o, err
-	}
-	o.Denials = acls.denials
-	o.Notes = slices.DeleteFunc(acls.warnings, func(w string) bool { return slices.Contains(acls.denials, w) })
-	extra := map[string][]string{}
-	for _, r := range missingACLs(existing, acls.rules) {
-		if acls.complete && (r.Resource != subjectResource || acls.subjects) {
-			extra[r.User] = append(extra[r.User], ruleText(r))
-		}
-	}
-	for user, rules := range extra {
-		mirror.Addf(&o.Notes, "these ACLs of %q are only in the target, and stay there even if the source has revoked "+
-			"them: %s", user, strings.Join(rules, ", "))
-	}
-	missing := missingACLs(acls.rules, existing)
-	if !dryRun {
-		return o, m.Target.RestoreRules(ctx, missing)
-	}
-	for _, r := range missing {
-		mirror.Addf(&o.Pending, "the ACL of %q to %s is not copied yet", r.User, ruleText(r))
-	}
-	return o, nil
 }
 
 const subjectResource = "subject"

@@ -25,10 +25,13 @@ type carrier struct {
 	carry     func(ctx context.Context, dryRun bool) (mirror.Omissions, error)
 }
 
+// accessCarrier is the name of the carrier of users and ACLs.
+const accessCarrier = "ACLs"
+
 // carriers returns those that all commands share. Each adds its own for groups.
 func (m *Migration) carriers(more ...carrier) []carrier {
 	return append([]carrier{
-		{"ACLs", slowIntervals, m.carryAccess}, {"schemas", 2, m.carrySchemas}, {"queues", 1, m.carryQueues},
+		{accessCarrier, slowIntervals, m.carryAccess}, {"schemas", 2, m.carrySchemas}, {"queues", 1, m.carryQueues},
 	}, more...)
 }
 
@@ -71,8 +74,8 @@ func (m *Migration) liveMirrors(ctx context.Context) (mirrors []client.ExportedT
 
 func isMirroring(t client.ExportedTopic) bool { return t.Mirror && t.Phase == protocol.RestoreLoading }
 
-// finished reports whether the selection has mirrors, all of which are cut over. The target's users and
-// settings are then its own.
+// finished reports whether the selection has mirrors, all of which are cut over. The target's users, ACLs
+// and settings are then its own.
 func (m *Migration) finished(target *client.ExportMetadataResponse) (finished bool) {
 	for _, t := range target.Topics {
 		if t.Mirror && m.Selection.Includes(t.Topic) {
@@ -98,20 +101,29 @@ func (m *Migration) carryAccess(ctx context.Context, dryRun bool) (o mirror.Omis
 	}
 	credentials := l.client != nil && m.Native.CopiesUsers()
 	target, err := m.Target.ExportMetadata(ctx, credentials && m.Native.TargetSecret)
-	if err != nil || m.finished(target) && dryRun {
+	if err != nil || m.finished(target) { // a late pass must not bring back what the target has revoked since
 		return o, err
-	} else if l.client == nil || m.finished(target) {
-		return m.carryACLs(ctx, target.Rules, dryRun)
+	}
+	sourceID, err := m.sourceID(ctx)
+	if err != nil {
+		return o, err
+	} else if l.client == nil {
+		o, err = m.carryACLs(ctx, target, sourceID, dryRun)
+		if sourceID != 0 && slices.ContainsFunc(target.CopiedUsers, func(u protocol.CopiedUser) bool { return u.Source == sourceID }) {
+			mirror.Addf(&o.Denials, "the source may have deleted copied users, or changed their passwords: %v", l.failure)
+		}
+		return o, err
 	}
 	source, err := l.client.ExportMetadata(ctx, credentials)
 	if err != nil {
 		return o, sourceError("export metadata", err)
 	}
 	p := m.standbyPass(l, dryRun)
-	if err := p.CopyRevocations(ctx, source, target); err != nil {
+	p.SourceID = sourceID
+	if err := errors.Join(p.CopyRevocations(ctx, source, target), p.DeleteUsers(ctx, source, target)); err != nil {
 		return o, err
 	}
-	if o, err = m.carryACLs(ctx, target.Rules, dryRun); err != nil {
+	if o, err = m.carryACLs(ctx, target, sourceID, dryRun); err != nil {
 		return o, err
 	}
 	for _, stepErr := range []error{

@@ -51,7 +51,11 @@ func (l *omissionLog) record(name string, o mirror.Omissions, err error) {
 		l.latest[name] = o
 	} else if isPermanent(err) {
 		o = l.latest[name]
-		o.Merge(mirror.Omissions{Notes: []string{"recent changes of " + name + ": their copy fails; see its log"}})
+		failure := mirror.Omissions{Notes: []string{"recent changes of " + name + ": their copy fails; see its log"}}
+		if name == accessCarrier { // they may have revoked access
+			failure.Denials, failure.Notes = failure.Notes, nil
+		}
+		o.Merge(failure)
 		l.latest[name] = o
 	}
 }

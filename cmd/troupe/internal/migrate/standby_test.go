@@ -143,7 +143,7 @@ func TestStandbyGetsCredentialsOnlyWithTheSecret(t *testing.T) {
 	f.Native.Logins = standby.Logins{SourceSecret: true, TargetSecret: true, TargetUser: true}
 	f.expect(copied(), "1 ACL, 1 revocation, 2 users, map[num.partitions:7 oidc.audience:troupe oidc.issuer:https://127.0.0.1:1]")
 	f.must(source.DeleteRules(f.ctx, []protocol.Rule{subjectDenial}))
-	f.expectLine(f.verified().Warnings, `revoked them: deny write "subject:s"`)
+	f.expect(copied(), "0 ACL, 1 revocation, 2 users, map[num.partitions:7 oidc.audience:troupe oidc.issuer:https://127.0.0.1:1]")
 }
 
 func TestFailoverKnowsWhatTheRunCouldNotRead(t *testing.T) {

@@ -24,6 +24,8 @@ type Logins struct {
 type Pass struct {
 	Source, Target *client.Client
 	Logins
+	// SourceID marks the copies of users in the target. If it is 0, users are only added.
+	SourceID      uint64
 	DryRun        bool     // report what is missing as pending, and change nothing
 	ExcludeGroups []string // names of groups and queues
 
@@ -58,42 +60,6 @@ func (p *Pass) CopyRevocations(ctx context.Context, source, target *client.Expor
 		_, err := p.Target.RevokeCertificates(ctx, missing)
 		return err
 	}, "the revocation of certificates (%d)", len(missing))
-}
-
-// CopiesUsers reports whether the logins allow copying users with their credentials.
-func (l Logins) CopiesUsers() bool { return l.SourceSecret && l.TargetUser }
-
-// CopyUsers creates the users that the target lacks. If CopiesUsers, source must have their credentials.
-// If target has them too, it reports passwords that differ.
-func (p *Pass) CopyUsers(ctx context.Context, source, target *client.ExportMetadataResponse) error {
-	have := map[string]client.ExportedUser{}
-	for _, u := range target.Users {
-		have[u.User] = u
-	}
-	sameSalt := func(a, b protocol.StoredCredential) bool { return slices.Equal(a.Salt, b.Salt) }
-	for _, u := range source.Users {
-		existing, exists := have[u.User]
-		delete(have, u.User)
-		switch {
-		case exists && len(existing.Credentials) > 0 && !slices.EqualFunc(u.Credentials, existing.Credentials, sameSalt):
-			mirror.Addf(&p.Notes, "the password of user %q: the target keeps its own; delete the user there to copy it", u.User)
-		case exists:
-		case !p.CopiesUsers():
-			mirror.Addf(&p.Notes, "user %q: create it, or pass --from-secret-file and log in to the target", u.User)
-		default:
-			err := p.apply(func() error {
-				_, err := p.Target.RestoreUser(ctx, u)
-				return err
-			}, "user %q", u.User)
-			if err != nil {
-				return err
-			}
-		}
-	}
-	for name := range have {
-		mirror.Addf(&p.Notes, "user %q is only in the target; if the source has deleted it, delete it there too", name)
-	}
-	return nil
 }
 
 // CopySettings sets the cluster settings that the target lacks. The period of deleted topics follows the source.

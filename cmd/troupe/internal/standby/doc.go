@@ -6,6 +6,7 @@
 // Invariants:
 //   - The source is only read.
 //   - A queue's position changes only in a mirror that is not cut over. The brokers enforce that.
-//   - Users, revocations and cluster settings are only added. A difference that remains is reported.
+//   - A user is changed or deleted only if the target has marked it as a copy from this source.
+//   - Revocations and cluster settings are only added. A difference that remains is reported.
 //   - The bucket of tiered storage is never copied, because two clusters must not share one.
 package standby

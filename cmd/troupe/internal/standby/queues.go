@@ -78,6 +78,9 @@ func (p *Pass) CopyQueues(ctx context.Context, mirrors func() (map[string]bool, 
 			err = cmp.Or(err, c.copy(ctx, q, targets[name]))
 		}
 	}
+	if cluster.Level >= int64(catalog.SafeDefaults) {
+		err = cmp.Or(err, c.copyDeadLetterUsers(ctx, sources))
+	}
 	return err
 }
 

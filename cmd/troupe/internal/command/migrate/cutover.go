@@ -100,7 +100,7 @@ func migrateCutoverCommand(s *cli.Session, f *migrateFlags) *cobra.Command {
 	flags.BoolVar(&o.AcceptGaps, "accept-gaps", false,
 		"cut over although records were lost before they were copied, and skip those that the target rejects")
 	flags.BoolVar(&o.AcceptDroppedDenials, "accept-dropped-denials", false,
-		"cut over although deny ACLs or certificate revocations are not copied")
+		"cut over although the target may allow access that the source denies or has revoked")
 	flags.BoolVar(&o.withoutSource, "without-source", false, "fail over: open the mirrors without contacting the source")
 	flags.BoolVar(&o.schemas, "schemas", false, "cut over the schema registry instead of topics")
 	flags.DurationVar(&o.Quiet, "quiet-period", 10*time.Second, "how long the source must have had no writes")

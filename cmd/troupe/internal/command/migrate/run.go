@@ -16,7 +16,7 @@ import (
 
 const migrateRunHelp = `Copy the source's topics and keep following them, until interrupted. New topics and partitions, log start offsets,
 topic settings, group offsets and ACLs are followed too. Nothing is written to the source, and no topic is deleted
-when the source deletes it.
+when the source deletes it. Copied ACLs and users are deleted when the source deletes them, until the cut-over.
 
 Failures of either cluster are retried. After any interruption, run the same command again. For a large cluster,
 run several processes with different --topic flags.
