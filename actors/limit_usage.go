@@ -26,6 +26,7 @@ func (p *partition) publishLimitUsage() {
 	if p.leads.Load() == 0 {
 		return
 	}
+	p.address.heldGauge.publish(p.current.replica.Holds())
 	g := &p.limitGauge
 	g.scratch = p.current.replica.AppendLimitUsage(g.scratch[:0])
 	if c := p.coordination.coordinator; c != nil {
@@ -71,6 +72,7 @@ func (s *shared) summarizeLimits(routing *routingTable) {
 	near := slices.DeleteFunc(all, func(u partitions.LimitUsage) bool {
 		return !u.Near() || u.Limit >= partitions.LimitTieredSegments && s.level() < catalog.Safeguards
 	})
+	near = append(near, s.limitHeldRecords(routing.published.Load())...)
 	if len(near) == 0 {
 		s.limitsNear.Store(nil)
 		return

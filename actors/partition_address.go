@@ -58,6 +58,7 @@ type address struct {
 	awaitsRestore atomic.Bool   // see Replica.AwaitsRestore
 
 	limitGauge limitGauge
+	heldGauge  heldGauge
 	follower   followerState
 }
 

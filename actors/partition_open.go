@@ -100,6 +100,8 @@ func (p *replicaSpec) start(s *shared, log partitions.Log, o openRequest) (*repl
 		Readmitted:     !s.readmission.withAll && s.readmission.active.Load(),
 		AfterTermSkip:  s.afterTermSkip(p.address.partition), BackgroundReads: true,
 		FullNow: s.fullFor(p.address.partition), Contact: s.contactFor(p.address), MaySleep: s.sleeps,
+		Holders: func() []partitions.Holder { return s.router.Catalog().Holders(p.address.partition.Topic) },
+		Refusal: p.address.heldGauge.refuses, DatesRecords: func() bool { return s.level() >= catalog.SafeDefaults },
 	}, s.seams.Clock.Now())
 	if errors.Is(err, partitions.ErrDamaged) {
 		l.replica, l.quarantine = nil, partitions.NewQuarantine(log, err)

@@ -93,6 +93,7 @@ func (p *partition) survey(q *partitions.Survey) {
 		}
 		if p.running() {
 			p.current.replica.Surveyed(q, p.seams.Clock.Now())
+			p.expire()
 		}
 	}
 	p.tier.runner.Read(&tiering.Read{Kind: WorkBackground, Name: "survey", Wait: tiering.QueueWait, Search: true, Work: work, Done: done})
@@ -103,6 +104,7 @@ func (p *partition) retain() {
 	if p.phase == phaseServing {
 		agreed := p.clocks.agrees() // first, so that it cannot vouch for a reading from before a correction
 		p.current.replica.Retain(p.seams.Clock.Now(), agreed)
+		p.expire()
 		p.compaction.checkDue()
 		p.tier.runner.CheckDue()
 		now := p.seams.Clock.Now()

@@ -31,6 +31,8 @@ var limitTexts = map[partitions.Limit]struct{ counts, advice string }{
 	partitions.LimitTieredSegments: {"tiered segments",
 		"at the limit, uploads stop and the disks fill; lower the topic's retention, or add partitions"},
 
+	partitions.LimitHeldBytes: {"bytes of expired records", heldAdvice},
+
 	partitions.LimitGroups:               {"groups", groupAdvice},
 	partitions.LimitAllGroupBytes:        {"bytes of group state", groupAdvice},
 	partitions.LimitAllGroupMembers:      {"group members", "at the limit, new members wait; stop unused consumers"},
@@ -76,6 +78,10 @@ func limitNotices(state *catalog.State, view partitions.ClusterView, maxTopics, 
 		fullest = partitions.KeepFullest(fullest, n.NearLimits...)
 	}
 	for _, u := range fullest {
+		if u.Limit == partitions.LimitHeldBytes {
+			all = append(all, heldNotices(state, view)...)
+			continue
+		}
 		text, known := limitTexts[u.Limit] // a newer broker may know more limits
 		if place := limitPlace(state, view, u); known && u.Near() && place != "" {
 			all = append(all, fmt.Sprintf("%s has %d %s, and the limit is %d; %s",

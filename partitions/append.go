@@ -108,6 +108,11 @@ func (r *Replica) admit(p Produce) (batch.Header, error) {
 	if err := r.writable(p.Reserve); err != nil {
 		return batch.Header{}, err
 	}
+	if refusal := r.options.Refusal; refusal != nil {
+		if err := refusal(); err != nil {
+			return batch.Header{}, err
+		}
+	}
 	h, err := batch.ParseHeader(p.Batch)
 	switch {
 	case r.options.Settings.Writers == MirrorOnly:

@@ -26,6 +26,7 @@ type applied struct {
 	redating      Redating
 	renamed       id.Timestamp // of the last EntryRename
 	reuse         NameReuse
+	dates         appendDates
 	configuration Configuration
 	nodes         []Placed  // the nodes of the members of configuration, ordered by replica
 	assignment    id.Offset // the newest Assignment.Version that a change of the configuration followed
@@ -54,7 +55,7 @@ func (a *applied) restore(c *Checkpoint) {
 	a.transactions.restore(c)
 	a.queues = restoreQueues(c)
 	a.gaps, a.extended = c.Gaps, c.TracksGaps
-	a.tier = c.Tier
+	a.tier, a.dates = c.Tier, c.Dates
 	a.history = c.history()
 }
 
@@ -64,7 +65,7 @@ func (a *applied) checkpoint() *Checkpoint {
 		Index: a.index, Term: a.term, Configuration: a.configuration, Nodes: a.nodes, Assignment: a.assignment,
 		NextOffset: a.next, LogStart: a.logStart, Clock: a.clock, Producers: a.producers.snapshot(), Compaction: a.compaction,
 		Transactions: a.transactions.snapshot(), Queues: a.queues.Encode(), Tier: a.tier, Redating: a.redating,
-		History: a.history, Renamed: a.renamed, Reuse: a.reuse,
+		History: a.history, Renamed: a.renamed, Reuse: a.reuse, Dates: a.dates,
 	}
 }
 
@@ -104,6 +105,8 @@ func (a *applied) step(e Entry) (err error) {
 		return a.stepRename(e)
 	case EntryReuse:
 		return a.stepReuse(e)
+	case EntryDate:
+		return a.stepDate(e)
 	}
 	return nil
 }

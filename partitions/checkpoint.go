@@ -57,6 +57,8 @@ type Checkpoint struct {
 	Renamed id.Timestamp
 	// Reuse describes the last EntryReuse.
 	Reuse NameReuse
+	// Dates ascend, and are empty below feature level 31.
+	Dates []AppendDate
 
 	// FreesDisk is set if a trim on a full disk waits for this checkpoint, which may then use the space that
 	// is reserved for trims. It is not encoded.

@@ -25,6 +25,8 @@ import (
 //	9 redating       see redate.go
 //	10 history       see History
 //	11 renamed       see producer_rename.go
+//	12 reuse         see producer_reuse.go
+//	13 dates         see append_dates.go
 type section struct {
 	// encode appends the body, or nothing if the checkpoint has no such section.
 	encode func(c *Checkpoint, dst []byte) []byte
@@ -45,6 +47,7 @@ var sections = [...]section{
 	10: {encodeHistory, decodeHistory},
 	11: {encodeRenamed, decodeRenamed},
 	12: {encodeReuse, decodeReuse},
+	13: {encodeDates, decodeDates},
 }
 
 // encodeSections returns the checkpoint's sections, or nil if it has none.

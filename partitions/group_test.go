@@ -59,6 +59,8 @@ type group struct {
 	followerReads bool
 	// sums holds, by offset, the state machine's sum on the first replica that reached it.
 	sums map[id.Offset]uint64
+	// configure, if set, changes the options with which replicas start.
+	configure func(*partitions.Options)
 	// observe, if set, sees every Outbox first, and removes the responses to its own requests.
 	observe func(id.Replica, *partitions.Outbox)
 	// workload, if set, runs before each step of injectFaults.
@@ -122,7 +124,7 @@ func (g *group) start(r id.Replica) {
 	if g.plain {
 		stateMachine = nil
 	}
-	replica, err := partitions.New(partitions.Options{
+	options := partitions.Options{
 		Partition: id.Partition{Topic: 16}, Replica: r, Node: nodeOf(r), Log: m.log,
 		Settings: partitions.Settings{MaxBatchBytes: 1 << 20}, Limits: g.limits, CatchUp: g.quota, Full: func(n id.Node) bool { return g.full[n] },
 		FullNow: func(n id.Node) bool { return g.full[n] },
@@ -134,7 +136,11 @@ func (g *group) start(r id.Replica) {
 		ExtendMessages:    func() bool { return g.extendMessages },
 		Integrity:         func() bool { return !g.beforeIntegrity },
 		ExtendCheckpoints: func() bool { return g.extended }, FollowerReads: func() bool { return g.followerReads },
-	}, moment(g.now))
+	}
+	if g.configure != nil {
+		g.configure(&options)
+	}
+	replica, err := partitions.New(options, moment(g.now))
 	if err != nil {
 		g.t.Fatalf("replica %d: %v", r, err)
 	}

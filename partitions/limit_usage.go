@@ -51,6 +51,9 @@ const (
 	// LimitScrubSeconds is the period in which a pass of the scrub should finish.
 	LimitScrubSeconds
 	LimitUserConnections
+	// LimitHeldBytes bounds the expired records that a topic keeps for the queue in LimitUsage.Group. It
+	// depends on the free disk space, and is reported however little of it is used.
+	LimitHeldBytes
 )
 
 var limitNames = [...]string{
@@ -85,6 +88,7 @@ var limitNames = [...]string{
 	LimitAddressConnections:     "connections_per_address",
 	LimitScrubSeconds:           "scrub_seconds",
 	LimitUserConnections:        "connections_per_user",
+	LimitHeldBytes:              "held_bytes",
 }
 
 // String returns the limit's name in metrics, or "" for a limit that this version does not know.

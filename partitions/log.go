@@ -42,6 +42,9 @@ const (
 	// EntryReuse marks where the topic took a name that another has had: see producer_reuse.go. It uses no
 	// offset, and needs feature level 26.
 	EntryReuse EntryType = 13
+	// EntryDate bounds the append times of the records before it: see append_dates.go. It uses no offset,
+	// and needs feature level 31.
+	EntryDate EntryType = 14
 )
 
 // Entry is one entry of the log. It is immutable once it is proposed or read, because its Payload

@@ -86,7 +86,7 @@ func (k *retainer) abandonStarts() {
 		k.respondDelete(s.request, fmt.Errorf("this replica is no longer the leader of term %d: %w", k.term,
 			ErrOutcomeUnknown))
 	}
-	k.starts = nil
+	k.starts, k.dated, k.queues.expiring = nil, 0, 0
 }
 
 // lostStart reports whether the log of a ready leader begins above its log start, with no compacted or tiered

@@ -60,6 +60,9 @@ type queueServer struct {
 	aborted   *AbortedRanges // read only
 
 	leader *queues.Leader // nil until it is needed
+	// expiring is the last log start that inherited retention has proposed in this term. All later updates
+	// follow it in the log.
+	expiring id.Offset
 }
 
 // queueHost is what a queueServer needs its replica to do.
@@ -94,7 +97,7 @@ func (s *queueServer) Cached(from, until id.Offset, maxBytes int, readCommitted 
 func (s *queueServer) bounds() queues.Bounds {
 	t := &s.applied.transactions
 	return queues.Bounds{
-		LogStart: s.applied.logStart, Stable: s.applied.stable(), HighWatermark: s.applied.next,
+		LogStart: max(s.applied.logStart, s.expiring), Stable: s.applied.stable(), HighWatermark: s.applied.next,
 		Compacted:     max(s.compactor.manifest.Through, s.applied.tier.End),
 		Transactional: t.used, OpenTransactions: len(t.open) > 0, CommittedEnd: t.readable,
 	}

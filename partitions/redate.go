@@ -68,6 +68,7 @@ func (a *applied) stepRedate(e Entry) error {
 	for _, t := range a.transactions.open {
 		t.Started = min(t.Started, at) // it is only displayed
 	}
+	a.dates = a.dates.redated(at)
 	if marks := a.compaction.Marks; len(marks) > 0 {
 		a.compaction.Marks = []SettledMark{{marks[len(marks)-1].Offset, at}}
 	}

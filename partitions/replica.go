@@ -42,6 +42,12 @@ type Options struct {
 	Scratch Scratch
 	// Queues returns the settings of queues. nil: none is known.
 	Queues queues.Lookup
+	// Holders returns the queues for which inherited retention keeps records. nil: there is none.
+	Holders func() []Holder
+	// Refusal returns why batches of clients are rejected, which must unwrap to ErrDiskFull, or nil. It may be nil.
+	Refusal func() error
+	// DatesRecords reports whether the cluster has reached feature level 31. nil: it has not.
+	DatesRecords func() bool
 	// ExtendCheckpoints reports whether the cluster has reached feature level 10. nil: it has not.
 	ExtendCheckpoints func() bool
 	// FollowerReads reports whether the replica should serve fetches while it follows. That needs

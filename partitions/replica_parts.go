@@ -30,7 +30,7 @@ func (r *Replica) connect(now Moment) {
 	}
 	r.retainer = retainer{
 		replicaState: &r.replicaState, host: r, compactor: &r.compactor, leading: &r.leading, node: &r.node,
-		trimmer: &r.trimmer,
+		trimmer: &r.trimmer, queues: &r.queues, clock: &r.clock,
 	}
 	r.reconfiguration = reconfiguration{
 		replicaState: &r.replicaState, host: r, node: &r.node, leading: &r.leading, choice: &r.choice,

@@ -22,6 +22,9 @@ type Retention struct {
 	// all records after it.
 	ByAge  bool
 	Millis int64
+	// Inherited is set if that limit is a default rather than the topic's own. A record then also stays for
+	// Millis after its append, and while a queue needs it: see retention_inherited.go.
+	Inherited bool
 	// With BySize, the oldest segment is deleted while the batches in the others take at least
 	// Bytes (retention.bytes). The segment that is written to always stays. Queue entries do not
 	// count, or else acknowledging a backlog would delete its unread part. Tiered segments count.
@@ -53,8 +56,13 @@ type retainer struct {
 	retaining
 	host   retainerHost
 	starts []pendingStart // proposed and not applied
+	queues *queueServer
+
+	refreshing id.Term  // of a BeginExpiry that awaits FinishExpiry, or 0
+	dated      id.Index // of the newest EntryDate that was proposed in this term
 
 	// These are only read.
+	clock     *entryClock
 	compactor *compactor
 	leading   *leading
 	node      *raftNode
@@ -66,7 +74,9 @@ type retainerHost interface {
 	serving() error
 	Bounds() Bounds
 	segmentsEnd() id.Offset
+	appliedInLog() id.Index
 	Believe(now Moment) Moment
+	Misdated(now Moment) bool
 	entryTime(now Moment) id.Timestamp
 	proposeEntry(t EntryType, at id.Timestamp, payload []byte) (id.Index, error)
 	drain()
@@ -81,6 +91,13 @@ type retaining struct {
 	dueWith   segmentsState // and the state of the segments
 	size      int64         // the log's size when a Survey last found nothing to delete by size
 	appended  appendMarks
+
+	// The rest is zero unless the limit by age is inherited.
+
+	expired  expired
+	searchAt time.Duration // the earliest monotonic time of the next search
+	holds    []Hold        // replaced, never modified
+	unheld   id.Offset     // the first of the expired records that a queue needs, or expired.below
 }
 
 // segmentsState changes with every upload and compaction pass.
@@ -100,6 +117,7 @@ type Survey struct {
 	graced      id.Offset // the records from here on are within their grace period
 	size        int64     // the log's size if it is to be searched by size, otherwise 0
 	term        id.Term
+	expiry      *expirySearch // instead of byAge, if the limit is inherited; replaced, never modified
 
 	keep id.Offset    // result: records below it may be deleted
 	due  id.Timestamp // result: when the first kept record expires
@@ -131,6 +149,10 @@ func (k *retainer) retain(now Moment, agreed bool) {
 	}
 	s.until = k.applied.stable()
 	s.graced = min(s.graced, s.until)
+	if retention.Inherited {
+		k.dateRecords(now)
+		k.updateHolds()
+	}
 	if k.surveying || len(k.starts) > 0 || s.from == s.until {
 		return
 	}
@@ -142,12 +164,15 @@ func (k *retainer) retain(now Moment, agreed bool) {
 	}
 	clock := k.host.Believe(now).Time
 	s.byAge, s.cutoff = agreed && s.graced > s.from && clock >= k.due, clock-id.Timestamp(retention.Millis)
+	if retention.Inherited {
+		s.byAge, s.expiry = false, k.planExpiry(now, s.segments)
+	}
 	if retention.BySize {
 		if size := k.options.Log.Size().Bytes + k.applied.tier.Bytes; size > retention.Bytes && size != k.size {
 			s.size = size
 		}
 	}
-	if s.byAge || s.size > 0 {
+	if s.byAge || s.expiry != nil || s.size > 0 {
 		k.surveying = true
 		k.outbox.Survey = &s
 	}
@@ -157,7 +182,8 @@ func (k *retainer) retain(now Moment, agreed bool) {
 // after Retain. It reports false if that is unknown.
 func (r *Replica) RetentionPause(now Moment) (_ time.Duration, known bool) {
 	k, settings := &r.retainer, &r.options.Settings
-	if r.serving() != nil || k.surveying || len(k.starts) > 0 || r.clock.disputed || r.leading.redater.waiting {
+	if r.serving() != nil || k.surveying || k.refreshing != 0 || len(k.starts) > 0 || r.clock.disputed ||
+		r.leading.redater.waiting {
 		return 0, false
 	}
 	pause := NoDeadline
@@ -167,9 +193,10 @@ func (r *Replica) RetentionPause(now Moment) (_ time.Duration, known bool) {
 	if len(k.appended.marks) > 0 {
 		pause = k.appended.marks[0].at + settings.Retention.Grace() - now.Elapsed
 	}
-	if k.appended.old > r.applied.logStart {
-		const longest = id.Timestamp(NoDeadline / time.Millisecond)
-		pause = min(pause, time.Duration(min(max(k.due-r.Believe(now).Time, 0), longest))*time.Millisecond)
+	if settings.Retention.Inherited {
+		pause = min(pause, k.inheritedPause(now))
+	} else if k.appended.old > r.applied.logStart {
+		pause = min(pause, timeUntil(k.due, r.Believe(now).Time))
 	}
 	return pause, true
 }
@@ -187,6 +214,14 @@ func (s *Survey) Run(log Log) error {
 func (s *Survey) Step(log Log) error {
 	keep, due, size := s.from, id.Timestamp(0), s.size
 	s.size = 0 // unless the search succeeds
+	if s.expiry != nil && !s.expiry.done {
+		if err := s.searchExpired(log); err != nil {
+			if errors.Is(err, ErrIndexing) {
+				s.size = size
+			}
+			return err
+		}
+	}
 	if s.byAge {
 		at, stamp, found, err := s.findExpiry(log)
 		switch {
@@ -224,8 +259,14 @@ func (r *Replica) Surveyed(s *Survey, now Moment) { r.retainer.surveyed(s, now) 
 
 func (k *retainer) surveyed(s *Survey, now Moment) {
 	k.surveying = false
+	if s.retention != k.options.Settings.Retention || k.host.serving() != nil || s.term != k.term {
+		return
+	}
+	if s.expiry != nil && s.expiry.done {
+		k.expired = s.expiry.expired
+		k.updateHolds()
+	}
 	switch {
-	case s.retention != k.options.Settings.Retention || k.host.serving() != nil || s.term != k.term:
 	case s.keep > k.applied.logStart:
 		k.deleteRecords(DeleteRecords{Before: s.keep}, now)
 	case s.Miss == nil:

@@ -8,7 +8,8 @@ import (
 )
 
 // appendedSearch is the state of a Search for OffsetAppended. Append times never decrease along the
-// log, so it is a binary search over the entries. It approaches from the end, where the result usually is.
+// log, so it is a binary search over the entries. It approaches from the end, where the result usually is,
+// or with ascending from the front.
 // Below an EntryRedate, a time that was too high can only make the result too low.
 //
 // Invariant: the batches below lo were appended before Search.Time. Those from hi on were not, and
@@ -18,6 +19,9 @@ type appendedSearch struct {
 	stride  id.Index // the max distance of the next probe from hi; 0 in a search by timestamp
 	passed  bool     // an entry from before Search.Time was found
 	redated redatePoint
+
+	ascending bool
+	next      id.Timestamp // of the first batch from hi on, or 0 if none was found
 }
 
 // narrow makes one probe, and returns ErrIndexing if more are needed. At the end, Answer has the
@@ -28,6 +32,9 @@ func (s *Search) narrow(log Log) error {
 	a := &s.appended
 	if a.lo < a.hi {
 		mid := a.hi - min(a.stride, (a.hi-a.lo+1)/2)
+		if a.ascending {
+			mid = a.lo + min(a.stride-1, (a.hi-a.lo)/2)
+		}
 		a.stride = min(2*a.stride, a.hi)
 		switch e, span, found, err := findEntry(log, mid, a.hi, isBatch); {
 		case errors.Is(err, ErrDamaged):
@@ -40,7 +47,7 @@ func (s *Search) narrow(log Log) error {
 			a.lo, a.passed = e.Index+1, true
 		default:
 			a.hi, s.Until = mid, max(min(s.Until, span.First), s.From)
-			s.Answer.Offset = s.Until
+			s.Answer.Offset, a.next = s.Until, min(e.AppendTime, a.redated.timeOf(&e))
 		}
 	}
 	if a.lo < a.hi {

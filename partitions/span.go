@@ -18,7 +18,7 @@ type Span struct {
 func (e *Entry) Span() (s Span, ok bool, err error) {
 	switch e.Type {
 	case EntryEmpty, EntryConfiguration, EntryLogStart, EntryCompaction, EntryBegin, EntryQueue, EntryExpiry,
-		EntryTier, EntryRedate, EntryRename, EntryReuse:
+		EntryTier, EntryRedate, EntryRename, EntryReuse, EntryDate:
 		return Span{}, false, nil
 	case EntryBatch:
 		var h batch.Header

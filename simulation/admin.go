@@ -32,7 +32,7 @@ func newAdmin(w *World) *Admin {
 // create creates a topic, retrying until it exists, and then calls done. If the name is taken, it
 // looks the topic up.
 func (a *Admin) create(name string, partitions int32, done func(*Topic)) {
-	if len(a.world.cluster.brokers) > 1 {
+	if len(a.world.cluster.brokers) > 1 || a.world.requestedRetention(name).inherited {
 		a.place(name, partitions, a.replicas(), done)
 		return
 	}
@@ -103,6 +103,7 @@ func (a *Admin) placeOn(name string, placements func() [][]id.Node, done func(*T
 	}
 	a.world.scheduler.At(a.client.instance, a.world.options.Patience+time.Second, func() { once(again) })
 	command := catalog.CreateTopic{Name: id.Topic(name), Settings: a.settings(name), Placements: placements()}
+	command.InheritsRetention = a.world.requestedRetention(name).inherited
 	command.Partitions = int32(max(len(command.Placements), 1))
 	replicas := b.node.Router().Catalog().DefaultReplicas()
 	if checker := a.world.replicas.placements; len(command.Placements) == 0 {

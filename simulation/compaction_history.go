@@ -268,6 +268,7 @@ func (c *compactionChecker) apply(h *keyedHistory, e *proposal) {
 	case partitions.EntryRedate:
 		h.redated = e
 	case partitions.EntryLogStart:
+		c.world.queues.checkExpiry(h, &e.Entry)
 		h.start = max(h.start, id.Offset(binary.LittleEndian.Uint64(e.Payload)))
 	case partitions.EntryGap:
 		gap, err := partitions.ParseGap(e.Payload)
@@ -282,6 +283,7 @@ func (c *compactionChecker) apply(h *keyedHistory, e *proposal) {
 		update, err := queues.ParseUpdate(e.Payload)
 		panicOnError(err)
 		c.world.trace.Event("queues", "committed", "entry %d of %v: %v", e.Index, h.partition, &update)
+		c.world.queues.expiries.applyUpdate(h.partition, e.Payload)
 	}
 	if h.transactions != nil {
 		c.world.transactions.apply(h, e)

@@ -191,6 +191,9 @@ const (
 	MarkStreamsFenced       // a member found itself removed, and joined again
 	MarkStreamsCommitted    // a commit for a task was acknowledged
 	MarkStreamsCommitFenced // a commit was refused after another member had taken over its task
+
+	// The mark of runs whose jobs inherit their retention.
+	MarkQueueHeld // a leader kept expired records for a queue
 	markKinds
 
 	firstMarkOfSeveral = MarkInstalled
@@ -232,6 +235,7 @@ var markNames = [markKinds]string{
 	"asleep", "asleep-without",
 	"queue-scheduled",
 	"streams-topic-created", "streams-promoted", "streams-fenced", "streams-committed", "streams-commit-fenced",
+	"queue-held",
 }
 
 // String returns the mark's name.

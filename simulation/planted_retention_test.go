@@ -38,6 +38,11 @@ var plantedInRetention = []bug{
 		found:   []string{"deleted-unread"},
 	},
 	{
+		name:    "inherited retention keeps only the backlog",
+		changes: []change{{"partitions/queues/held_before.go", "return rest.Held()", "return rest.Next"}},
+		found:   []string{"job-expired"}, workloads: "queues", nodes: "1", length: "10s", faults: "none",
+	},
+	{
 		name:    "erasure skips the last segment",
 		changes: []change{{"partitions/trim_erasure.go", "if !t.roll {", "if true {"}},
 		found:   []string{"not-erased"}, nodes: "1", disk: "real",

@@ -34,6 +34,9 @@ func (x *queueWorkload) checkReplica(l *recordedLog, applied id.Index) {
 		w.violate(oracle.NewViolation("queue-state-differs", "after entry %d of %v, replica %d has the queue state %+v, "+
 			"but another replica had %+v after the same entry", applied, l.partition, l.replica, copyTable(table), other))
 	}
+	if len(l.owner.Holds()) > 0 {
+		w.marks.count(MarkQueueHeld)
+	}
 	for _, status := range l.owner.QueueStatuses() {
 		if status.Problem != "" {
 			w.marks.count(MarkQueueDeadLetterWaited)

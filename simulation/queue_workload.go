@@ -25,6 +25,7 @@ type queueWorkload struct {
 	admin  *Admin
 
 	schedule queueSchedule
+	expiries expiryChecker
 
 	topics []*Topic
 	jobs   *Topic
@@ -75,7 +76,8 @@ func (q *simulatedQueue) topicNames() (names []string) {
 func newQueueWorkload(w *World) *queueWorkload {
 	return &queueWorkload{
 		world: w, random: w.streams.Named("queue workload"), schedule: newQueueSchedule(w),
-		states: map[appliedEntry]queueTableCopy{},
+		states:   map[appliedEntry]queueTableCopy{},
+		expiries: expiryChecker{tables: map[id.Partition]*queues.Table{}, proposed: map[expiry]bool{}},
 	}
 }
 
@@ -89,7 +91,9 @@ func (x *queueWorkload) setUp() {
 	w, name := x.world, "queue-admin"
 	w.requested[deadLetterTopic] = requestedCompaction{}
 	x.admin = &Admin{world: w, client: w.newClient(name), kafka: w.newKafkaClient(name), random: w.streams.Named(name)}
-	x.admin.create(jobsTopic, int32(engine.Between(x.random, 1, 3)), func(t *Topic) { x.jobs = t })
+	x.setDefaultRetention(func() {
+		x.admin.create(jobsTopic, int32(engine.Between(x.random, 1, 3)), func(t *Topic) { x.jobs = t })
+	})
 }
 
 func (x *queueWorkload) ready() bool { return !x.enabled() || x.jobs != nil }

@@ -58,6 +58,9 @@ func (c *ReplicaChecker) startProposed(g *group, e *partitions.Entry) {
 	case kept.bySize() && left >= kept.bytes:
 	case kept.byAge():
 		c.checkAges(g, kept, gone, before)
+		if kept.inherited {
+			w.queues.expiries.proposed[expiry{g.partition, entryKey{e.Index, e.Term}, before}] = true
+		}
 	case kept.bySize():
 		w.violate(oracle.NewViolation("deleted-too-much",
 			"%v has retention.bytes=%d, but was trimmed to offset %d, which leaves only %d bytes",
@@ -150,6 +153,12 @@ func (w *World) beyondRetention() string {
 			first, found = tiered.firstSegment(s.LogStart)
 			if kept.bySize() && tiered.bytesAfterFirst(s.LogStart) > kept.bytes {
 				return fmt.Sprintf("%v has more than retention.bytes=%d in the bucket", p, kept.bytes)
+			}
+		}
+		if kept.inherited {
+			found = found && !w.queues.holdsStart(newest, s.LogStart)
+			if len(w.wrongClocks) > 0 { // it also counts from the append, by the leader's clock
+				first = max(first, w.replicas.group(p).time)
 			}
 		}
 		overdue := int64(w.scheduler.Time()-first) - kept.millis - retentionSlackMillis

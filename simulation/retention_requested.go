@@ -20,6 +20,8 @@ type requestedRetention struct {
 	// viaKafka is set if the topic is created without retention, which is then set through the
 	// Kafka port.
 	viaKafka bool
+	// inherited is set if millis is requested for the cluster instead, before the topic is created.
+	inherited bool
 }
 
 // requestedRetention returns what clients request whenever they create a topic of the given name.
@@ -48,6 +50,7 @@ func (w *World) requestedRetention(topic string) requestedRetention {
 	if w.cluster.initialLevel() >= catalog.KafkaParity && engine.Chance(r, 5) {
 		a.millis, a.bytes = min(a.millis, 0), min(a.bytes, 0)
 	}
+	w.inheritInSomeRuns(topic, &a)
 	if compaction.permanent() {
 		a.policy = compaction.policy
 	} else if a.viaKafka && !compaction.switched {
@@ -65,7 +68,7 @@ func (a requestedRetention) settings() map[string]string {
 	if a.policy != "" {
 		settings["cleanup.policy"] = a.policy
 	}
-	if a.millis >= 0 || a.viaKafka {
+	if a.millis >= 0 && !a.inherited || a.viaKafka {
 		settings["retention.ms"] = strconv.FormatInt(a.millis, 10)
 	}
 	if a.bytes >= 0 {

@@ -40,7 +40,8 @@ func (c AlterTopic) result(s *State) (*Topic, error) {
 	if err != nil {
 		return nil, err
 	}
-	return altered, cmp.Or(t.CheckProtection(altered), s.admitTiered(altered), s.checkScheduledReaders(t, altered))
+	return altered, cmp.Or(t.CheckProtection(altered), s.admitTiered(altered), s.checkScheduledReaders(t, altered),
+		s.checkProtectedHolds(t, altered))
 }
 
 // Altered returns a copy of the topic with changed settings. It returns ErrInvalidSetting like

@@ -42,7 +42,8 @@ func TestOnlyNewKafkaTopicsInheritRetention(t *testing.T) {
 		t.Helper()
 		for _, state := range []*State{s.machine.State(), restored(t, s.machine)} {
 			got := state.Topic(name).Effective()
-			if want := (partitions.Retention{ByAge: millis > 0, Millis: millis}); got.Retention != want || got.MaxBatchBytes != batchBytes {
+			inherited := millis > 0 && state.Topic(name).Settings[RetentionMillis] == ""
+			if want := (partitions.Retention{ByAge: millis > 0, Millis: millis, Inherited: inherited}); got.Retention != want || got.MaxBatchBytes != batchBytes {
 				t.Errorf("%s: %+v, want %+v and batches of %d bytes", name, got, want, batchBytes)
 			}
 		}

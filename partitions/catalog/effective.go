@@ -42,7 +42,8 @@ func (t *Topic) Effective() partitions.Settings {
 	}
 	if strings.Contains(t.value(CleanupPolicy), policyDelete) && !t.Restore.SuspendsRetention() {
 		if n := t.number(RetentionMillis); n >= 0 {
-			e.Retention.ByAge, e.Retention.Millis = true, n
+			_, own := t.Settings[RetentionMillis]
+			e.Retention.ByAge, e.Retention.Millis, e.Retention.Inherited = true, n, !own
 		}
 		if n := t.number(RetentionBytes); n >= 0 && n < math.MaxInt64 {
 			e.Retention.BySize, e.Retention.Bytes = true, n

@@ -71,7 +71,11 @@ func (t *Topic) keepInherited(inherited map[string]string, level id.Level) (err 
 	settings := map[string]string{}
 	maps.Copy(settings, t.Settings)
 	for i := range topicTable {
-		if s := &topicTable[i]; s.Synonym != "" && original.value(s.Name) != t.value(s.Name) {
+		s := &topicTable[i]
+		if s.Name == RetentionMillis && level >= SafeDefaults && t.inheritsLonger(&original) {
+			continue
+		}
+		if s.Synonym != "" && original.value(s.Name) != t.value(s.Name) {
 			settings[s.Name] = original.value(s.Name)
 		}
 	}

@@ -200,7 +200,7 @@ groups:
         labels: {severity: warning}
         annotations:
           summary: "Queue {{ $labels.queue }} cannot write the dead letters of topic {{ $labels.topic }}"
-          next: "Run `troupe queue describe` for the reason. The records are kept until their dead letters are written, or until retention deletes them."
+          next: "Run `troupe queue describe` for the reason. The records are kept until their dead letters are written, or until a limit that you chose deletes them."
 
       # The second term covers a series whose first sample is not 0, which increase() ignores.
       - alert: TroupeQueueRecordsLost
@@ -213,6 +213,21 @@ groups:
         annotations:
           summary: "Records of topic {{ $labels.topic }} were deleted before queue {{ $labels.queue }} had finished them"
           next: "Raise the topic's retention.ms and retention.bytes, or add workers. If the queue is no longer used, run `troupe queue delete`."
+
+      - alert: TroupeQueueKeepsExpiredRecords
+        expr: sum by (job, queue, topic) (max_over_time(troupe_partitions_queue_kept_expired_records[2m])) > 0
+        for: 15m
+        labels: {severity: warning}
+        annotations:
+          summary: "Topic {{ $labels.topic }} keeps expired records that queue {{ $labels.queue }} has not finished, and grows until its writes are refused"
+          next: "Run the queue's workers, or redrive or discard its dead letters. If it is no longer used, run `troupe queue delete`. `troupe cluster status` has the other remedies."
+
+      - alert: TroupeQueueStopsWrites
+        expr: max by (job, queue, topic) (max_over_time(troupe_partitions_queue_writes_refused[2m])) > 0
+        labels: {severity: critical}
+        annotations:
+          summary: "Topic {{ $labels.topic }} refuses writes, because the expired records that it keeps for queue {{ $labels.queue }} would fill a disk"
+          next: "Finish or skip the records, delete the queue, set the topic's own retention.ms, or add disk space. Writes resume by themselves."
 
       # A busy queue reaches its limit of locks routinely, so only the limits of size count.
       - alert: TroupeQueueLimitReached

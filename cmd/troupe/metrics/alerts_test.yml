@@ -364,6 +364,26 @@ tests:
         eval_time: 150m
         exp_samples: []
 
+  - name: a queue that keeps expired records and then stops writes, but not one that catches up
+    interval: 1m
+    input_series:
+      - {series: 'troupe_partitions_queue_kept_expired_records{job="troupe", instance="a", queue="bad", topic="jobs"}', values: '1+10x30'}
+      - {series: 'troupe_partitions_queue_writes_refused{job="troupe", instance="a", queue="bad", topic="jobs"}', values: '0x24 1x5'}
+      - {series: 'troupe_partitions_queue_kept_expired_records{job="troupe", instance="a", queue="good", topic="jobs"}', values: '9 5 1 stale'}
+      - {series: 'troupe_partitions_queue_writes_refused{job="troupe", instance="a", queue="good", topic="jobs"}', values: '0 0 0 stale'}
+    promql_expr_test:
+      - expr: ALERTS{alertstate="firing"}
+        eval_time: 20m
+        exp_samples:
+          - {labels: 'ALERTS{alertname="TroupeQueueKeepsExpiredRecords", alertstate="firing", job="troupe", queue="bad", topic="jobs", severity="warning"}', value: 1}
+      - expr: ALERTS{alertstate="firing", severity="critical"}
+        eval_time: 27m
+        exp_samples:
+          - {labels: 'ALERTS{alertname="TroupeQueueStopsWrites", alertstate="firing", job="troupe", queue="bad", topic="jobs", severity="critical"}', value: 1}
+      - expr: count_over_time(ALERTS{alertstate="firing", queue=~"good.*"}[30m])
+        eval_time: 30m
+        exp_samples: []
+
   - name: an overdue record, but not one that waits or is a little late
     interval: 1m
     input_series:

@@ -30,6 +30,8 @@ func (m *Metrics) ExportLimits(maxTopics, maxPartitions int) {
 func (c *limitCollector) Describe(to chan<- *prometheus.Desc) {
 	to <- limitUsedDesc
 	to <- limitMaxDesc
+	to <- keptDesc
+	to <- refusedDesc
 }
 
 // Collect implements prometheus.Collector.
@@ -38,6 +40,7 @@ func (c *limitCollector) Collect(to chan<- prometheus.Metric) {
 	if node == nil {
 		return
 	}
+	collectHeldRecords(to, node.HeldRecords(), node.Router().Catalog())
 	for _, u := range append(node.LimitUsage(), node.Router().Catalog().LimitUsage(c.maxTopics, c.maxPartitions)...) {
 		to <- prometheus.MustNewConstMetric(limitUsedDesc, prometheus.GaugeValue, float64(u.Used), u.Limit.String())
 		to <- prometheus.MustNewConstMetric(limitMaxDesc, prometheus.GaugeValue, float64(u.Max), u.Limit.String())

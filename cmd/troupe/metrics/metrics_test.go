@@ -279,6 +279,8 @@ func rows(t *testing.T) []row {
 	}
 	// It has series only for transactions that have been open for a long time.
 	all = append(all, row{heldName, "gauge", "partition, topic, transactional_id", heldHelp})
+	// These have series only while a queue holds expired records.
+	all = append(all, row{keptName, "gauge", "queue, topic", keptHelp}, row{refusedName, "gauge", "queue, topic", refusedHelp})
 	slices.SortFunc(all, func(a, b row) int { return strings.Compare(a.name, b.name) })
 	return all
 }

@@ -106,7 +106,7 @@ func parseFrame(b []byte, owner id.Replica) (Frame, error) {
 }
 
 func knownType(t partitions.EntryType) bool {
-	return t >= partitions.EntryEmpty && t <= partitions.EntryReuse
+	return t >= partitions.EntryEmpty && t <= partitions.EntryDate
 }
 
 // IsBatchFrame reports whether parseFrame would return a batch entry with the given index. seed is

@@ -90,7 +90,11 @@ func (c Counter) ofChange(t *protocol.DescribeTopicResponse, after *catalog.Topi
 	if err := before.CheckProtection(after); err != nil {
 		return Loss{}, err
 	}
-	return c.count(t, before.Tightening(after)), nil
+	d := before.Tightening(after)
+	if before.EndsHolds(after) {
+		d.Retention.ByAge, d.Retention.Millis = true, after.Effective().Retention.Millis
+	}
+	return c.count(t, d), nil
 }
 
 func (c Counter) count(t *protocol.DescribeTopicResponse, d catalog.Tightening) Loss {

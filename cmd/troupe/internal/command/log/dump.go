@@ -189,7 +189,7 @@ func describeFrame(f wal.Stretch) dumpedFrame {
 var plainEntries = map[partitions.EntryType]string{
 	partitions.EntryEmpty: "empty", partitions.EntryConfiguration: "configuration",
 	partitions.EntryExpiry: "producer expiry", partitions.EntryRedate: "redate",
-	partitions.EntryRename: "rename", partitions.EntryReuse: "reuse",
+	partitions.EntryRename: "rename", partitions.EntryReuse: "reuse", partitions.EntryDate: "date",
 }
 
 // row returns the frame as a table row.

@@ -1,0 +1,77 @@
+package catalog
+
+import (
+	"fmt"
+	"slices"
+	"strings"
+
+	"troupe/partitions"
+	"troupe/partitions/id"
+)
+
+// Holders returns the queues for which inherited retention keeps a topic's records, even while the topic is
+// deleted. A queue holds its dead letters until they are redriven or discarded, under its name with
+// RedrivePrefix.
+func (s *State) Holders(topic id.TopicID) (all []partitions.Holder) {
+	t := s.StoredTopic(topic)
+	if t == nil {
+		return nil
+	}
+	for _, name := range s.QueuesOf(topic) {
+		all = append(all, partitions.Holder{Name: name, Queue: s.QueueID(name, topic)})
+	}
+	if s.Topics.At(topic) == nil {
+		for queue, q := range s.queueIndex.suspended.All() {
+			if q.topic == topic {
+				all = append(all, partitions.Holder{Name: q.name, Queue: queue})
+			}
+		}
+	}
+	writesHere := func(queue string) bool {
+		return s.GroupSettings.At(queue)[QueueDeadLetterTopic] == string(t.Name) && s.Queue(queue) != nil
+	}
+	all = slices.DeleteFunc(all, func(h partitions.Holder) bool {
+		queue, internal := strings.CutPrefix(h.Name, RedrivePrefix)
+		return internal && !writesHere(queue)
+	})
+	if _, enabled := t.Settings[DeadLettersEnable]; !enabled { // letters stay while it is false
+		return all
+	}
+	for queue := range s.Queues.Keys() {
+		if writesHere(queue) &&
+			!slices.ContainsFunc(all, func(h partitions.Holder) bool { return h.Name == RedrivePrefix+queue }) {
+			all = append(all, partitions.Holder{Name: RedrivePrefix + queue})
+		}
+	}
+	return all
+}
+
+// EndsHolds reports whether a change gives the topic its own limit by age instead of an inherited one. Even a
+// longer one deletes the unfinished and backfilled records that are older.
+func (t *Topic) EndsHolds(after *Topic) bool {
+	now := after.resumed().Retention
+	return t.resumed().Retention.Inherited && now.ByAge && !now.Inherited
+}
+
+// resumed is Effective with the limits that a restore has suspended.
+func (t *Topic) resumed() partitions.Settings {
+	confirmed := *t
+	confirmed.Restore = RestoreState{}
+	return confirmed.Effective()
+}
+
+// checkProtectedHolds rejects a change that would let a protected topic delete unfinished records.
+func (s *State) checkProtectedHolds(t, after *Topic) error {
+	if s.Level < SafeDefaults || !t.Protected() || t.Restore.Phase == RestoreLoading || !t.EndsHolds(after) ||
+		len(s.Holders(t.ID)) == 0 {
+		return nil
+	}
+	return t.errProtected(fmt.Sprintf("it cannot have a %s of its own, which deletes unfinished jobs", RetentionMillis))
+}
+
+// inheritsLonger reports whether the topic inherits a limit by age that is at least that of the original.
+// Setting the original's on the topic would delete more, including unfinished jobs.
+func (t *Topic) inheritsLonger(original *Topic) bool {
+	was, now := original.number(RetentionMillis), t.number(RetentionMillis)
+	return was >= 0 && (now < 0 || now >= was)
+}

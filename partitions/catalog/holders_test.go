@@ -1,0 +1,59 @@
+package catalog
+
+import (
+	"fmt"
+	"testing"
+
+	"troupe/partitions/id"
+)
+
+func withSafeDefaults(t *testing.T) *story {
+	s := withBucket(t)
+	s.want(Raise{Level: SafeDefaults}, nil)
+	return s
+}
+
+func TestHolders(t *testing.T) {
+	s := withSafeDefaults(t)
+	s.want(setCluster("deleted.topic.retention.ms=1d"), nil)
+	jobs := s.want(kafkaTopic("jobs", ""), nil).Topic.ID
+	dead := s.want(kafkaTopic("dead", DeadLettersEnable+"=true"), nil).Topic.ID
+	expect := func(topic id.TopicID, want string) {
+		t.Helper()
+		if got := fmt.Sprint(s.machine.State().Holders(topic)); got != want {
+			t.Errorf("got %s, want %s", got, want)
+		}
+	}
+	letters := AlterSettings{Scope: ScopeGroup, Name: "mail", Set: settings{QueueDeadLetterTopic: "dead"}}
+	s.want(letters, nil)
+	expect(dead, "[]")
+	s.want(open("mail", jobs), nil)
+	expect(jobs, "[{mail 1}]")
+	expect(dead, "[{__redrive.mail 0}]")
+	s.want(open(RedrivePrefix+"mail", dead), nil)
+	expect(dead, "[{__redrive.mail 2}]")
+	s.hide(jobs)
+	expect(jobs, "[{mail 1}]")
+	s.want(DeleteQueue{Name: "mail"}, nil)
+	expect(jobs, "[]")
+	expect(dead, "[]")
+}
+
+func TestProtectedTopicKeepsHoldingJobs(t *testing.T) {
+	s := withSafeDefaults(t)
+	topic := s.want(kafkaTopic("t", "deletion.protection=true"), nil).Topic.ID
+	s.want(open("mail", topic), nil)
+	s.want(AlterTopic{Topic: topic, Set: pairs("retention.ms=30d")}, ErrProtected)
+	s.want(AlterTopic{Topic: topic, Set: pairs("retention.ms=-1")}, nil)
+}
+
+func TestRestoredTopicStillInheritsUnlessThatIsShorter(t *testing.T) {
+	for original, inherits := range map[string]bool{"1d": true, "7d": true, "8d": false, "-1": false} {
+		s := withSafeDefaults(t)
+		create := kafkaTopic("t", "")
+		create.Origin = &Origin{Backup: 1, Level: SafeDefaults, Inherited: settings{RetentionMillis: original}}
+		if got := s.want(create, nil).Topic.resumed().Retention; got.Inherited != inherits {
+			t.Errorf("the original inherited %s: %+v", original, got)
+		}
+	}
+}
