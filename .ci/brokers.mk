@@ -30,6 +30,7 @@ upgrade-others: build
 	bin/troupe-sim --upgrade --from-level 9
 	bin/troupe-sim --upgrade --from-level 15
 	bin/troupe-sim --upgrade --from-level 19
+	bin/troupe-sim --upgrade --from-level 25
 
 upgrade-last: build
 	bin/troupe-sim --upgrade --from-last

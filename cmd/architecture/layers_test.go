@@ -323,7 +323,7 @@ var layers = []layer{
 	{folder: "cmd/internal/browsertest", imports: []string{testEnv}},
 	{folder: "cmd/troupe-sim/internal/timelinetest", tests: []string{"cmd/internal/browsertest", "simulation/timeline"}},
 	{folder: "cmd/released", tests: append([]string{"cmd/troupe/config", "simulation/seaweed"}, brokerPackages...), banned: []string{"net"}},
-	{folder: "cmd/released/directories", imports: []string{"cmd/released", "cmd/released/kafkaview"},
+	{folder: "cmd/released/directories", imports: []string{"cmd/released", "cmd/released/kafkaview", "simulation/seaweed"},
 		libraries: []string{"github.com/twmb/franz-go"}, banned: []string{"net"}},
 	{folder: "cmd/released/kafkaview", libraries: []string{"github.com/twmb/franz-go"}},
 	{folder: "cmd/volume", libraries: []string{"github.com/hanwen/go-fuse/v2", "golang.org/x/sys/unix"}},

@@ -146,7 +146,9 @@ func TestReleasedPlatform(t *testing.T) {
 		t.Fatalf("%v: %s", err, out)
 	}
 	p := platform{store, current}
-	for level, release := range map[int]Release{int(catalog.Demotions): Level19, int(catalog.Renames): Last} {
+	for level, release := range map[int]Release{
+		int(catalog.Demotions): Level19, int(catalog.Renames): Level25, int(catalog.StreamsGroups): Last,
+	} {
 		t.Run(fmt.Sprint("standby ", level), func(t *testing.T) { continueStandby(t, p, release, level) })
 		t.Run(fmt.Sprint("trim ", level), func(t *testing.T) { continueTrimming(t, p, release, level) })
 		t.Run(fmt.Sprint("level ", level), func(t *testing.T) { continuePlatform(t, p, release, level) })

@@ -24,13 +24,15 @@ const (
 	// Level3 is the release at feature level 3, which has a Kafka port but no compaction or transactions.
 	Level3 Release = "f0e248d37076bb416b2f74e402afa98113c9d97e"
 	// Last is the latest release.
-	Last Release = "3c2de444c3ee88fe7c1f87d22c09fb4fe227db7a"
+	Last Release = "0c24885a56d3a17c0f82b194d81342c4d3bd737b"
 	// Level9 is the release at feature level 9, which has compaction, transactions and queues.
 	Level9 Release = "dbe63c1183217b3e7570fafb957b8aa451e8f75a"
 	// Level15 is the release at feature level 15, which has mirrors, schemas, quotas and tiered storage.
 	Level15 Release = "680d66cabcf8c1f16256ebc3b8f433ba04b51e7f"
 	// Level19 is the release at feature level 19, which owns its bucket, trims its catalog and demotes brokers.
 	Level19 Release = "de5683ba9d70c2b2a8a169032cbcd0c7447d2f80"
+	// Level25 is the release at feature level 25, which undeletes, renames and protects topics.
+	Level25 Release = "3c2de444c3ee88fe7c1f87d22c09fb4fe227db7a"
 )
 
 // ErrAbsent means that git does not have a release's commit, as in a shallow clone. Tests then

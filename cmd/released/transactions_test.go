@@ -81,7 +81,7 @@ func commit() error { return nil }
 func abort() error  { return errors.New("on purpose") }
 
 func TestReleasedConsumersReadCommittedRecords(t *testing.T) {
-	for _, release := range []Release{Oldest, Level3, Level9, Level15, Level19, Last} {
+	for _, release := range []Release{Oldest, Level3, Level9, Level15, Level19, Level25, Last} {
 		t.Run(fmt.Sprintf("%.7s", release), func(t *testing.T) {
 			c := newReleasedCLI(t, release)
 			c.transact("aborted", abort)
@@ -96,7 +96,7 @@ func TestReleasedConsumersReadCommittedRecords(t *testing.T) {
 				for _, command := range []string{"consume orders --until end", "consume orders --from -1h --until end"} {
 					got := c.run(command)
 					records, _, warned := strings.Cut(got, " warning: newer records were not read: the open transaction")
-					warns := release == Level15 || release == Level19 || release == Last
+					warns := release == Level15 || release == Level19 || release == Level25 || release == Last
 					if records != "a b" || warned != warns {
 						t.Errorf("troupe %s prints %q", command, got)
 					}

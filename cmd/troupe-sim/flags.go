@@ -95,7 +95,7 @@ func (f *flags) declare(c *cobra.Command) {
 	f.declareOutput(c)
 	f.declareProcesses(c)
 	for name, values := range map[string][]string{ // any order: the flags are independent
-		"disk": {diskTwin, diskReal}, "study": {studyFailOver}, "from-level": {"1", "3", "9", "15", "19", "25"},
+		"disk": {diskTwin, diskReal}, "study": {studyFailOver}, "from-level": {"1", "3", "9", "15", "19", "25", "30"},
 		"file-system": {"xfs", "ext4"},
 	} {
 		_ = c.RegisterFlagCompletionFunc(name, cobra.FixedCompletions(values, cobra.ShellCompDirectiveNoFileComp))
@@ -156,7 +156,7 @@ func (f *flags) declareProcesses(c *cobra.Command) {
 	c.Flags().BoolVar(&f.fromLast, "from-last", false,
 		"with --upgrade or --released, use the latest release instead of the oldest")
 	c.Flags().IntVar(&f.fromLevel, "from-level", 1,
-		"with --upgrade or --released, use the release at this feature level: 1, 3, 9, 15, 19 or 25")
+		"with --upgrade or --released, use the release at this feature level: 1, 3, 9, 15, 19, 25 or 30")
 	c.Flags().StringVar(&f.program, "troupe", "",
 		"broker binary for the tests with real processes (default: troupe in the same directory as troupe-sim)")
 	c.Flags().BoolVar(&f.loopback, "loopback", false,
@@ -216,7 +216,7 @@ func (f *flags) checkRanges(c *cobra.Command) error {
 	case c.Flags().Changed("real") && !(f.real > 0 && f.real <= maxMinutes):
 		return fmt.Errorf("invalid value %v for --real: must be above 0 and at most %d minutes", f.real, maxMinutes)
 	case releases[f.fromLevel] == "":
-		return fmt.Errorf("--from-level %d: no release has that feature level; use 1, 3, 9, 15, 19 or 25", f.fromLevel)
+		return fmt.Errorf("--from-level %d: no release has that feature level; use 1, 3, 9, 15, 19, 25 or 30", f.fromLevel)
 	}
 	return nil
 }

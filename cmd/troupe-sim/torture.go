@@ -17,12 +17,12 @@ import (
 	"troupe/simulation/timeline"
 )
 
-const lastReleaseLevel = 25
+const lastReleaseLevel = 30
 
 // releases has the releases by their feature levels.
 var releases = map[int]released.Release{
 	1: released.Oldest, 3: released.Level3, 9: released.Level9, 15: released.Level15, 19: released.Level19,
-	lastReleaseLevel: released.Last,
+	25: released.Level25, lastReleaseLevel: released.Last,
 }
 
 // torture runs real brokers under faults, and prints the report.

@@ -205,6 +205,14 @@ func inherit(t *testing.T, directory string, count int, login ...string) []*loca
 // inheritWith is inherit with more flags. flags is called once for each broker, in order.
 func inheritWith(t *testing.T, directory string, count int, login []string, flags func() []string) []*local.Process {
 	t.Helper()
+	brokers := startInherited(t, directory, count, flags)
+	must(t, "", append(login, "cluster", "status", "--exit-when-healthy", "--interval", "50ms", "--timeout", testTimeout.String(), "--broker", brokers[0].Gateway)...)
+	return brokers
+}
+
+// startInherited is inheritWith for a cluster that need not become healthy.
+func startInherited(t *testing.T, directory string, count int, flags func() []string) []*local.Process {
+	t.Helper()
 	var gossip []string
 	for range count {
 		gossip = append(gossip, freeAddress(t))
@@ -224,7 +232,6 @@ func inheritWith(t *testing.T, directory string, count int, login []string, flag
 	if t.Failed() {
 		t.FailNow()
 	}
-	must(t, "", append(login, "cluster", "status", "--exit-when-healthy", "--interval", "50ms", "--timeout", testTimeout.String(), "--broker", brokers[0].Gateway)...)
 	return brokers
 }
 

@@ -49,6 +49,13 @@ func (s *Server) List(ctx context.Context, prefix string) (all []Object, err err
 	}
 }
 
+// Read returns the content of an object.
+func (s *Server) Read(ctx context.Context, key string) ([]byte, error) {
+	var body bytes.Buffer
+	err := s.call(ctx, http.MethodGet, "/"+key, nil, "", &body)
+	return body.Bytes(), err
+}
+
 func (s *Server) send(ctx context.Context, method, path, body string) error {
 	return s.call(ctx, method, path, nil, body, io.Discard)
 }

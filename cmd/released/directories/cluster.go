@@ -10,17 +10,21 @@ import (
 	"os"
 	"os/exec"
 	"path/filepath"
+	"regexp"
 	"slices"
 	"strings"
 	"time"
 
 	"troupe/cmd/internal/launch"
 	"troupe/cmd/internal/task"
+	"troupe/simulation/seaweed"
 )
 
 // cluster is a set of brokers of a released binary.
 type cluster struct {
 	ctx        context.Context // bounds all commands
+	name       string          // of the fixture, and its prefix in the bucket
+	store      *seaweed.Server
 	program    string
 	directory  string
 	transcript *bytes.Buffer // of every command
@@ -63,6 +67,7 @@ func (c *cluster) start() error {
 	}
 	for i := range layout {
 		command := exec.CommandContext(c.ctx, c.program, append(launch.Arguments(layout, i), c.flags...)...)
+		command.Env = append(os.Environ(), seaweed.Environment(c.store.Address())...)
 		c.record("", command.Args[1:])
 		if err := os.MkdirAll(filepath.Dir(c.data(i)), 0o755); err != nil {
 			return err
@@ -73,18 +78,30 @@ func (c *cluster) start() error {
 		}
 		c.processes[i] = p
 	}
+	level := regexp.MustCompile(fmt.Sprintf(`\nfeature level %d\b`, c.level))
 	for deadline := time.Now().Add(commandTimeout); ; {
 		output, err := c.run("", "cluster", "nodes", "--output", "json")
 		switch {
 		case err == nil && strings.Count(output, `"state": "active"`) == len(layout): // registered, which health does not imply
 			output, err = c.run("", "cluster", "status", "--exit-when-healthy", "--interval", "100ms", "--timeout", "60s")
-			if err != nil || !c.kafka || strings.Contains(output, fmt.Sprintf("\nfeature level %d\n", c.level)) { // groups and users need it
+			if err != nil || !c.kafka || level.MatchString(output) { // groups and users need it
 				return err
 			}
 		case time.Now().After(deadline) || c.ctx.Err() != nil:
 			return fmt.Errorf("the brokers do not become a cluster: %s: %w", output, err)
 		}
 		time.Sleep(100 * time.Millisecond)
+	}
+}
+
+// await repeats a check until it succeeds.
+func (c *cluster) await(what string, check func() error) error {
+	for deadline := time.Now().Add(commandTimeout); ; time.Sleep(100 * time.Millisecond) {
+		if err := check(); err == nil {
+			return nil
+		} else if time.Now().After(deadline) || c.ctx.Err() != nil {
+			return fmt.Errorf("waiting until %s: %w", what, err)
+		}
 	}
 }
 

@@ -174,8 +174,14 @@ func (c *cluster) joinConsumer(client *kgo.Client) error {
 }
 
 func (c *cluster) commit(client *kgo.Client, group, member string, generation int32, topic string, offset int64) error {
+	metadata := &kmsg.MetadataRequest{Topics: []kmsg.MetadataRequestTopic{{Topic: &topic}}}
+	described, err := metadata.RequestWith(c.ctx, client)
+	if err != nil {
+		return err
+	}
 	req := &kmsg.OffsetCommitRequest{Group: group, MemberID: member, Generation: generation, Topics: []kmsg.OffsetCommitRequestTopic{{
 		Topic:      topic,
+		TopicID:    described.Topics[0].TopicID,
 		Partitions: []kmsg.OffsetCommitRequestTopicPartition{{Offset: offset, LeaderEpoch: -1, Metadata: new("by " + group)}},
 	}}}
 	resp, err := req.RequestWith(c.ctx, client)

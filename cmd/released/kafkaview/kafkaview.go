@@ -72,6 +72,9 @@ func committedOffsets(ctx context.Context, client *kgo.Client) (lines []string, 
 	}
 	err = kerr.ErrorForCode(groups.ErrorCode)
 	for _, g := range groups.Groups {
+		if strings.EqualFold(g.GroupType, "share") { // it has no committed offsets
+			continue
+		}
 		req := kmsg.NewPtrOffsetFetchRequest()
 		req.Group = g.Group
 		resp, failed := req.RequestWith(ctx, client)

@@ -1,0 +1,267 @@
+package main
+
+import (
+	"bytes"
+	"fmt"
+	"io/fs"
+	"os"
+	"path/filepath"
+	"regexp"
+	"slices"
+	"strings"
+	"testing"
+
+	"github.com/google/go-cmp/cmp"
+	"github.com/twmb/franz-go/pkg/kmsg"
+
+	"troupe/cmd/released"
+	"troupe/cmd/released/kafkaview"
+	"troupe/cmd/troupe/internal/objectstore"
+	"troupe/cmd/troupe/internal/objectstore/s3test"
+	"troupe/cmd/troupe/local"
+	"troupe/partitions/catalog"
+	"troupe/partitions/id"
+	"troupe/simulation/testenv"
+)
+
+// archivedCluster runs current brokers on an archive whose administrator is ann.
+type archivedCluster struct {
+	t               *testing.T
+	name, directory string
+	brokers         []*local.Process
+	kafka           []string
+}
+
+func unpackCluster(t *testing.T, name string) *archivedCluster {
+	c := &archivedCluster{t: t, name: name, directory: t.TempDir()}
+	unpack(t, filepath.Join("..", "released", "directories", name+".tar.gz"), c.directory)
+	return c
+}
+
+// start starts or restarts the first brokers, and waits for a feature level.
+func (c *archivedCluster) start(count int, level id.Level, flags ...string) {
+	c.t.Helper()
+	for _, b := range c.brokers {
+		b.Kill()
+	}
+	c.kafka = nil
+	c.brokers = startInherited(c.t, c.directory, count, func() []string {
+		c.kafka = append(c.kafka, freeAddress(c.t))
+		return slices.Concat(flags, []string{"--kafka", c.kafka[len(c.kafka)-1]})
+	})
+	c.awaitLevel(level)
+}
+
+func (c *archivedCluster) awaitLevel(level id.Level) {
+	c.t.Helper()
+	awaitOutput(c.t, fmt.Sprintf(`"feature_level": %d,`, level), c.at(), "cluster", "status", "--output", "json")
+}
+
+func (c *archivedCluster) login() []string {
+	return []string{"--user", "ann", "--password-file", filepath.Join(c.directory, "ann")}
+}
+
+func (c *archivedCluster) at() []string { return append(c.login(), "--broker", c.brokers[0].Gateway) }
+
+func (c *archivedCluster) secret() string { return filepath.Join(c.directory, "1", "data", "secret") }
+
+func (c *archivedCluster) run(in, line string) string {
+	c.t.Helper()
+	return must(c.t, in, slices.Concat(c.at(), strings.Fields(line))...)
+}
+
+// want checks that the output of a command matches a regular expression.
+func (c *archivedCluster) want(line, pattern string) {
+	c.t.Helper()
+	if got := c.run("", line); !regexp.MustCompile(pattern).MatchString(got) {
+		c.t.Errorf("troupe %s does not print %s:\n%s", line, pattern, got)
+	}
+}
+
+// wantListing compares the cluster with the archive's listing, once retention has run.
+func (c *archivedCluster) wantListing() {
+	c.t.Helper()
+	written, err := os.ReadFile(filepath.Join("..", "released", "directories", c.name+".txt"))
+	if err != nil {
+		c.t.Fatal(err)
+	}
+	awaitRetention(c.t, c.at())
+	view, err := kafkaview.Report(c.t.Context(), c.kafka[0], "ann", "correct horse")
+	if err != nil {
+		c.t.Fatal(err)
+	}
+	t, gateway, login := c.t, c.brokers[0].Gateway, c.login()
+	now := account(t, gateway, login...) + users(t, gateway, login...) + view + accountOf(t, released.Services, gateway, login)
+	if diff := cmp.Diff(strings.Split(string(written), "\n"), strings.Split(now, "\n")); diff != "" {
+		t.Fatalf("(-then +now):\n%s", diff)
+	}
+}
+
+// fillBucket uploads the archive's objects, and returns the keys of the segments.
+func (c *archivedCluster) fillBucket(store objectstore.Store) (segments []string) {
+	c.t.Helper()
+	objects := os.DirFS(filepath.Join(c.directory, "bucket"))
+	err := fs.WalkDir(objects, ".", func(key string, entry fs.DirEntry, err error) error {
+		if err != nil || entry.IsDir() {
+			return err
+		}
+		content, err := fs.ReadFile(objects, key)
+		if err != nil {
+			return err
+		}
+		if strings.HasSuffix(key, ".segment") {
+			segments = append(segments, key)
+		}
+		return store.Put(c.t.Context(), key, bytes.NewReader(content), int64(len(content)))
+	})
+	if err != nil || len(segments) == 0 {
+		c.t.Fatalf("the archive has the segments %q: %v", segments, err)
+	}
+	return segments
+}
+
+// TestReleasedBuckets starts brokers on what feature levels 15 and 30 left on the disks and in the
+// bucket. Neither the upgrade nor a restart may delete, move or redeliver anything.
+func TestReleasedBuckets(t *testing.T) {
+	testenv.Long(t)
+	t.Parallel()
+	server := s3test.Start(t)
+	endpoint := "--s3-endpoint=" + server.Endpoint
+	for name, count := range map[string]int{"platform-one": 1, "consumers-three": 3} {
+		t.Run(name, func(t *testing.T) {
+			t.Parallel()
+			c, store := unpackCluster(t, name), server.Open(t, name)
+			segments := c.fillBucket(store)
+			c.start(count, catalog.NewestLevel, endpoint)
+			if name == "consumers-three" { // its bucket knows where the brokers ran
+				must(t, "", "tier", "takeover", "--secret-file", c.secret(), "--broker", c.brokers[0].Gateway)
+			}
+			c.wantListing()
+			c.start(count, catalog.NewestLevel, endpoint)
+			c.wantListing()
+
+			c.run("new\n", "produce tiered")
+			continueReleasedFeatures(t, c.at())
+			c.continueSchemas()
+			if name == "consumers-three" {
+				c.want("group describe counter --output json", `(?s)"kind": "streams".*"process": "process"`)
+				c.want("cluster rebalance --dry-run --output json", `"moves": \[\]`)
+				c.continueConsumers()
+			}
+			awaitOutput(t, `"end": 2`, c.at(), "topic", "describe", "tiered", "--output", "json")
+			c.want("consume tiered --until end", "^only in the bucket\nnew\n$")
+			c.run("", "tier verify tiered "+endpoint)
+			for _, key := range segments {
+				if found, err := store.List(t.Context(), key); err != nil || len(found) != 1 {
+					t.Errorf("the bucket lacks %s: %v", key, err)
+				}
+			}
+		})
+	}
+}
+
+// TestReleasedPlatformBackupsRestore restores the backups in formats 5 and 6.
+func TestReleasedPlatformBackupsRestore(t *testing.T) {
+	testenv.Long(t)
+	t.Parallel()
+	for name, format := range map[string]int{"platform-one": 5, "consumers-three": 6} {
+		t.Run(name, func(t *testing.T) {
+			t.Parallel()
+			c := unpackCluster(t, name)
+			backup := filepath.Join(c.directory, "backup")
+			manifests, _ := filepath.Glob(filepath.Join(backup, "manifests", "*")) // the pattern is valid
+			manifest, err := os.ReadFile(slices.Max(manifests))
+			if err != nil || !regexp.MustCompile(fmt.Sprintf(`"format": ?%d,`, format)).Match(manifest) {
+				t.Fatalf("the backup does not have format %d: %.100s: %v", format, manifest, err)
+			}
+			directory := t.TempDir()
+			c.kafka = []string{freeAddress(t)}
+			c.brokers = []*local.Process{processAt(t, directory, "127.0.0.1:0", "--kafka", c.kafka[0])}
+			if t.Failed() {
+				t.FailNow()
+			}
+			must(t, "", "backup", "verify", backup)
+			must(t, "", "restore", backup, "--no-tiering", "--broker", c.brokers[0].Gateway,
+				"--secret-file", filepath.Join(directory, "data", "secret"))
+			continueReleasedFeatures(t, c.at())
+			c.continueSchemas()
+			c.want("consume tiered --until end", "^only in the bucket\n$")
+			c.want("quota list", `(?s)export.*ben|ben.*export`)
+			if name == "consumers-three" {
+				c.continueConsumers()
+			}
+		})
+	}
+}
+
+// continueSchemas writes a record with a stored schema, and decodes it with the earlier ones.
+func (c *archivedCluster) continueSchemas() {
+	c.t.Helper()
+	c.run(`{"n":3,"s":"three"}`, "produce typed --schema typed-value")
+	c.want("consume typed --until end --decode", `^{"n":1}\n{"n":2,"s":"two"}\n{"n":3,"s":"three"}\n$`)
+}
+
+// continueConsumers checks that the queues and the group of consumers-three continue where they were.
+func (c *archivedCluster) continueConsumers() {
+	c.t.Helper()
+	for _, queue := range []string{"dropping", "keeping", "reminders", "workers"} {
+		c.want("queue work "+queue+" --until drained -- cat", `^waiting\s*$`)
+	}
+	c.want("queue describe reminders --output json", `"scheduled": 1,`)
+	c.want("consume tasks.dead --until end", "^65\n1\n$")
+
+	// An offset for a partition without a commit would make a consumer that starts at the end repeat records.
+	client, err := kafkaview.Connect(c.kafka[0], "ann", "correct horse")
+	if err != nil {
+		c.t.Fatal(err)
+	}
+	defer client.Close()
+	request := kmsg.NewPtrOffsetFetchRequest()
+	request.Group, request.Topics = "billing", []kmsg.OffsetFetchRequestTopic{{Topic: "events", Partitions: []int32{0, 1, 2}}}
+	response, err := request.RequestWith(c.t.Context(), client)
+	if err != nil || len(response.Topics) != 1 {
+		c.t.Fatalf("%+v: %v", response, err)
+	}
+	got := map[int32]int64{}
+	for _, p := range response.Topics[0].Partitions {
+		got[p.Partition] = p.Offset
+	}
+	if diff := cmp.Diff(map[int32]int64{0: 1, 1: -1, 2: -1}, got); diff != "" {
+		c.t.Errorf("offsets of the group (-want +got):\n%s", diff)
+	}
+}
+
+// TestReleasedHeldCluster starts a broker on a cluster that the release at level 30 has held at level 15.
+func TestReleasedHeldCluster(t *testing.T) {
+	testenv.Long(t)
+	t.Parallel()
+	c := unpackCluster(t, "held-one")
+	c.start(1, catalog.Tiering, "--set", "cluster.hold_feature_level=true")
+	c.wantListing()
+	c.awaitLevel(catalog.Tiering)
+	c.start(1, catalog.NewestLevel)
+	c.wantListing()
+	continueReleasedFeatures(t, c.at())
+}
+
+// TestReleasedClusterWithALostBroker starts the two remaining brokers of a cluster at level 15. The level
+// rises once the third is replaced.
+func TestReleasedClusterWithALostBroker(t *testing.T) {
+	testenv.Long(t)
+	t.Parallel()
+	c := unpackCluster(t, "lost-three")
+	c.start(2, catalog.Tiering)
+	c.wantListing()
+	status := troupe(t, "", append(c.at(), "cluster", "status", "--output", "json")...).out
+	lost := regexp.MustCompile(`"feature_level_held_back_by": \[\s*"broker ([0-9a-f]+)`).FindStringSubmatch(status)
+	if lost == nil {
+		t.Fatalf("no broker holds the level back:\n%s", status)
+	}
+	if processAt(t, t.TempDir(), "127.0.0.1:0", "--join", c.brokers[0].Gossip, "--secret-file", c.secret()) == nil {
+		t.FailNow()
+	}
+	c.run("", "cluster decommission "+lost[1])
+	c.awaitLevel(catalog.NewestLevel)
+	c.want("consume journaled --until end", "^one\ntwo\nafter the loss\n$")
+	continueReleasedFeatures(t, c.at())
+}
