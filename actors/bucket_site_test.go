@@ -109,7 +109,6 @@ func TestRestartsThatNeedNoTakeover(t *testing.T) {
 		s.wantSites(3)
 	}
 	restart("", "new", s.brokers...)
-	restart("new", "new", s.brokers...)
 	restart("third", "third", s.brokers[:2]...)
 	for _, b := range s.brokers {
 		b.kill()

@@ -35,6 +35,14 @@ func (n *Node) connectTiers() {
 	})
 }
 
+// TierNotices returns advice about tiered storage that does not make the broker unhealthy.
+func (n *Node) TierNotices() []string {
+	if notice := n.routing.bucket.DeferralNotice(); notice != "" {
+		return []string{notice}
+	}
+	return nil
+}
+
 // TierUsage is a broker's use of tiered storage.
 type TierUsage struct {
 	CacheBytes    int64 // memory for downloaded data

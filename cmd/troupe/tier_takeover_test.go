@@ -45,7 +45,7 @@ func TestTierCopyOfADataDirectory(t *testing.T) {
 		t.Fatal(err)
 	}
 	drill := start(snapshot)
-	drill.await("refusing", func(s *protocol.TierState) bool { return strings.Contains(s.Problem, "a new address") })
+	drill.await("refusing", func(s *protocol.TierState) bool { return strings.Contains(s.Problem, "a new data directory") })
 	wantExit(t, cli.ExitUnhealthy, "not healthy", drill.line("cluster", "status", "--exit-when-healthy", "--timeout=1s")...)
 	drill.members[0].Kill()
 	original.members = start(directory).members
@@ -54,6 +54,8 @@ func TestTierCopyOfADataDirectory(t *testing.T) {
 		original.awaitUploaded()
 	}
 	segments := original.keys(".segment")
+	// It has restarted on other ports.
+	wantExit(t, cli.ExitOK, "notice: tiered storage keeps deleted and expired records", original.line("cluster", "status")...)
 
 	copied := start(snapshot)
 	copied.await("refusing", func(s *protocol.TierState) bool { return strings.Contains(s.Problem, "another copy") })

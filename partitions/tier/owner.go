@@ -111,11 +111,14 @@ type Standing struct {
 	Missing bool
 	// Requested is set if the bucket has a request for Own.
 	Requested bool
-	// Obsolete has the keys of the claims before Own, followed by those of their requests. They must be
-	// deleted in this order, so that an earlier owner notices either the request or the loss of its claim.
+	// Obsolete has the keys of the claims before Own, followed by those of their requests and of earlier
+	// deferrals. They must be deleted in this order, so that an earlier owner notices either the request or
+	// the loss of its claim.
 	Obsolete []string
 	// Sites says where the owner's brokers last ran.
 	Sites []Site
+	// Deferral is the last one of the catalog's owner, or zero.
+	Deferral Deferral
 }
 
 // Compare compares a listing with the ownership, which must not have changed since the listing began.
@@ -145,6 +148,9 @@ func (o Ownership) Compare(cluster id.Cluster, listed []Object) (s Standing) {
 			s.Obsolete = append(s.Obsolete, c.RequestKey(cluster))
 		}
 	}
+	var ended []string
+	s.Deferral, ended = parseDeferrals(cluster, o.Last().Owner, listed)
+	s.Obsolete = append(s.Obsolete, ended...)
 	return s
 }
 

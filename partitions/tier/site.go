@@ -13,9 +13,9 @@ import (
 //
 //	CLUSTER/owner/NODE-DIRECTORY-ADDRESS.site   three numbers of 16 hexadecimal digits
 //
-// If there are sites, only a broker that still has its directory or its address takes silence for a
-// restart. The others wait for its claim, or for a takeover. Sites are not in the catalog, so that they
-// also stop a copy that is older than they are.
+// If there are sites, only a broker that still has its directory takes silence for a restart, and at a
+// new address it starts a Deferral. The others wait for its claim, or for a takeover. Sites are not in
+// the catalog, so that they also stop a copy that is older than they are.
 const siteFormat = "%016x-%016x-%016x.site"
 
 // Site is where a broker runs.
@@ -39,9 +39,10 @@ func (s Site) Key(cluster id.Cluster) string {
 	return OwnerPrefix(cluster) + fmt.Sprintf(siteFormat, uint64(s.Node), s.Directory, s.Address)
 }
 
-// Continues reports whether s is the broker of an earlier site, in the same directory or at the same address.
+// Continues reports whether s is the broker of an earlier site, in the same directory. The address
+// proves nothing: a copy may have it in an isolated network, or on the same machine.
 func (s Site) Continues(earlier Site) bool {
-	return s.Node == earlier.Node && (s.Directory == earlier.Directory || s.Address == earlier.Address)
+	return s.Node == earlier.Node && s.Directory == earlier.Directory
 }
 
 // parseSites returns the listed sites.

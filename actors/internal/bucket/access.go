@@ -30,6 +30,8 @@ type Access struct {
 
 	grant    atomic.Pointer[grant] // see MayChange
 	uploaded atomic.Int64          // bytes of committed segments
+	// deferredUntil is the end of the owner's last tier.Deferral, or 0. It is stored before the grant.
+	deferredUntil atomic.Int64
 	// behind is set if a leader has found its partition to be behind its objects since the last grant.
 	behind atomic.Bool
 	// found and missed are set once a leader has found some, or none, of its segments in the bucket. Before
@@ -94,5 +96,5 @@ func (a *Access) MayChange() (Tenure, error) {
 
 func (a *Access) mayDeleteFrom(bucket string) bool {
 	current, denied := a.MayChange()
-	return denied == nil && current.Bucket == bucket
+	return denied == nil && current.Bucket == bucket && !a.Deferring()
 }

@@ -101,7 +101,7 @@ func (b *bucketChange) examine(s tier.Standing) {
 	switch {
 	case !b.Takeover && b.c.host.State().IsTierBucket(b.url): // through another broker
 		b.end(nil)
-	case !b.Takeover && (!own || !confirmed && !b.c.access.mayResume(s)):
+	case !b.Takeover && (!own || !confirmed && !b.c.access.hasStayed(s)):
 		b.end(fmt.Errorf("%[1]s was claimed at another time or by another copy of this cluster; if no cluster uses it "+
 			"any longer, run `troupe tier takeover %[1]s`", b.url))
 	case !own && b.challenged != nil && *b.challenged != s.Newest:

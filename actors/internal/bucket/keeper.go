@@ -114,6 +114,7 @@ func (c *Controller) keepBucket() {
 	c.keeper = nil
 	c.access.grant.Store(nil)
 	c.access.denial.Store(nil)
+	c.access.deferredUntil.Store(0)
 	if url != "" {
 		c.keeper = &keeper{calls: calls{c, url}}
 		c.keeper.check()
@@ -220,6 +221,7 @@ func (k *keeper) decide(s tier.Standing) {
 		if k.polling, k.hasSite = true, k.recordsSite(); k.held.Claim != last {
 			k.held = heldClaim{last, k.now(), k.c.host.State().Version, k.c.access.uploaded.Load()}
 		}
+		k.followDeferral(s.Deferral)
 		k.deleteAll(append(s.Obsolete, k.obsoleteSites(s)...))
 		k.grant()
 	}
@@ -260,7 +262,7 @@ func (k *keeper) await(s tier.Standing) {
 		k.deny(fmt.Sprintf("%s has none of this cluster's segments; check this broker's endpoint, or run `troupe tier "+
 			"takeover` if they were lost", k.url))
 	case k.checkStart >= until:
-		k.claim(s.Own, false)
+		k.resume(s)
 	default:
 		k.wait(min(max(until-began, 0), k.c.access.limits.TierClaimWait/ClaimPolls))
 	}

@@ -174,6 +174,10 @@ func (c *Controller) startPurgePass() {
 		}
 		return
 	}
+	if c.access.Deferring() {
+		t.err = nil
+		return
+	}
 	p.busy, p.last = true, t.Topic
 	pass := &purgePass{c: c, topic: t, prefix: t.at.Prefix(), settled: t.holder == 0}
 	if t.at.Partition.Number >= t.Partitions {

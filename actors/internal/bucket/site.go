@@ -29,7 +29,12 @@ func (t *Access) mayResume(s tier.Standing) bool {
 	return t.site == tier.Site{} || len(s.Sites) == 0 || slices.ContainsFunc(s.Sites, t.site.Continues)
 }
 
-// hasMoved reports whether the bucket knows this broker, but with another directory and another address.
+// hasStayed is mayResume for a broker that has kept its address too.
+func (t *Access) hasStayed(s tier.Standing) bool {
+	return t.site == tier.Site{} || len(s.Sites) == 0 || slices.Contains(s.Sites, t.site)
+}
+
+// hasMoved reports whether the bucket knows this broker, but with another directory.
 func (t *Access) hasMoved(s tier.Standing) bool {
 	return !t.mayResume(s) && slices.ContainsFunc(s.Sites, func(old tier.Site) bool { return old.Node == t.site.Node })
 }
@@ -66,8 +71,8 @@ func (k *keeper) awaitPeer(s tier.Standing) {
 		o.Outdated = true
 		k.change(o)
 	case unanswered && k.c.access.hasMoved(s) || k.now() >= k.peers.until:
-		k.denyAs(subjectTakeover, fmt.Sprintf("this broker has a new data directory and a new address, so the cluster "+
-			"may be a copy, unless a broker that has kept either one confirms the claim to %s; if the original will "+
+		k.denyAs(subjectTakeover, fmt.Sprintf("this broker has a new data directory, so the cluster "+
+			"may be a copy, unless a broker that has kept its directory confirms the claim to %s; if the original will "+
 			"never run again, run `troupe tier takeover`; in a drill, give that command a copy of the bucket", k.url))
 	default:
 		k.wait(wait / ClaimPolls)

@@ -141,6 +141,8 @@ func (r *Runner) dueRepair(denied error, now time.Duration) *repair {
 	case !q.pending() || !q.fresh:
 	case now-q.polled >= bucket.RepairTimeout:
 		r.repair = nil
+	case denied == nil && q.Action == partitions.TierClean && r.config.Access.Deferring():
+		q.finish(errors.New(r.config.Access.DeferralNotice()))
 	case denied == nil || q.Bucket != "":
 		return q
 	case errors.Is(denied, bucket.ErrNotOwner) || now-q.began >= bucket.RepairTimeout:

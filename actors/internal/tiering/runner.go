@@ -147,8 +147,9 @@ func (r *Runner) startTask() {
 	r.problems.blocked = err
 	t := &task{r: r, term: r.term, at: r.location(), state: state, upload: upload}
 	t.tenure, t.denied = r.config.Access.MayChange()
+	t.deferring = r.config.Access.Deferring()
 	t.at.Bucket, t.repair = t.tenure.Bucket, r.dueRepair(t.denied, now.Elapsed)
-	s, expired := &r.sweeps, state.HasExpired(logStart)
+	s, expired := &r.sweeps, state.HasExpired(t.expiredBefore())
 	r.problems.noteDenial(t.denied, upload || expired, now.Elapsed)
 	switch {
 	case t.repair != nil && t.repair.Bucket != "":

@@ -229,7 +229,7 @@ func (t *task) checkSurplus(segments []tier.Listed) {
 	for _, s := range segments {
 		if !t.wrote(s.Name) || t.repair.allows(partitions.TierClean) {
 			orphans = append(orphans, objectKey{name: s.Name})
-		} else if len(own) < maxExamined && t.denied == nil {
+		} else if len(own) < maxExamined && t.denied == nil && !t.deferring {
 			own = append(own, s)
 		}
 	}
@@ -268,6 +268,9 @@ func (t *task) dispose(garbage, orphans []objectKey) {
 	r := t.r
 	if t.denied != nil {
 		return
+	}
+	if t.deferring { // a later sweep finds it again
+		garbage = nil
 	}
 	if len(orphans) > 0 && t.repair.allows(partitions.TierClean) {
 		t.report(fmt.Sprintf("deleted the orphans (%d)", len(orphans)))

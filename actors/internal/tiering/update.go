@@ -28,6 +28,8 @@ type task struct {
 	upload bool       // a segment is due
 	tenure bucket.Tenure
 	denied error // from Access.MayChange; if it is not nil, the task only reads
+	// deferring is set while no segment may be deleted: see tier.Deferral.
+	deferring bool
 
 	sweeping  bool
 	repair    *repair // that the sweep carries out, or nil
@@ -92,6 +94,14 @@ func (t *task) poll() {
 }
 
 func (t *task) logStart() id.Offset { return t.r.host.Replica().Bounds().LogStart }
+
+// expiredBefore returns the offset below which the next manifest omits segments.
+func (t *task) expiredBefore() id.Offset {
+	if t.deferring && t.state.Segments < tier.MaxDeferredSegments {
+		return t.state.Start
+	}
+	return t.logStart()
+}
 
 // loadManifest gets the committed manifest, and then calls next. If that is lost and all its records are
 // deleted, an empty one takes its place.
@@ -198,9 +208,9 @@ func (t *task) put(key objectKey, data []byte, next func()) {
 func (t *task) putManifest() {
 	var data []byte
 	var state tier.State
-	logStart := t.logStart()
+	start := t.expiredBefore()
 	t.r.host.RunJob(env.WorkCompact, "encode manifest", func(env.Job) error {
-		t.next = t.manifest.Next(t.name, logStart, t.added)
+		t.next = t.manifest.Next(t.name, start, t.added)
 		data, state = t.next.Encode()
 		return nil
 	}, func(err error) {

@@ -236,7 +236,7 @@ func (b *service) run(ctx context.Context) error {
 	b.server.Tell(b.files.clientsOf(b.http.metrics.Gateway))
 	b.http.metrics.WatchQuotas(b.server.QuotaUsage)
 	self := b.directory.Identity().Node
-	b.server.SetNotices(func() []string { return udpNotices(self, b.cluster.WithoutUDP()) })
+	b.server.SetNotices(func() []string { return append(udpNotices(self, b.cluster.WithoutUDP()), b.node.TierNotices()...) })
 	b.server.TellSlow(b.config.Log.SlowRequest)
 	if err := b.exportSpans(); err != nil {
 		return err

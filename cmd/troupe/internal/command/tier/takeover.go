@@ -14,8 +14,9 @@ import (
 
 const tierTakeoverHelp = `Make this cluster the owner of its bucket, and adopt what was uploaded after its data directories were
 copied. Run it after you have restored all brokers from snapshots, before clients connect. A cluster
-also needs it after the data directory and the address of every broker have both changed. It needs the
-cluster secret, and can be repeated.
+also needs it after every broker's data directory was moved or copied. After all brokers have restarted
+at new addresses, it ends the week in which no records are deleted from the bucket. It needs the cluster
+secret, and can be repeated.
 
 The command waits about 10 seconds for the present owner, and fails if that is running. An owner that is
 only stopped loses the bucket, so do not run it in a drill. Give a drill a copy of the bucket instead.
