@@ -3,6 +3,7 @@ package actors
 import (
 	"cmp"
 	"errors"
+	"math"
 	"sync/atomic"
 
 	"troupe/partitions"
@@ -68,7 +69,7 @@ func (a *abandonedLogs) setAside(p id.Partition, r id.Replica) error {
 	}
 	if path != "" {
 		a.log.Warn("set aside a replica that a recovery abandoned; it may have the only copy of some records",
-			"partition", a.title(p), "directory", path, "retention", a.limits.AbandonedRetention.String(),
+			"partition", a.title(p), "directory", path,
 			"next", "read it with `troupe log dump DIRECTORY --values`, or save it with `troupe log aside export`")
 	}
 	return err
@@ -124,7 +125,7 @@ func (a *abandonedLogs) expire() error {
 // age, oldest first. Newer ones take precedence, but one that cannot fit displaces no other.
 func expiryReasons(logs []partitions.AbandonedLog, limits *Limits, now id.Timestamp, space partitions.Space,
 	reserve int64) []string {
-	allowed := cmp.Or(limits.AbandonedBytes, space.Total/2)
+	allowed := cmp.Or(limits.AbandonedBytes, math.MaxInt64)
 	// A full disk accepts writes again only when a tenth more than the reserve is free.
 	available := space.Free - reserve - max(reserve/10, min(space.Total/10, maxAbandonedMargin))
 	for _, l := range logs {
@@ -133,7 +134,7 @@ func expiryReasons(logs []partitions.AbandonedLog, limits *Limits, now id.Timest
 	reasons := make([]string, len(logs))
 	for i := len(logs) - 1; i >= 0; i-- {
 		switch l := logs[i]; {
-		case int64(now-l.Since) > limits.AbandonedRetention.Milliseconds():
+		case limits.AbandonedRetention > 0 && int64(now-l.Since) > limits.AbandonedRetention.Milliseconds():
 			reasons[i] = "it is older than data.abandoned_retention"
 		case l.Bytes > allowed:
 			reasons[i] = "abandoned replicas exceed data.abandoned_bytes"

@@ -90,6 +90,15 @@ func TestOnlyRecoveriesAbandonLogs(t *testing.T) {
 	}
 }
 
+func TestAbandonedLogsStayByDefault(t *testing.T) {
+	const year = 365 * 24 * 60 * 60 * 1000
+	logs := []partitions.AbandonedLog{{Since: 0, Bytes: 800}}
+	got := expiryReasons(logs, &DefaultLimits, year, partitions.Space{Free: 150, Total: 1000}, 50)
+	if got[0] != "" {
+		t.Errorf("deleted because %s", got[0])
+	}
+}
+
 func TestLimitsOfAbandonedLogs(t *testing.T) {
 	logs := []partitions.AbandonedLog{{Since: 0, Bytes: 100}, {Since: 1, Bytes: 100}, {Since: 2, Bytes: 300}}
 	for name, test := range map[string]struct {
@@ -100,7 +109,7 @@ func TestLimitsOfAbandonedLogs(t *testing.T) {
 		"at every limit":       {1000, 0, 150, 1000, [3]string{}},
 		"too old":              {1001, 0, 150, 1000, [3]string{"retention"}},
 		"clock set back":       {-5000, 0, 150, 1000, [3]string{}},
-		"over half the disk":   {2, 0, 150, 998, [3]string{"abandoned_bytes"}},
+		"too large together":   {2, 499, 150, 1000, [3]string{"abandoned_bytes"}},
 		"one is too large":     {2, 299, 150, 1000, [3]string{2: "abandoned_bytes"}},
 		"close to the reserve": {2, 0, 149, 1000, [3]string{"full"}},
 		"full":                 {2, 0, 0, 1000, [3]string{"full", "full"}},

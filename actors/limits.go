@@ -157,8 +157,8 @@ type Limits struct {
 	StopWait time.Duration // default 5 s
 	// AbandonedRetention is how long the logs that recoveries abandon are kept, and AbandonedBytes
 	// limits their total size. They are deleted earlier if the disk is nearly full.
-	AbandonedRetention time.Duration // default 7 days
-	AbandonedBytes     int64         // default half of the disk
+	AbandonedRetention time.Duration // default no limit
+	AbandonedBytes     int64         // default no limit
 	// InternalLogBytes is the size to which the catalog's log is trimmed, and the retention.bytes with
 	// which the topics of groups and transactions are created. Checkpoints hold their state.
 	InternalLogBytes int64 // default 16 MiB
@@ -221,10 +221,9 @@ var DefaultLimits = Limits{
 	CreateWait:       6 * time.Second,
 	StopWait:         5 * time.Second,
 
-	AbandonedRetention: 7 * 24 * time.Hour,
-	InternalLogBytes:   16 << 20,
-	DemoteAfter:        5 * time.Second,
-	PromoteAfter:       30 * time.Second,
+	InternalLogBytes: 16 << 20,
+	DemoteAfter:      5 * time.Second,
+	PromoteAfter:     30 * time.Second,
 
 	SmallPartitionBytes: 64 << 20,
 }.WithSizes(sizing.For(sizing.Machine{}))

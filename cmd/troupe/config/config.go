@@ -44,7 +44,7 @@ type Data struct {
 	// RequireInitialized rejects an empty directory instead of initializing it for a new broker.
 	RequireInitialized bool
 	// AbandonedRetention and AbandonedBytes limit the replicas that are kept after a recovery has
-	// abandoned them; 0 bytes means half of the disk.
+	// abandoned them; 0 means no limit.
 	AbandonedRetention time.Duration
 	AbandonedBytes     int
 	// DisableSyncfs gives every file its own fsync.

@@ -51,11 +51,11 @@ var table = []Setting{
 	{"data.compactions", "", Count,
 		"max concurrent compaction passes over partitions above 64 MiB" + grows,
 		"1", func(c *Config) any { return &c.Data.Compactions }},
-	{"data.abandoned_retention", "", Duration,
-		"how long a replica that a recovery has abandoned is kept in aside/; it is deleted earlier if the disk is " +
+	{"data.abandoned_retention", "", Threshold,
+		"how long a replica that a recovery has abandoned is kept in aside/; off keeps it until the disk is " +
 			"nearly full",
-		"7d", func(c *Config) any { return &c.Data.AbandonedRetention }},
-	{"data.abandoned_bytes", "", Reserve, "max total size of abandoned replicas; auto means half of the disk",
+		"off", func(c *Config) any { return &c.Data.AbandonedRetention }},
+	{"data.abandoned_bytes", "", Reserve, "max total size of abandoned replicas; auto means as much as fits",
 		"auto", func(c *Config) any { return &c.Data.AbandonedBytes }},
 
 	{"tiering.s3_endpoint", "s3-endpoint", OptionalURL,

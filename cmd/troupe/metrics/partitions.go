@@ -61,7 +61,7 @@ var (
 	reserveDesc = gauge("troupe_wal_disk_reserve_bytes",
 		"Disk reserve. The broker rejects writes and new topics while free disk space is below this value.")
 	abandonedDesc = gauge("troupe_wal_abandoned_bytes",
-		"Size of the replicas that recoveries have abandoned, and that the broker keeps in aside/ for a limited time.")
+		"Size of the replicas that recoveries have abandoned, and that the broker keeps in aside/.")
 	scrubCompletedDesc = gauge("troupe_wal_scrub_completed_timestamp_seconds",
 		"When the scrub last completed a pass over all logs. It is 0 before the first, and until the scrub begins "+
 			"after a start.")

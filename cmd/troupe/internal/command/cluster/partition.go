@@ -49,7 +49,7 @@ replica is aborted in this partition, even if it committed in other partitions.
 Recovery is rejected if the reachable replicas can elect a leader, or if one of them has more data than the replica
 that you recover from. Troupe cannot check unreachable brokers, so make sure that they are lost and not just cut off
 by the network. If those brokers return, they stop serving their replicas, including any records that they accepted
-in the meantime. They keep the files in aside/ for data.abandoned_retention (7 days by default), if space allows.
+in the meantime. They keep the files in aside/, if space allows.
 
 Remove lost brokers with ` + "`troupe cluster decommission`" + `. Otherwise they can block re-replication.`
 

@@ -31,7 +31,7 @@ func asideListCommand(s *cli.Session) *cobra.Command {
 PARTITION has the topic's ID, as in ` + "`troupe topic list`" + `. LOG is the directory for ` + "`troupe log dump`" + `.
 
 KIND is one of:
-  abandoned   a replica that a recovery did not choose; it expires after data.abandoned_retention
+  abandoned   a replica that a recovery did not choose; it is deleted if the disk is nearly full
   diverged    a replica with entries that its leader lacks; the cluster is unhealthy while it exists
   original    a log's files from before a repair or recovery
   journal     a damaged commit journal
