@@ -8,7 +8,7 @@ import (
 // guarantees are what a library's default settings promise when a partition's leader changes.
 // While leaders are stable, every client is held to all of them.
 type guarantees struct {
-	durable    bool // The producer uses acks=all, so no acknowledged record may be lost.
+	durable    bool // The broker waits for its replicas, so no acknowledged record may be lost.
 	ordered    bool // It is idempotent or has one request in flight, so retries keep the order.
 	idempotent bool // Retries write no duplicates.
 	retries    bool // It retries for two minutes or more, so no send may fail.

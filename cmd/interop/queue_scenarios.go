@@ -135,7 +135,10 @@ const holdTime = time.Minute
 // holdOneRecord has a worker take a minute for the first line, in a queue with key order. All lines of
 // other addresses must be finished meanwhile, and no later line of its own.
 func holdOneRecord(ctx context.Context, t *trial) (string, error) {
-	w, err := t.newWorkers(ctx, slices.Repeat([]string{nativeWorker}, 8), map[string]string{"share.order": "key"})
+	// With a native queue's default retries, each line that fails would hold up its key for half an hour.
+	w, err := t.newWorkers(ctx, slices.Repeat([]string{nativeWorker}, 8), map[string]string{
+		"share.order": "key", "share.retry.backoff.ms": "0", "share.delivery.count.limit": strconv.Itoa(defaultDeliveryLimit),
+	})
 	if err != nil {
 		return "", err
 	}

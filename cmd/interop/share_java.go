@@ -14,7 +14,7 @@ const (
 	verifiableGroup = "verifiable"
 	// ackPattern is applied by offset. A renewed record is accepted when the client returns it again.
 	ackPattern = "accept,release,reject,renew"
-	// defaultDeliveryLimit is the default of share.delivery.count.limit.
+	// defaultDeliveryLimit is share.delivery.count.limit in a group that a Kafka client creates.
 	defaultDeliveryLimit = 5
 )
 

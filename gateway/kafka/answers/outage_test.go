@@ -44,6 +44,7 @@ func TestOutage(t *testing.T) {
 			cluster.Kill(t, i)
 		}
 	}
+	o.troupe = true
 	page, want, got := readDifferences(t), parse(t, string(text)), o.play()
 	if !slices.EqualFunc(want, got, func(a, b requestLog) bool { return a.name == b.name }) {
 		t.Fatal("the recording has other requests: run make kafka-answers")
@@ -74,6 +75,7 @@ func recordOutage(t *testing.T) {
 type outage struct {
 	*broker            // number 0
 	brokers [3]*broker // by number
+	troupe  bool
 }
 
 // newOutage waits for three brokers, and creates outageTopics.
@@ -160,6 +162,14 @@ func (o *outage) request(client *kgo.Client, request kmsg.Request) (kmsg.Respons
 	ctx, cancel := context.WithTimeout(o.t.Context(), timeout)
 	defer cancel()
 	switch r := request.(type) {
+	case *kmsg.CreateTopicsRequest:
+		// Troupe takes a factor of 1 for its default, which the validations show. Later requests need a
+		// topic that has one replica.
+		for i := range r.Topics {
+			if t := &r.Topics[i]; o.troupe && !r.ValidateOnly && t.ReplicationFactor == 1 {
+				t.Configs = append(t.Configs, kmsg.CreateTopicsRequestTopicConfig{Name: "replicas", Value: new("1")})
+			}
+		}
 	case *kmsg.ProduceRequest:
 		return o.brokers[o.awaitLeader(r.Topics[0].Topic)].roundTrip(versioned(9, r))
 	case *kmsg.MetadataRequest, *kmsg.DescribeLogDirsRequest, *kmsg.AlterReplicaLogDirsRequest:
