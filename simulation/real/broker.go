@@ -51,6 +51,19 @@ const startTimeout = 60 * time.Second
 
 func (b *broker) data() string { return filepath.Join(b.directory, "data") }
 
+// allowFounding lets the next start found a cluster on an empty directory, without --join. A broker with
+// a secret needs troupe init for that.
+func (b *broker) allowFounding(ctx context.Context) error {
+	if !slices.Contains(b.arguments, "--secret-file") {
+		return nil
+	}
+	p := b.programs[b.starts%len(b.programs)]
+	if output, err := exec.CommandContext(ctx, p.path, "init", b.data()).CombinedOutput(); err != nil {
+		return fmt.Errorf("troupe init: %w: %s", err, output)
+	}
+	return nil
+}
+
 // spawn starts the process with additional arguments.
 func (b *broker) spawn(more ...string) error {
 	p := b.programs[b.starts%len(b.programs)]

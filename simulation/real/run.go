@@ -246,9 +246,9 @@ func (r *run) begin(ctx context.Context) error {
 		}
 		r.brokers = append(r.brokers, b)
 	}
-	if r.shape.size() == 1 && r.network.namespaces { // it has a secret, but no --join
-		if output, err := exec.CommandContext(ctx, r.config.Binary, "init", r.brokers[0].data()).CombinedOutput(); err != nil {
-			return fmt.Errorf("troupe init: %w: %s", err, output)
+	if r.shape.size() == 1 {
+		if err := r.brokers[0].allowFounding(ctx); err != nil {
+			return err
 		}
 	}
 	err := concurrently(r.brokers, func(b *broker) error { return b.start(ctx, r.bootstrapArguments()...) })

@@ -33,6 +33,9 @@ func (r *run) upgradePlatform(ctx context.Context) {
 	holding := program{path: current.path, arguments: slices.Concat(current.arguments, holdLevel)}
 	source, err := r.broker(brokers, "source")
 	if err == nil {
+		err = source.allowFounding(ctx)
+	}
+	if err == nil {
 		err = source.spawn()
 	}
 	if err != nil {

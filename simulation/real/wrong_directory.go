@@ -16,13 +16,17 @@ import (
 var errSecondCluster = errors.New("a broker restarted with an empty data directory and formed a second cluster")
 
 // startOnEmptyDirectory restarts a broker without --join and without its data, as if its disk were
-// not mounted. It must reject writes or exit. Then it gets its data back.
+// not mounted, and a startup script had initialized the mount point. It must reject writes or exit.
+// Then it gets its data back.
 func (r *run) startOnEmptyDirectory(ctx context.Context, b *broker) error {
 	if err := b.stop(); err != nil {
 		return err
 	}
 	unmounted := b.data() + "-unmounted"
 	if err := os.Rename(b.data(), unmounted); err != nil {
+		return err
+	}
+	if err := b.allowFounding(ctx); err != nil {
 		return err
 	}
 	if err := b.spawn(); err != nil {
