@@ -34,6 +34,9 @@ func TestRollingUpgrade(t *testing.T) {
 		m := &machine{root: t.TempDir(), data: t.TempDir(), address: fmt.Sprintf("127.85.%d.%d", os.Getpid()%256, i+1)}
 		m.install(t, last)
 		m.configure(t, machines)
+		if i == 0 {
+			m.initialize(t)
+		}
 		machines, gateways = append(machines, m), append(gateways, m.address+":9642")
 		m.start(t)
 		m.says(t, strings.Replace(script, "--brokers 3", fmt.Sprintf("--brokers %d", i+1), 1))
@@ -145,6 +148,16 @@ func (m *machine) configure(t *testing.T, others []*machine) {
 		if err := os.WriteFile(filepath.Join(m.root, name), []byte(text), 0o644); err != nil {
 			t.Fatal(err)
 		}
+	}
+}
+
+// initialize runs troupe init as the broker's user. The first broker has a secret but no join, so it
+// would refuse an empty directory.
+func (m *machine) initialize(t *testing.T) {
+	t.Helper()
+	command := enclosedWith(t, m.root, m.data, []string{"/" + programPath, "init", "/var/lib/troupe"})
+	if output, err := command.CombinedOutput(); err != nil {
+		t.Fatalf("troupe init: %v\n%s", err, output)
 	}
 }
 

@@ -23,7 +23,8 @@ data:
 #  allowed_origins: [https://app.example.com]
 
 # For a multi-broker cluster, use the same secret on every broker. On all but the first, set join to the address of
-# another broker. See /usr/share/doc/troupe/INSTALL.md for the steps.
+# another broker. See /usr/share/doc/troupe/INSTALL.md for the steps. With secret_file and no join, the broker
+# refuses an empty directory. If it has never started, run: sudo -u troupe troupe init /var/lib/troupe
 #cluster:
 #  secret_file: /etc/troupe/secret
 #  join: 10.0.0.5
