@@ -145,9 +145,6 @@ func (v *visit) showLogin(p *loginPage, problem string) {
 	if issuer, err := url.Parse(v.ssoIssuer()); err == nil && issuer.Host != "" {
 		p.SSO, p.Provider = ssoPath+"?"+url.Values{"to": {p.To}}.Encode(), issuer.Hostname()
 	}
-	if s := v.broker.Catalog().Security; problem == "" && s.Users.Len() == 0 && p.SSO == "" {
-		problem = "No user has a password yet. Create one with `troupe --secret-file FILE user create NAME --admin`."
-	}
 	if v.r.Method != http.MethodPost {
 		v.ensureFormCookie()
 	}

@@ -108,8 +108,8 @@ func userPasswordCommand(s *cli.Session) *cobra.Command {
 		Short: "Set a user's password",
 		Long: `Changes a user's password. A generated password is printed once.
 
-New connections need the new password, but open connections stay logged in. To log out open
-connections, delete the user, then create the user and its ACLs again.`,
+All sessions that used the old password end, on every port and in the console. To replace an
+application's password without a pause, move it to a second user, and then delete the first.`,
 		Example: `  troupe user password ann
   troupe user password ann --new-password-file ann.txt`,
 		Args:              oneUser,
