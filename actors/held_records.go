@@ -158,7 +158,7 @@ func (s *shared) limitHeldRecords(view *routingView) (report []partitions.LimitU
 			a.heldGauge.refusal.Store(err)
 		}
 	}
-	if s.level() < catalog.SafeDefaults {
+	if s.level() < catalog.Safeguards { // from then on, brokers ignore the limits that they do not know
 		return nil
 	}
 	for _, h := range all[:min(len(all), maxReportedHolds)] {
@@ -173,7 +173,7 @@ func (s *shared) limitHeldRecords(view *routingView) (report []partitions.LimitU
 // errHeldRecords does not name the queue, which the producer may not be allowed to see.
 func errHeldRecords(bytes int64) error {
 	return fmt.Errorf("%w for this topic: it keeps about %s of expired records for a queue that has not finished "+
-		"them, and a disk is running out of space; `troupe cluster status` names the queue; finish or skip "+
-		"the records, delete the queue with `troupe queue delete`, set the topic's own "+
+		"them, and a disk is running out of space; `troupe cluster status` names the queue; finish, skip or "+
+		"discard the records, delete the queue with `troupe queue delete`, set the topic's own "+
 		"retention.ms, or add disk space; writes resume automatically", partitions.ErrDiskFull, partitions.SizeText(bytes))
 }

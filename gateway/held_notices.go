@@ -54,7 +54,8 @@ func heldNotices(state *catalog.State, view partitions.ClusterView) (all []strin
 
 func (h topicHold) notice() string {
 	what := "unfinished jobs"
-	remedy := "run its workers, skip the jobs with `troupe queue reset`"
+	remedy := "run its workers, skip the jobs with `troupe queue reset`, redrive or discard those that " +
+		"`troupe queue dead` lists"
 	queue, letters := strings.CutPrefix(h.queue, catalog.RedrivePrefix)
 	if letters {
 		what, remedy = "dead letters", "run `troupe queue redrive` or `troupe queue discard`"

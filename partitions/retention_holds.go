@@ -50,8 +50,11 @@ func (r *Replica) FinishExpiry(refreshed bool, now Moment) {
 		return
 	}
 	k.updateHolds()
-	if to := k.expirable(now); to > k.applied.logStart && k.proposeStartEntry(0, to, k.host.entryTime(now)) == nil {
-		k.queues.expiring = to
+	if to := k.expirable(now); to > k.applied.logStart {
+		k.queues.expiring = to // first, because the proposal drains Raft, which may end the term
+		if k.proposeStartEntry(0, to, k.host.entryTime(now)) != nil {
+			k.queues.expiring = 0
+		}
 	}
 }
 

@@ -206,6 +206,21 @@ func TestExpiryRaces(t *testing.T) {
 	}
 }
 
+func TestKeptJobHoldsRetentionUntilItIsDiscarded(t *testing.T) {
+	g := newInheritingGroup(t)
+	for range 3 {
+		g.append(0)
+	}
+	kept := []queues.Span{{First: 1, Next: 2}}
+	g.request(queues.Request{Op: queues.OpReset, Offset: 3, Kept: kept})
+	g.holders = []partitions.Holder{{Name: "mail", Queue: 1}}
+	g.expectStart(6, 1)
+	g.reopen()
+	g.expectStart(6, 1)
+	g.request(queues.Request{Op: queues.OpDiscardKept, Spans: kept})
+	g.expectStart(1, 3)
+}
+
 func TestZoneHoldsOnlyIfItsRecordsCouldExpire(t *testing.T) {
 	for lead, want := range map[id.Timestamp]id.Offset{0: 0, 2 * inheritedMillis: 1} {
 		g := newInheritingGroup(t)

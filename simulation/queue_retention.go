@@ -88,7 +88,8 @@ func (x *queueWorkload) checkExpiry(h *keyedHistory, e *partitions.Entry) {
 // isUnfinished reports whether a queue still has to deal with a record.
 func isUnfinished(s *queues.State, offset id.Offset, timestamp id.Timestamp) bool {
 	within := func(span queues.Span) bool { return span.First <= offset && offset < span.Next }
-	return offset >= s.Next || slices.ContainsFunc(s.Ranges, func(r queues.Range) bool { return within(r.Span) }) ||
+	covers := func(r queues.Range) bool { return within(r.Span) }
+	return offset >= s.Next || slices.ContainsFunc(s.Ranges, covers) || slices.ContainsFunc(s.Kept, covers) ||
 		slices.ContainsFunc(s.Zones, func(z queues.Zone) bool {
 			return within(z.Span) && (timestamp > z.Cursor.Time || timestamp == z.Cursor.Time && offset >= z.Cursor.Offset)
 		})

@@ -29,12 +29,13 @@ var (
 
 // collectHeldRecords sends the metrics of the expired records that topics keep for queues.
 func collectHeldRecords(to chan<- prometheus.Metric, all []actors.HeldRecords, state *catalog.State) {
+	sent := map[[2]string]bool{} // a queue may hold both jobs and dead letters in a topic; the larger hold counts
 	for _, h := range all[:min(len(all), maxKeptSeries)] {
-		// A queue cannot read its own dead-letter topic, so the labels are unique.
 		t, queue := state.Topics.At(h.Topic), strings.TrimPrefix(h.Name, catalog.RedrivePrefix)
-		if t == nil || !utf8.ValidString(queue) {
+		if t == nil || !utf8.ValidString(queue) || sent[[2]string{queue, string(t.Name)}] {
 			continue
 		}
+		sent[[2]string{queue, string(t.Name)}] = true
 		refused := 0.0
 		if h.Refuses() {
 			refused = 1

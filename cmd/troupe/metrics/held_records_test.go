@@ -21,6 +21,7 @@ func TestHeldRecordsAreExportedByQueue(t *testing.T) {
 		collectHeldRecords(to, []actors.HeldRecords{
 			{Topic: jobs, Hold: partitions.Hold{Name: "mail", Records: 7, Bytes: 9}, MaxBytes: 9},
 			{Topic: dead, Hold: partitions.Hold{Name: catalog.RedrivePrefix + "mail", Records: 2, Bytes: 8}, MaxBytes: 9},
+			{Topic: dead, Hold: partitions.Hold{Name: "mail", Records: 1, Bytes: 4}, MaxBytes: 9},
 			{Topic: jobs, Hold: partitions.Hold{Name: "\xff"}},
 			{Topic: dead + 1, Hold: partitions.Hold{Name: "deleted"}},
 		}, node.Router().Catalog())
