@@ -73,5 +73,5 @@ func (s *State) checkProtectedHolds(t, after *Topic) error {
 // Setting the original's on the topic would delete more, including unfinished jobs.
 func (t *Topic) inheritsLonger(original *Topic) bool {
 	was, now := original.number(RetentionMillis), t.number(RetentionMillis)
-	return was >= 0 && (now < 0 || now >= was)
+	return t.InheritsRetention && was >= 0 && (now < 0 || now >= was)
 }

@@ -47,6 +47,16 @@ func TestProtectedTopicKeepsHoldingJobs(t *testing.T) {
 	s.want(AlterTopic{Topic: topic, Set: pairs("retention.ms=-1")}, nil)
 }
 
+func TestRestoredTopicThatInheritsNothingGetsTheOriginalsRetention(t *testing.T) {
+	s := withSafeDefaults(t)
+	create := kafkaTopic("t", "")
+	create.InheritsRetention = false
+	create.Origin = &Origin{Backup: 1, Level: SafeDefaults, Inherited: settings{RetentionMillis: "1000"}}
+	if got := s.want(create, nil).Topic.Settings[RetentionMillis]; got != "1000" {
+		t.Errorf("it has retention.ms=%q", got)
+	}
+}
+
 func TestRestoredTopicStillInheritsUnlessThatIsShorter(t *testing.T) {
 	for original, inherits := range map[string]bool{"1d": true, "7d": true, "8d": false, "-1": false} {
 		s := withSafeDefaults(t)

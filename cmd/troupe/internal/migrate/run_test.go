@@ -16,6 +16,7 @@ import (
 
 	"troupe/gateway/client"
 	"troupe/gateway/troupetest"
+	"troupe/partitions/catalog"
 	"troupe/partitions/id"
 	"troupe/simulation/testenv"
 )
@@ -139,6 +140,15 @@ func TestLogStartFollows(t *testing.T) {
 	f.must(f.copyOnce(RunOptions{}))
 	f.expect(f.log("orders", 0), "4..5 4:e")
 	f.expect(f.log("emptied", 0)+" "+f.committedInTarget("reader"), "3..3 3")
+}
+
+func TestDefaultRetentionStaysInherited(t *testing.T) {
+	f := newFixture(t)
+	f.createTopic("jobs", 1)
+	f.must(f.copyOnce(RunOptions{}))
+	jobs := f.targetTopic("jobs")
+	f.expect(effectiveSettings(jobs)["retention.ms"], catalog.DefaultRetention)
+	f.expect(jobs.Settings["retention.ms"], "")
 }
 
 func TestRetentionOvertakesTheCopy(t *testing.T) {

@@ -98,6 +98,8 @@ func translateSettings(t Topic, configs []kmsg.DescribeConfigsResponseResourceCo
 			e.Topic.Inherited[name] = value
 		}
 	}
+	// If both clusters have the same default, it does not become the topic's own, which would delete unfinished jobs.
+	_, e.Topic.InheritsRetention = e.Topic.Inherited[catalog.RetentionMillis]
 	e.Compacted = strings.Contains(e.effective[catalog.CleanupPolicy], "compact")
 	return e
 }

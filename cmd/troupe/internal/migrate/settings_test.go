@@ -26,7 +26,8 @@ func TestTranslateSettings(t *testing.T) {
 	e := translateSettings(Topic{Name: "orders"}, configs)
 	own := map[string]string{"cleanup.policy": "compact,delete", "message.timestamp.after.max.ms": "5"}
 	inherited := map[string]string{"retention.ms": "-1", "message.timestamp.before.max.ms": "7"}
-	if !maps.Equal(e.Topic.Settings, own) || !maps.Equal(e.Topic.Inherited, inherited) || !e.Compacted {
+	if !maps.Equal(e.Topic.Settings, own) || !maps.Equal(e.Topic.Inherited, inherited) || !e.Compacted ||
+		!e.Topic.InheritsRetention {
 		t.Errorf("got %+v", e)
 	}
 	var dropped []string
