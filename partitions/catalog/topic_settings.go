@@ -118,7 +118,7 @@ var activeTopicSettings = []Setting{
 	{
 		Name: RetentionMillis, Unit: "ms", Range: "0 or more, such as 3600000 or 7d, or -1 for no limit", Default: unlimited,
 		Description: "how long records are kept, measured from their timestamps; a record is deleted only after all " +
-			"earlier records have expired",
+			"earlier records have expired. An inherited value also counts from the append, and keeps unfinished jobs",
 		Synonym: "log." + RetentionMillis, Common: true, min: -1, max: math.MaxInt64, since: Retention,
 		released: positiveOrUnlimited,
 	},

@@ -18,6 +18,7 @@ func TestOfAlteration(t *testing.T) {
 	}
 	offline := func(t *topic) { t.Partitions[0] = protocol.DescribedPartition{LogStart: -1, HighWatermark: -1} }
 	hide := func(t *topic) { t.SettingsHidden = true }
+	inherit := func(t *topic) { t.Inherited = map[string]string{"retention.ms": "5"} }
 	counter := Counter{Now: time.UnixMilli(1000), OffsetsAt: func(_ string, at time.Time, _ []int32) []protocol.ListedOffset {
 		return map[int64][]protocol.ListedOffset{993: {{Offset: 140}}, 0: {{Offset: 100}}}[at.UnixMilli()]
 	}}
@@ -35,6 +36,8 @@ func TestOfAlteration(t *testing.T) {
 		{tier, "local.retention.ms=7", ""},
 		{offline, "retention.ms=7", "0 of 0 records in topic t, and an unknown number in 1 unavailable partition"},
 		{offline, "max.message.bytes=7", ""},
+		{inherit, "retention.ms=7", "40 of 100 records"}, // it is longer, but ends the holds
+		{inherit, "retention.ms=-1", ""},
 		{hide, "retention.ms=7", "up to 40 of 100 records"},
 		{hide, "cleanup.policy=delete", "up to 100 of 100 records"},
 		{hide, "max.message.bytes=7", ""},
@@ -50,6 +53,14 @@ func TestOfAlteration(t *testing.T) {
 		if err != nil || l.None() != (c.want == "") || !strings.HasPrefix(l.String(), c.want) {
 			t.Errorf("%s: got %q, %v; want %q", c.set, l, err, c.want)
 		}
+	}
+	inheriting := &topic{
+		Topic: "t", TopicID: catalog.FirstUserTopic, Inherited: map[string]string{"retention.ms": "9"},
+		Partitions: []protocol.DescribedPartition{{Ready: true, LogStart: 100, HighWatermark: 200}},
+	}
+	l, err := counter.OfDefaults(inheriting, map[string]string{"log.retention.ms": "7"}, nil)
+	if err != nil || !strings.HasPrefix(l.String(), "up to 40 of 100 records") {
+		t.Errorf("a lower default: got %q, %v", l, err)
 	}
 }
 

@@ -82,6 +82,7 @@ func (c Counter) OfDefaults(t *protocol.DescribeTopicResponse, set map[string]st
 func (c Counter) OfResuming(t *protocol.DescribeTopicResponse) Loss {
 	d := new(catalog.Topic).Tightening(Settings(t))
 	d.Compaction = d.Compaction && t.Mirror == "" // a mirror has been compacted all along
+	d.Retention.Inherited = d.Retention.ByAge && Settings(t).Effective().Retention.Inherited
 	return c.count(t, d)
 }
 
@@ -94,6 +95,7 @@ func (c Counter) ofChange(t *protocol.DescribeTopicResponse, after *catalog.Topi
 	if before.EndsHolds(after) {
 		d.Retention.ByAge, d.Retention.Millis = true, after.Effective().Retention.Millis
 	}
+	d.Retention.Inherited = d.Retention.ByAge && after.Effective().Retention.Inherited
 	return c.count(t, d), nil
 }
 
@@ -122,7 +124,8 @@ func (c Counter) count(t *protocol.DescribeTopicResponse, d catalog.Tightening) 
 		if d.Discard && p.Tier != nil {
 			start = max(start, p.Tier.End)
 		}
-		if p.Compaction != nil || t.SettingsHidden {
+		// Inherited retention spares backfilled records and unfinished jobs.
+		if p.Compaction != nil || t.SettingsHidden || d.Retention.Inherited && start > p.LogStart {
 			l.Estimate = upTo
 		}
 		l.Records += min(p.Records(), max(p.Gaps.Count(p.LogStart, max(start, p.LogStart)), beyondSize(p, d.Retention)))

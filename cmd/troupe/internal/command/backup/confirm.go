@@ -21,9 +21,9 @@ func restoreConfirmCommand(s *cli.Session) *cobra.Command {
 		Short: "Resume retention and compaction for restored topics",
 		Long: `Resume retention and compaction for the named topics, or for all restored topics.
 
-Once retention resumes, records that are older than the topic's retention.ms are deleted within
-minutes. To keep them, first raise retention.ms with "troupe topic alter". The command says how many
-they are. If you typed it in a terminal, it asks first.`,
+Once retention resumes, records that are older than the topic's own retention.ms are deleted within
+minutes. To keep them, first raise retention.ms with "troupe topic alter". An inherited retention.ms counts
+from the restore. The command says how many records are affected. If you typed it in a terminal, it asks first.`,
 		Example: `  troupe restore confirm --dry-run
   troupe restore confirm orders`,
 		ValidArgsFunction: cli.TopicNames(s),

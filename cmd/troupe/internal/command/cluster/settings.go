@@ -28,6 +28,9 @@ to new and existing topics, unless a topic overrides the setting. The retention 
 settings apply only to topics that were created by a Kafka client. If a change deletes stored records or the
 offsets of idle groups, the command says how many. If you typed it in a terminal, it asks first.
 
+log.retention.ms deletes no unfinished job of a queue, and no record that was appended within the period.
+For a strict deadline, set retention.ms on the topic.
+
 The names are the same as in Kafka. You can also change these settings with
 kafka-configs --entity-type brokers --entity-default.
 
