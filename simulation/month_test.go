@@ -149,11 +149,13 @@ func (c *calendar) finish() {
 	c.run(actors.DefaultLimits.ForwardWait)
 	c.advance(8*day, true)
 	ids := c.call(&protocol.ListTransactionsRequest{}).(*protocol.ListTransactionsResponse).Transactions
-	if got := c.footprint(); got.Producers > 0 || got.Groups > 0 || len(ids) > 0 ||
-		got.Resumable == 0 || got.Resumable > maxIdleGroups {
+	if got := c.footprint(); got.Producers > 0 || got.Groups > 0 || len(ids) > 0 {
 		c.Errorf("after an idle week, %+v and %d transactional IDs are left", got, len(ids))
 	}
 	c.advance(day, true)
+	if n := c.footprint().Resumable; n == 0 || n > maxIdleGroups { // expiry at a limit waits for its notice
+		c.Errorf("after an idle week and a day, %d groups that could resume are left", n)
+	}
 	for g, n := range c.usage() {
 		if strings.HasPrefix(g.of, "deleted topic/") || g.of == ".segment" {
 			c.Errorf("after an idle week, %d %s are left: %s", n, g.measure, g.of)

@@ -15,8 +15,9 @@ import (
 // starts up in rounds, one partition at a time.
 //
 // The other idle groups are bounded by Limits.IdleGroups and Limits.IdleBytes, and leave a quarter of the
-// limits on all groups free. Beyond that the longest idle ones expire. They count a little before they can
-// expire, so that the usage names them first.
+// limits on all groups free. Beyond that the longest idle ones expire, but never unannounced: a group counts
+// in the usage a little before it can expire, and the usage must have been near its limit for the time between
+// two rounds.
 
 // These divide Limits.Kept. By default they give an hour between two rounds, and a day of notice.
 const (
@@ -34,6 +35,8 @@ type idleGroups struct {
 	logStarts map[id.Partition]id.Offset // that the round has found
 
 	usage []partitions.LimitUsage // as of the last decision; empty without idle groups
+	// noticeEnds is the monotonic time from which groups may expire at a limit. It is 0 unless a usage is near.
+	noticeEnds time.Duration
 }
 
 // sweepIdle starts a round if one is due, and otherwise decides without log starts.
@@ -91,30 +94,61 @@ func (c *Coordinator) Probed(p id.Partition, logStart id.Offset) {
 func (c *Coordinator) expireIdle() {
 	idle, l := &c.sweep.idle, &c.limits
 	logStarts := idle.logStarts
-	*idle = idleGroups{nextRound: idle.nextRound}
+	idle.unprobed, idle.ask, idle.logStarts = nil, false, nil
 	var kept []*Group
-	bytes, otherBytes, others := 0, c.measured.bytes, len(c.machine.groups)-len(c.removing)
+	others := groupTotal{len(c.machine.groups) - len(c.removing), c.measured.bytes}
 	for _, g := range c.expirable(l.Kept - l.Kept/noticesPerKept) {
-		others, otherBytes = others-1, otherBytes-c.machine.sizeOf(g)
+		others.remove(c.machine.sizeOf(g))
 		if c.emptyFor(g, l.Kept) && !mayResume(g, logStarts) {
 			c.expireGroup(g)
 		} else {
-			kept, bytes = append(kept, g), bytes+c.machine.sizeOf(g)
+			kept = append(kept, g)
 		}
 	}
 	slices.SortStableFunc(kept, func(a, b *Group) int { return cmp.Compare(a.Emptied, b.Emptied) })
-	maxGroups := max(min(l.IdleGroups, l.Groups-l.Groups/4-others), 0)
-	maxBytes := max(min(l.IdleBytes, l.Bytes-l.Bytes/4-otherBytes), 0)
-	for ; (len(kept) > maxGroups || bytes > maxBytes) && c.emptyFor(kept[0], l.Kept); kept = kept[1:] {
-		bytes -= c.machine.sizeOf(kept[0])
-		c.expireGroup(kept[0])
-	}
-	if len(kept) > 0 {
-		idle.usage = []partitions.LimitUsage{
-			usage(partitions.Limit(40), kept[0].Name, len(kept), maxGroups),
-			usage(partitions.Limit(41), kept[0].Name, bytes, maxBytes),
+	c.limitIdle(kept, groupTotal{l.Groups - l.Groups/4 - others.groups, l.Bytes - l.Bytes/4 - others.bytes})
+}
+
+// limitIdle applies the limits to the idle groups, which are ordered longest idle first. room is what the
+// other groups leave for them.
+func (c *Coordinator) limitIdle(kept []*Group, room groupTotal) {
+	idle, limit := &c.sweep.idle, groupTotal{c.limits.IdleGroups, c.limits.IdleBytes}
+	var all, overdue groupTotal // overdue are those that have been idle for Limits.Kept
+	for _, g := range kept {
+		size := c.machine.sizeOf(g)
+		if all.add(size); c.emptyFor(g, c.limits.Kept) {
+			overdue.add(size)
 		}
 	}
+	noticed := idle.noticeEnds != 0 && c.now.Elapsed >= idle.noticeEnds
+	for ; noticed && overdue.groups > 0 && (overdue.exceeds(limit) || all.exceeds(room)); kept = kept[1:] {
+		size := c.machine.sizeOf(kept[0])
+		all.remove(size)
+		overdue.remove(size)
+		c.expireGroup(kept[0])
+	}
+	idle.usage = nil
+	if len(kept) > 0 {
+		idle.usage = []partitions.LimitUsage{
+			usage(partitions.Limit(40), kept[0].Name, all.groups, max(min(limit.groups, room.groups), 0)),
+			usage(partitions.Limit(41), kept[0].Name, all.bytes, max(min(limit.bytes, room.bytes), 0)),
+		}
+	}
+	if !slices.ContainsFunc(idle.usage, partitions.LimitUsage.Near) {
+		idle.noticeEnds = 0
+	} else if idle.noticeEnds == 0 {
+		idle.noticeEnds = c.now.Elapsed + c.limits.Kept/roundsPerKept
+	}
+}
+
+// groupTotal is a number of groups and their size.
+type groupTotal struct{ groups, bytes int }
+
+func (t *groupTotal) add(size int)    { t.groups, t.bytes = t.groups+1, t.bytes+size }
+func (t *groupTotal) remove(size int) { t.groups, t.bytes = t.groups-1, t.bytes-size }
+
+func (t *groupTotal) exceeds(limit groupTotal) bool {
+	return t.groups > limit.groups || t.bytes > limit.bytes
 }
 
 // mayResume reports whether a group could continue at one of its offsets. A log start that is missing counts as 0.

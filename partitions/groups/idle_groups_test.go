@@ -35,6 +35,46 @@ func TestOffsetsStayWhileTheGroupCouldResume(t *testing.T) {
 	h.expectGroups()
 }
 
+// makeIdle commits an offset at which each group could resume.
+func (h *host) makeIdle(groups ...string) {
+	for _, group := range groups {
+		if err := ask[*Committed](h, committing(group, Commit{Partition: first, Offset: 5})).Err; err != nil {
+			h.t.Fatal(err)
+		}
+	}
+}
+
+func TestNoticePrecedesExpiryIfOtherGroupsSurge(t *testing.T) {
+	const notice = 5 * time.Minute
+	h := newHost(t, Limits{Kept: roundsPerKept * notice, Groups: 4})
+	h.c.Know(atNewestLevel("t:2"))
+	h.makeIdle("monthly")
+	if h.pass((roundsPerKept + 1) * notice); h.atRisk() != "" {
+		t.Errorf("%s is named although there is room", h.atRisk())
+	}
+	h.makeIdle("a", "b", "c")
+	h.pass(notice - sweepInterval)
+	if h.expectGroups("a", "b", "c", "monthly"); h.atRisk() != "monthly" {
+		t.Errorf("the group at risk is %q", h.atRisk())
+	}
+	h.pass(4 * sweepInterval)
+	h.expectGroups("a", "b", "c")
+}
+
+func TestBurstOfIdleGroupsIsAnnouncedBeforeItDisplacesOne(t *testing.T) {
+	h := newHost(t, Limits{Kept: 70 * time.Minute, IdleGroups: 2})
+	h.c.Know(atNewestLevel("t:2"))
+	h.makeIdle("monthly")
+	h.pass(100 * time.Minute)
+	h.makeIdle("a", "b")
+	h.pass(69 * time.Minute)
+	if h.expectGroups("a", "b", "monthly"); h.atRisk() != "monthly" {
+		t.Errorf("the group at risk is %q", h.atRisk())
+	}
+	h.pass(3 * sweepInterval)
+	h.expectGroups("a", "b")
+}
+
 func TestLongestIdleGroupIsNamedBeforeItExpires(t *testing.T) {
 	for name, l := range map[string]Limits{
 		"idle groups": {IdleGroups: 2}, "idle bytes": {IdleBytes: 170}, "all groups": {Groups: 4}, "all bytes": {Bytes: 340},
@@ -43,18 +83,15 @@ func TestLongestIdleGroupIsNamedBeforeItExpires(t *testing.T) {
 			l.Kept = 70 * time.Minute
 			h := newHost(t, l)
 			h.c.Know(atNewestLevel("t:2"))
-			commit := func(group string) {
-				expect(t, "a commit", ask[*Committed](h, committing(group, Commit{Partition: first, Offset: 5})).Err, nil)
-			}
 			for _, group := range []string{"z", "a", "b"} {
-				commit(group)
+				h.makeIdle(group)
 				h.pass(time.Minute)
 			}
 			h.pass(50 * time.Minute)
 			if got := h.atRisk(); got != "" {
 				t.Errorf("%s is named too early", got)
 			}
-			commit("y")
+			h.makeIdle("y")
 			h.pass(15 * time.Minute)
 			if h.expectGroups("a", "b", "y", "z"); h.atRisk() != "z" {
 				t.Errorf("the group at risk is %q", h.atRisk())
