@@ -42,9 +42,11 @@ func TestAlterConfigsDeletesNothingByOmission(t *testing.T) {
 		"cluster keeps more": {of: cluster, reset: topicSettings{catalog.NumPartitions: "2"}, kept: topicSettings{
 			"log.retention.ms": "-1", "log.cleanup.policy": "compact", "log.cleaner.delete.retention.ms": month,
 			catalog.DeletedTopicRetention: month, catalog.ProducerIDExpiration: "2000000000", "group." + limit: "100",
+			catalog.OffsetsRetention: "10081",
 		}},
 		"cluster keeps less": {of: cluster, reset: topicSettings{
 			"log.retention.ms": "5", "log.retention.bytes": "5", catalog.DeletedTopicRetention: "0", "group." + limit: "2",
+			catalog.OffsetsRetention: "10080",
 		}},
 		"queue keeps more": {of: group, reset: topicSettings{catalog.QueueMaxLocks: "500"}, kept: topicSettings{
 			limit: "100", catalog.QueueDeadLetterTopic: "dead", catalog.QueueCopyRecords: "true", catalog.QueueOffsetReset: "earliest",

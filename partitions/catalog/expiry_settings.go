@@ -34,6 +34,10 @@ const (
 	defaultMaxSessionMillis = 1_800_000
 )
 
+// assuredOffsetsRetention is the minutes for which every group keeps its offsets if OffsetsRetention is unset.
+// The setting's default is reported as its maximum, because most groups keep them for longer.
+const assuredOffsetsRetention = "10080"
+
 var expirySettings = []Setting{
 	expirySetting(OffsetsRetention, "minutes", math.MaxInt32,
 		"how long a group keeps its committed offsets after its last member left or it last committed; if this setting is "+

@@ -27,6 +27,9 @@ func (t *Topic) IsGuard(name string) bool {
 // IsGuard reports whether a setting that is stored for the cluster, a broker or a group is a guard.
 func (s *State) IsGuard(scope Scope, resource, name string) bool {
 	value, fallback := s.Stored(scope, resource)[name], scope.table().lookup(name).Default
+	if name == OffsetsRetention {
+		fallback = assuredOffsetsRetention
+	}
 	if v, ok := s.ClusterDefaults()[name]; ok {
 		fallback = v
 	}

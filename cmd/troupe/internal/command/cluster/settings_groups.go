@@ -3,7 +3,6 @@ package cluster
 import (
 	"context"
 	"errors"
-	"slices"
 	"time"
 
 	"troupe/cmd/internal/task"
@@ -18,7 +17,7 @@ import (
 func expiredBy(ctx context.Context, broker *client.Client, set map[string]string, unset []string) view.ExpiringGroups {
 	const name = catalog.OffsetsRetention
 	expiring := view.ExpiringGroups{Names: []string{}}
-	if set[name] == "" && !slices.Contains(unset, name) {
+	if set[name] == "" { // without the setting, only offsets that are of no use expire unannounced
 		return expiring
 	}
 	before, err := broker.ClusterSettings(ctx, nil, nil) // the user may lack the permission
