@@ -5,7 +5,7 @@ import threading
 from contextlib import closing
 
 from kafka import KafkaConsumer, KafkaProducer, OffsetAndMetadata, TopicPartition
-from kafka.errors import KafkaError
+from kafka.errors import KafkaConnectionError, KafkaError
 from kafka.protocol.api_header import ResponseClassRegistry
 
 import protocol
@@ -42,7 +42,12 @@ def consume(member: str, offsets: list[int], leaving: threading.Event) -> None:
     else:
         consumer = KafkaConsumer(protocol.TOPIC, group_id=protocol.GROUP, **config, **settings)
     while not leaving.is_set():
-        for records in consumer.poll(timeout_ms=1000).values():
+        try:
+            batches = consumer.poll(timeout_ms=1000)
+        except KafkaConnectionError as error:  # The lookup of a coordinator does not retry its metadata request.
+            logging.getLogger(member).warning("%s", error)
+            continue
+        for records in batches.values():
             for record in records:
                 protocol.report_record(member, record.partition, record.offset, record.key, record.value)
     consumer.close()
