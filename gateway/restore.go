@@ -97,7 +97,8 @@ func restoreGroupCommand(state *catalog.State, g protocol.ExportedGroup) (catalo
 			User: u.User, Host: u.Host, Certified: u.Certified, Token: u.Token, Groups: u.Groups, Copied: true,
 		}
 		if stored[catalog.QueueDeadLetterTopic] == topic && readsOnlyMirrors(state, g.Group) {
-			command.Set, stored = nil, nil // a standby's queue follows the source's user
+			// A standby's queue follows the source's user.
+			command.Set, stored = map[string]string{catalog.QueueDeadLetterTopic: topic}, nil
 		}
 	}
 	err := command.Check(state)

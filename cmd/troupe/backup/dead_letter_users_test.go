@@ -29,7 +29,7 @@ func TestRestoredQueueKeepsItsDeadLetterCheck(t *testing.T) {
 		c := troupetest.Start(t, red).Client(t)
 		must(d.Restore(ctx, c, m, RestoreOptions{Authenticated: true, AllAccess: true}))
 		return func(topic string, with settings) error {
-			_, err := c.CreateQueue(ctx, "red-queue", []string{topic}, with)
+			_, err := c.AlterQueue(ctx, client.AlterQueueRequest{Queue: "red-queue", AddTopics: []string{topic}, Settings: with})
 			return err
 		}
 	}

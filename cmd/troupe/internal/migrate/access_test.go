@@ -103,7 +103,7 @@ func TestStandbyKeepsWhoChoseDeadLetters(t *testing.T) {
 	f.ok(red.AlterQueue(f.ctx, client.AlterQueueRequest{Queue: "mail", Settings: map[string]string{catalog.QueueDeadLetterTopic: "dead2"}}))
 	f.must(f.copyOnce(RunOptions{}))
 	f.must(f.cutOverWith(CutoverOptions{}))
-	_, err := f.Target.CreateQueue(f.ctx, "mail", []string{"secret"}, nil)
+	_, err := f.Target.AlterQueue(f.ctx, client.AlterQueueRequest{Queue: "mail", AddTopics: []string{"secret"}})
 	f.expectError(err, `chosen by user "red"`)
 }
 

@@ -28,6 +28,8 @@ func TestPlanNamesBrokerSettingsThatDiffer(t *testing.T) {
 
 func TestStandbyQueuesKeepTheSourcesDefaults(t *testing.T) {
 	f, source := newStandby(t)
+	// Without a default in the cluster, a new queue would store a limit of its own.
+	f.ok(source.ClusterSettings(f.ctx, map[string]string{"group.share.delivery.count.limit": "20"}, nil))
 	f.ok(source.CreateQueue(f.ctx, "mail", []string{"orders"}, nil))
 	for _, limit := range []string{"20", "30", "20"} { // the target's default stays at the first value
 		f.ok(source.ClusterSettings(f.ctx, map[string]string{"group.share.delivery.count.limit": limit}, nil))
