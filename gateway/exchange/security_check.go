@@ -11,7 +11,7 @@ import (
 // a misleading name, or would lock that client out. It leaves all other errors to the catalog.
 //
 // A client may not give up its own administration, even if there seem to be other administrators: only its
-// own login is known to work. So every accepted change leaves someone who can undo it.
+// own login is known to work. So every accepted change leaves a login that can undo it.
 func CheckSecurityChange(by *access.Identity, state *catalog.State, commands ...catalog.SecurityCommand) error {
 	next, invalid := state, error(nil)
 	for _, c := range commands {

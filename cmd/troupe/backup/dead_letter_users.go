@@ -34,7 +34,7 @@ func (r *restoration) exportedGroup(g Group) protocol.ExportedGroup {
 	}
 }
 
-// checkDeadLetterLevel fails if the cluster would forget who chose the dead-letter topic of a restored queue.
+// checkDeadLetterLevel fails if the cluster would drop the dead-letter user of a restored queue.
 func (r *restoration) checkDeadLetterLevel() error {
 	for _, q := range r.queues() {
 		if _, saved := r.manifest.DeadLetterUsers[q.Name]; saved && r.level < int64(catalog.SafeDefaults) {

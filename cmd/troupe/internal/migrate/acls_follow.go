@@ -64,7 +64,7 @@ func compareACLs(acls aclExport, target *client.ExportMetadataResponse, source u
 	own, doubtful, unseen := map[string][]string{}, map[string][]string{}, 0
 	for _, r := range missingACLs(target.Rules, acls.rules) {
 		from, marked := marks[r]
-		// The source no longer decides who uses a topic that is cut over.
+		// The source no longer controls access to a topic that is cut over.
 		marked = marked && !(r.Resource == "topic" && !r.Prefixed && inUse[r.Name])
 		switch {
 		case !acls.complete || r.Resource == subjectResource && !acls.subjects:

@@ -11,7 +11,7 @@ import (
 )
 
 // copyDeadLetterUsers gives the copied queues the user that chose their dead-letter topic in the source.
-// Otherwise they would have none, or this command's, who may read every topic.
+// Otherwise they would have none, or this command's user, which may read every topic.
 func (c queueCopier) copyDeadLetterUsers(ctx context.Context, sources map[string]client.QueueInfo) error {
 	hasDeadLetters := func(q client.QueueInfo) bool { return q.Settings[catalog.QueueDeadLetterTopic] != "" }
 	if !slices.ContainsFunc(slices.Collect(maps.Values(sources)), hasDeadLetters) {
