@@ -89,10 +89,11 @@ type queueSettings struct {
 	schedule      scheduleSettings
 }
 
-// defaultQueueSettings returns the settings of a queue that a worker's request has created.
+// defaultQueueSettings returns the settings of a queue that a worker's request has created. They hold at every
+// feature level: below 31 there is no back-off, and a limit of 5, which no requested limit exceeds.
 func defaultQueueSettings() *oracle.QueueSettings {
 	return &oracle.QueueSettings{
-		Until: oracle.Never, LockDuration: 30 * time.Second, DeliveryLimit: 5, MaxBackoff: 15 * time.Minute,
+		Until: oracle.Never, LockDuration: 30 * time.Second, DeliveryLimit: 12, MaxBackoff: 15 * time.Minute,
 	}
 }
 

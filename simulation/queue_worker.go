@@ -101,6 +101,9 @@ func (k *queueWorker) workTime() (d time.Duration, renew bool) {
 func (k *queueWorker) decide(d *oracle.Delivery) (t queues.AckType, delay time.Duration, ok bool) {
 	native := d.Lock != 0
 	switch draw := k.random.IntN(100); {
+	case d.Value%poisonEvery == 0 && k.workload.draining && k.queue.role == briefQueue:
+		// A late request may have created the queue again, with a back-off that would take half an hour.
+		return queues.AckRelease, time.Millisecond, true
 	case d.Value%poisonEvery == 0:
 		return queues.AckRelease, 0, true
 	case k.workload.draining:

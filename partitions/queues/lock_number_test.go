@@ -76,6 +76,23 @@ func TestLocksDoNotRepeatAfterAReset(t *testing.T) {
 	}
 }
 
+// The partition of a recreated topic, or of a restored backup, begins with the same term and no state.
+func TestLockOfAnotherLogFinishesNothing(t *testing.T) {
+	lockAfter := func(d time.Duration) (*rig, Lock) {
+		r := newRig(t, nil)
+		r.pass(d)
+		r.elect()
+		r.produceN(1)
+		return r, r.take(1, "0").Lock
+	}
+	_, old := lockAfter(0)
+	r, current := lockAfter(time.Second)
+	for _, kind := range []AckType{AckAccept, AckRelease, AckReject, AckRenew, AckReturn} {
+		wantError(t, r.ack(old, 0, 0, kind), ErrLockLost)
+	}
+	r.mustAck(current, 0, 0, AckAccept)
+}
+
 // Kafka's acknowledgements have no lock number. After a restore, the offset can be another job.
 func TestMemberDoesNotFinishAnotherWorkersJobAfterARestore(t *testing.T) {
 	old := Holder{Member: MemberHash("old"), Session: 1}

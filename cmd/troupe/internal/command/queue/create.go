@@ -27,13 +27,14 @@ func queueCreateCommand(s *cli.Session) *cobra.Command {
 		Long: `Create a queue that delivers the records of existing topics. If the default settings are enough, you can
 skip this command: the first worker creates the queue, unless the topic has a scheduled one.
 
-Without --dead-letters, a record that is rejected or reaches --max-deliveries is counted and skipped.
+A failed record is retried for about half an hour, unless you set --backoff or --max-deliveries. Without --dead-letters,
+the queue then keeps it for "troupe queue redrive", and only counts a record that a worker rejects.
 
 The queue delivers only committed records. To include those of open and aborted transactions, pass
 --set share.isolation.level=read_uncommitted.
 
 ` + scheduleHelp + "\n\n" + queueSettingsHelp,
-		Example: `  troupe queue create mail --topic jobs --backoff 1s --dead-letters jobs.dead
+		Example: `  troupe queue create mail --topic jobs --dead-letters jobs.dead
   troupe queue create ledger --topic payments --order key --from end
   troupe queue create reminders --topic later --scheduled --max-delay 30d`,
 		Args:              oneQueue,
@@ -97,7 +98,7 @@ func createQueue(ctx context.Context, s *cli.Session, broker *client.Client, nam
 	case existed:
 		return s.Printf("queue %s already exists; nothing changed\n", view.Printable(name))
 	}
-	dead := "it has no dead-letter topic, so records that fail permanently are skipped"
+	dead := "it has no dead-letter topic, so records that a worker rejects are skipped"
 	topic := cmp.Or(settings[catalog.QueueDeadLetterTopic], created.Settings[catalog.QueueDeadLetterTopic])
 	if topic != "" {
 		dead = "dead letters go to " + topic
