@@ -37,6 +37,8 @@ type changelog struct {
 	stop    context.CancelCauseFunc
 	grown   chan *topic   // receives the topic when it has more partitions than there are cursors
 	loaded  chan struct{} // closed when state.loaded has returned
+	// acceptGaps is set before run. Without it, lost records stop the changelog.
+	acceptGaps bool
 
 	// Only run uses these.
 	cursors  map[int32]*cursor
@@ -186,6 +188,9 @@ func (l *changelog) take(fetched []Fetched) {
 		f := &fetched[i]
 		c := l.cursors[f.Partition]
 		switch s := c.examine(f); {
+		case len(f.Gaps) > 0 && !l.acceptGaps:
+			l.stop(&GapError{l.name, c.number, f.Gaps[0]})
+			return
 		case s.lost:
 			c.reload = true
 			l.fail(c, errRecordsLost)

@@ -47,8 +47,8 @@ func (c *Client) lookup(ctx context.Context, topic string, key []byte, partition
 	} else if err != nil {
 		return nil, nil, err
 	}
-	t := &Table{rows: newTableRows()}
-	t.rows.only = append([]byte{}, key...) // not nil: an empty key is a key
+	t := &Table{rows: newTableRows(), acceptGaps: true} // gapAfter reports those that matter
+	t.rows.only = append([]byte{}, key...)              // not nil: an empty key is a key
 	if err := t.open(ctx, c, known, partitions); err != nil {
 		return nil, nil, err
 	}

@@ -16,13 +16,16 @@ import (
 // timestamp wins; see [Client.Lookup].
 //
 // If the table falls so far behind that it may have missed a tombstone (delete.retention.ms), or if
-// unread records were deleted or lost, it reloads the partition. It serves the previous values
-// until the reload is complete. Retention that deletes records which the table has already read
-// does not remove their keys.
+// unread records were deleted, it reloads the partition. It serves the previous values until the
+// reload is complete. Retention that deletes records which the table has already read does not
+// remove their keys.
+//
+// If a partition has lost records, the table stops with a [*GapError]; see [TableAcceptGaps].
 type Table struct {
-	changelog *changelog
-	onChange  func(Change)
-	stopped   sync.WaitGroup
+	changelog  *changelog
+	onChange   func(Change)
+	acceptGaps bool
+	stopped    sync.WaitGroup
 
 	mu    sync.RWMutex
 	rows  tableRows
@@ -46,6 +49,10 @@ type TableOption func(*Table)
 // Calls are made one at a time, in offset order for each key, and the table reads nothing until a
 // call returns. The function must not call [Table.Sync] or [Table.Close].
 func TableOnChange(f func(Change)) TableOption { return func(t *Table) { t.onChange = f } }
+
+// TableAcceptGaps makes a table use the records that remain after a loss, so its values may be outdated.
+// It reloads a partition that loses records while it runs.
+func TableAcceptGaps() TableOption { return func(t *Table) { t.acceptGaps = true } }
 
 // tableRefresh is the interval at which a Table looks for new partitions and discards tombstones.
 const tableRefresh = 10 * time.Second
@@ -81,6 +88,7 @@ func (c *Client) Table(ctx context.Context, topic string, options ...TableOption
 // open loads the given partitions, or all if there are none.
 func (t *Table) open(ctx context.Context, c *Client, known *topic, partitions []int32) error {
 	t.changelog = newChangelog(c, known, partitions, t)
+	t.changelog.acceptGaps = t.acceptGaps
 	t.spawn(t.changelog.run)
 	if err := t.changelog.awaitLoad(ctx); err != nil {
 		t.Close()

@@ -40,10 +40,10 @@ func (m *mirror) change(c Change) {
 }
 
 // openTable returns a table of the topic "t", and a function that syncs it and checks its contents.
-func openTable(t *testing.T, c *Client) (*Table, func(want map[string]string)) {
+func openTable(t *testing.T, c *Client, options ...TableOption) (*Table, func(want map[string]string)) {
 	t.Helper()
 	m := &mirror{t: t, values: map[string]string{}}
-	table, err := c.Table(t.Context(), "t", TableOnChange(m.change))
+	table, err := c.Table(t.Context(), "t", append(options, TableOnChange(m.change))...)
 	if err != nil {
 		t.Fatal(err)
 	}
@@ -210,7 +210,7 @@ func TestTableReloadsOnlyWhenItMust(t *testing.T) {
 				b := newFakeBroker("t", 1)
 				b.put(0, 0, "a", "1")
 				b.put(0, 0, "b", "2")
-				_, check := openTable(t, b.client(t))
+				_, check := openTable(t, b.client(t), TableAcceptGaps())
 				check(map[string]string{"a": "1", "b": "2"})
 				b.locked(func() {
 					b.describes = 0
@@ -223,6 +223,24 @@ func TestTableReloadsOnlyWhenItMust(t *testing.T) {
 			})
 		})
 	}
+}
+
+func TestTableStopsAtLostRecords(t *testing.T) {
+	synctest.Test(t, func(t *testing.T) {
+		b := newFakeBroker("t", 1)
+		b.put(0, 0, "a", "1")
+		running, _ := openTable(t, b.client(t))
+		b.locked(func() {
+			b.topics["t"].partitions[0].next = 1000
+			b.put(0, 0, "b", "2")
+		})
+		_, loadErr := b.client(t).Table(t.Context(), "t")
+		for name, err := range map[string]error{"load": loadErr, "sync": running.Sync(t.Context())} {
+			if lost, ok := errors.AsType[*GapError](err); !ok || lost.Gap != (Gap{1, 1000}) {
+				t.Errorf("%s: got %v, want the gap", name, err)
+			}
+		}
+	})
 }
 
 func TestOnlyTheFirstLoadLimitsReloads(t *testing.T) {

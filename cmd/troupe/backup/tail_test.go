@@ -36,7 +36,9 @@ func continuesAt(t *testing.T, c *client.Client, want id.Offset, wantGaps int) {
 	var gaps []client.Gap
 	for at := id.Offset(0); at <= want; {
 		fetches := c.Poll(t.Context())
-		check(fetches.Err())
+		if _, lost := errors.AsType[*client.GapError](fetches.Err()); !lost {
+			check(fetches.Err())
+		}
 		for _, f := range fetches.Partitions {
 			at, gaps = f.Next, append(gaps, f.Gaps...)
 		}

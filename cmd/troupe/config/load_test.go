@@ -40,7 +40,7 @@ func load(t *testing.T, sources Sources) *Effective {
 func TestDefaults(t *testing.T) {
 	e := load(t, Sources{})
 	want := Config{
-		Data: Data{Directory: "./troupe-data", Syncs: 8, ScrubBytes: AutoRate, ScrubEvery: day, CompactionBytes: 64 << 20, Compactions: 1},
+		Data:     Data{Directory: "./troupe-data", Syncs: 8, ScrubBytes: AutoRate, ScrubEvery: day, CompactionBytes: 64 << 20, Compactions: 1},
 		Gateway:  Gateway{Address: "127.0.0.1:9642", CertificateName: "cn", Limits: gateway.Limits{}.WithDefaults()},
 		Tiering:  Tiering{Uploads: 2},
 		Kafka:    Kafka{Address: "127.0.0.1:9092", Addressing: "auto", CreateTopics: true},
