@@ -57,8 +57,11 @@ func TestCopyAtTheSameAddressLeavesAStoppedOwnerAlone(t *testing.T) {
 // A snapshot of the volumes becomes the owner, but the original gets all its records back.
 func TestSnapshotAtNewAddressesDeletesNoRecords(t *testing.T) {
 	t.Parallel()
-	for _, brokers := range []int{1, 3} {
-		owner := newSite(t, brokers)
+	for _, c := range []struct {
+		brokers  int
+		diverges bool // the original gets a record before its takeover
+	}{{1, false}, {1, true}, {3, false}, {3, true}} {
+		owner := newSite(t, c.brokers)
 		copied := owner.movedCopy()
 		copied.move("", "copy", copied.brokers...)
 		copied.boot()
@@ -73,6 +76,11 @@ func TestSnapshotAtNewAddressesDeletesNoRecords(t *testing.T) {
 		owner.wantSegments(3)
 
 		owner.boot()
+		if c.diverges {
+			owner.write()
+		} else { // it adopts the copy's upload
+			owner.values = slices.Clone(copied.values)
+		}
 		owner.wantError(owner.takeOver("", false), "")
 		owner.wantError(owner.repair(partitions.TierKeepLocal), "")
 		owner.upload(1)
@@ -109,6 +117,28 @@ func TestTakeoverEndsADeferral(t *testing.T) {
 	if keys := s.deferrals(false); len(keys) > 0 {
 		t.Errorf("the takeover has left %q", keys)
 	}
+}
+
+// The manifest then keeps expired segments, followed by offsets that were never uploaded.
+func TestTrimBeyondTheTierEndDuringADeferral(t *testing.T) {
+	s := newSite(t, 1)
+	s.upload(1)
+	s.restartAt("new")
+	s.write()
+	s.trim(2)
+	if end := s.status().Tier.End; end != 1 {
+		t.Fatalf("the tier end is %d, so the trim came too late", end)
+	}
+	s.upload(1)
+	s.restartAt("new")
+	s.wantProblem("")
+	s.wantSegments(2)
+	s.values = s.values[2:]
+	s.wantRecords()
+	s.wantError(s.takeOver("", false), "")
+	s.settle()
+	s.wantSegments(1)
+	s.wantRecords()
 }
 
 func TestDeferralEndsByItself(t *testing.T) {
