@@ -29,12 +29,12 @@ func drawEarlier(r *rand.Rand, nodes int) []int {
 // upgraded, and often the first, from which an upgrade passes every level.
 func drawRelease(r *rand.Rand) id.Level {
 	if engine.Chance(r, 65) {
-		return catalog.Renames
+		return catalog.StreamsGroups
 	}
 	if engine.Chance(r, 40) {
 		return catalog.FirstLevel
 	}
-	return []id.Level{catalog.Access, catalog.Queues, catalog.Tiering, catalog.Demotions}[r.IntN(4)]
+	return []id.Level{catalog.Access, catalog.Queues, catalog.Tiering, catalog.Demotions, catalog.Renames}[r.IntN(5)]
 }
 
 // raiseAfter is how long all brokers must support a feature level before it is raised. It equals
