@@ -5,6 +5,7 @@ import (
 	"errors"
 	"fmt"
 	"os"
+	"os/exec"
 	"path/filepath"
 	"slices"
 	"strings"
@@ -14,6 +15,9 @@ import (
 	"troupe/gateway/client"
 	"troupe/partitions/catalog"
 )
+
+// exitIncomplete is the exit status of a read that an open transaction has stopped.
+const exitIncomplete = 11
 
 // continueTrimming lets a release write several segments behind a half-finished queue and an open
 // transaction. This version trims first those segments and then its own. Each time it restarts from the
@@ -53,8 +57,9 @@ func continueTrimming(t *testing.T, p platform, release Release, level int) {
 			}
 		}
 		restart()
-		if got := b.run("", "consume jobs --until end"); got != "" {
-			t.Fatalf("after the trim to %d, %d bytes are readable behind the open transaction", start, len(got))
+		got, err := b.try("", "consume", "jobs", "--until", "end", "--no-wait")
+		if exit, ok := errors.AsType[*exec.ExitError](err); got != "" || !ok || exit.ExitCode() != exitIncomplete {
+			t.Fatalf("after the trim to %d, %d bytes are readable behind the open transaction: %.500v", start, len(got), err)
 		}
 		if got := b.run("", "queue describe mail --output json"); !strings.Contains(got, `"accepted": 3`) {
 			t.Fatalf("after the trim to %d, the queue is %s", start, got)

@@ -146,7 +146,7 @@ func TestReleasedBuckets(t *testing.T) {
 			if name == "consumers-three" {
 				c.want("group describe counter --output json", `(?s)"kind": "streams".*"process": "process"`)
 				c.want("cluster rebalance --dry-run --output json", `"moves": \[\]`)
-				c.continueConsumers()
+				c.continueConsumers(-1) // an offset would make a consumer that starts at the end repeat records
 			}
 			awaitOutput(t, `"end": 2`, c.at(), "topic", "describe", "tiered", "--output", "json")
 			c.want("consume tiered --until end", "^only in the bucket\nnew\n$")
@@ -188,7 +188,7 @@ func TestReleasedPlatformBackupsRestore(t *testing.T) {
 			c.want("consume tiered --until end", "^only in the bucket\n$")
 			c.want("quota list", `(?s)export.*ben|ben.*export`)
 			if name == "consumers-three" {
-				c.continueConsumers()
+				c.continueConsumers(0) // a restore prefers rereading to skipping
 			}
 		})
 	}
@@ -202,7 +202,8 @@ func (c *archivedCluster) continueSchemas() {
 }
 
 // continueConsumers checks that the queues and the group of consumers-three continue where they were.
-func (c *archivedCluster) continueConsumers() {
+// uncommitted is the group's offset in the partitions in which it has never committed.
+func (c *archivedCluster) continueConsumers(uncommitted int64) {
 	c.t.Helper()
 	for _, queue := range []string{"dropping", "keeping", "reminders", "workers"} {
 		c.want("queue work "+queue+" --until drained -- cat", `^waiting\s*$`)
@@ -210,7 +211,6 @@ func (c *archivedCluster) continueConsumers() {
 	c.want("queue describe reminders --output json", `"scheduled": 1,`)
 	c.want("consume tasks.dead --until end", "^65\n1\n$")
 
-	// An offset for a partition without a commit would make a consumer that starts at the end repeat records.
 	client, err := kafkaview.Connect(c.kafka[0], "ann", "correct horse")
 	if err != nil {
 		c.t.Fatal(err)
@@ -226,7 +226,7 @@ func (c *archivedCluster) continueConsumers() {
 	for _, p := range response.Topics[0].Partitions {
 		got[p.Partition] = p.Offset
 	}
-	if diff := cmp.Diff(map[int32]int64{0: 1, 1: -1, 2: -1}, got); diff != "" {
+	if diff := cmp.Diff(map[int32]int64{0: 1, 1: uncommitted, 2: uncommitted}, got); diff != "" {
 		c.t.Errorf("offsets of the group (-want +got):\n%s", diff)
 	}
 }
@@ -257,9 +257,12 @@ func TestReleasedClusterWithALostBroker(t *testing.T) {
 	if lost == nil {
 		t.Fatalf("no broker holds the level back:\n%s", status)
 	}
-	if processAt(t, t.TempDir(), "127.0.0.1:0", "--join", c.brokers[0].Gossip, "--secret-file", c.secret()) == nil {
+	if processAt(t, t.TempDir(), "127.0.0.1:0", "--join", c.brokers[0].Gossip) == nil {
 		t.FailNow()
 	}
+	eventually(t, "the new broker is registered", func() bool {
+		return strings.Count(c.run("", "cluster nodes --output json"), `"state": "active"`) == 4 // with the lost one
+	})
 	c.run("", "cluster decommission "+lost[1])
 	c.awaitLevel(catalog.NewestLevel)
 	c.want("consume journaled --until end", "^one\ntwo\nafter the loss\n$")

@@ -250,6 +250,9 @@ func users(t *testing.T, gateway string, login ...string) string {
 func accountOf(t *testing.T, account func(func(...string) (string, error)) (string, error), gateway string, login []string) string {
 	t.Helper()
 	text, err := account(func(arguments ...string) (string, error) {
+		if arguments[0] == "consume" { // some archives have gaps, and the listing shows every offset
+			arguments = append(arguments, "--accept-gaps")
+		}
 		r := troupe(t, "", slices.Concat(arguments, login, []string{"--broker", gateway})...)
 		if r.code != cli.ExitOK {
 			return "", errors.New(r.problems)

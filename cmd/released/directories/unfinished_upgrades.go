@@ -30,8 +30,8 @@ func fillHeld(c *cluster) (err error) {
 	return fillWithFeatures(c)
 }
 
-// fillWithLostBroker is fillWithFeatures on a cluster that then loses its last broker, which nobody
-// decommissions.
+// fillWithLostBroker is fillWithFeatures on a cluster that then loses its last broker, which is not
+// decommissioned.
 func fillWithLostBroker(c *cluster) error {
 	if err := fillWithFeatures(c); err != nil {
 		return err
