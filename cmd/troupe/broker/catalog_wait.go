@@ -51,14 +51,14 @@ func (b *service) refreshCatalog(ctx context.Context) bool {
 		case <-ctx.Done():
 			return false
 		}
-		if time.Since(began) >= b.catalogPatience() {
+		if time.Since(began) >= b.refreshTimeout() {
 			return false
 		}
 	}
 }
 
-// catalogPatience returns how long a refresh is worth waiting for.
-func (b *service) catalogPatience() time.Duration {
+// refreshTimeout returns how long a refresh is worth waiting for.
+func (b *service) refreshTimeout() time.Duration {
 	router := b.node.Router()
 	view := router.Brokers().Nodes
 	leader, _ := router.Leader(catalog.Partition())

@@ -144,7 +144,7 @@ func (c *Console) Private(next http.Handler) http.Handler {
 	}))
 }
 
-// noCatalog is why nobody is admitted while the broker starts.
+// noCatalog is why no client is admitted while the broker starts.
 const noCatalog = "cannot check logins until the broker has loaded the catalog"
 
 // Describes reports whether Private would admit a request. It is for endpoints that tell others less.
