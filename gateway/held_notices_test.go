@@ -10,7 +10,7 @@ import (
 )
 
 func TestNoticesNameEveryQueueThatHoldsExpiredRecords(t *testing.T) {
-	state := &catalog.State{}
+	state := catalog.NewStateMachine().State()
 	state.Topics = state.Topics.With(16, &catalog.Topic{ID: 16, Name: "jobs"})
 	hold := func(topic id.TopicID, queue string, used, limit int64) partitions.LimitUsage {
 		return partitions.LimitUsage{

@@ -87,6 +87,7 @@ func TestUndeletedTopicHasItsSettingsAndQueues(t *testing.T) {
 	s.want(UndeleteTopic{Topic: was.ID}, ErrTopicExists)
 	s.want(UndeleteTopic{Topic: was.ID, Name: "__groups"}, ErrInvalidName)
 	want := was.Effective()
+	want.Retention.Inherited = false // the former default is now the topic's own
 	if back := s.want(UndeleteTopic{Topic: was.ID, Name: "d"}, nil).Topic; back.Effective() != want {
 		t.Errorf("settings %+v, want %+v", back.Effective(), want)
 	}

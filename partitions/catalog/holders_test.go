@@ -39,6 +39,22 @@ func TestHolders(t *testing.T) {
 	expect(dead, "[]")
 }
 
+func TestUndeletedTopicKeepsItsJobsAfterTheDefaultWasLowered(t *testing.T) {
+	s := withSafeDefaults(t)
+	s.want(setCluster("deleted.topic.retention.ms=1d"), nil)
+	jobs, plain := s.want(kafkaTopic("jobs", ""), nil).Topic.ID, s.want(kafkaTopic("plain", ""), nil).Topic.ID
+	s.want(open("mail", jobs), nil)
+	s.hide(jobs)
+	s.hide(plain)
+	s.want(setCluster("log.retention.ms=1h"), nil)
+	if got := s.want(UndeleteTopic{Topic: jobs}, nil).Topic.Effective().Retention; got.ByAge {
+		t.Errorf("with a queue: %+v", got)
+	}
+	if got := s.want(UndeleteTopic{Topic: plain}, nil).Topic.Settings[RetentionMillis]; got != DefaultRetention {
+		t.Errorf("without a queue: retention.ms=%q", got)
+	}
+}
+
 func TestProtectedTopicKeepsHoldingJobs(t *testing.T) {
 	s := withSafeDefaults(t)
 	topic := s.want(kafkaTopic("t", "deletion.protection=true"), nil).Topic.ID
