@@ -2,6 +2,7 @@ package main
 
 import (
 	"bytes"
+	"errors"
 	"fmt"
 	"io/fs"
 	"os"
@@ -16,9 +17,11 @@ import (
 
 	"troupe/cmd/released"
 	"troupe/cmd/released/kafkaview"
+	"troupe/cmd/troupe/internal/cli"
 	"troupe/cmd/troupe/internal/objectstore"
 	"troupe/cmd/troupe/internal/objectstore/s3test"
 	"troupe/cmd/troupe/local"
+	"troupe/gateway/client"
 	"troupe/partitions/catalog"
 	"troupe/partitions/id"
 	"troupe/simulation/testenv"
@@ -211,14 +214,14 @@ func (c *archivedCluster) continueConsumers(uncommitted int64) {
 	c.want("queue describe reminders --output json", `"scheduled": 1,`)
 	c.want("consume tasks.dead --until end", "^65\n1\n$")
 
-	client, err := kafkaview.Connect(c.kafka[0], "ann", "correct horse")
+	kafka, err := kafkaview.Connect(c.kafka[0], "ann", "correct horse")
 	if err != nil {
 		c.t.Fatal(err)
 	}
-	defer client.Close()
+	defer kafka.Close()
 	request := kmsg.NewPtrOffsetFetchRequest()
 	request.Group, request.Topics = "billing", []kmsg.OffsetFetchRequestTopic{{Topic: "events", Partitions: []int32{0, 1, 2}}}
-	response, err := request.RequestWith(c.t.Context(), client)
+	response, err := request.RequestWith(c.t.Context(), kafka)
 	if err != nil || len(response.Topics) != 1 {
 		c.t.Fatalf("%+v: %v", response, err)
 	}
@@ -260,10 +263,10 @@ func TestReleasedClusterWithALostBroker(t *testing.T) {
 	if processAt(t, t.TempDir(), "127.0.0.1:0", "--join", c.brokers[0].Gossip) == nil {
 		t.FailNow()
 	}
-	eventually(t, "the new broker is registered", func() bool {
-		return strings.Count(c.run("", "cluster nodes --output json"), `"state": "active"`) == 4 // with the lost one
+	await(t, c.brokers[0].Gateway, "decommissioned", func(*client.Client) (bool, error) { // once the new broker is registered
+		got := troupe(t, "", append(c.at(), "cluster", "decommission", lost[1])...)
+		return got.code == cli.ExitOK, errors.New(got.problems)
 	})
-	c.run("", "cluster decommission "+lost[1])
 	c.awaitLevel(catalog.NewestLevel)
 	c.want("consume journaled --until end", "^one\ntwo\nafter the loss\n$")
 	continueReleasedFeatures(t, c.at())
