@@ -17,6 +17,9 @@ import (
 // send it several records.
 const isolation = 1500 * time.Millisecond
 
+// sendTimeout exceeds the longest time for which a library retries a send by default: librdkafka's five minutes.
+const sendTimeout = 6 * time.Minute
+
 // runWithDefaults takes clients that have no settings through a failover, added partitions and a restart
 // of their consumers.
 func runWithDefaults(ctx context.Context, t *trial) (string, error) {
@@ -30,10 +33,16 @@ func runWithDefaults(ctx context.Context, t *trial) (string, error) {
 		return "", err
 	}
 	t.update(func(h *history) { h.storedFrom = 0 })
-	for _, step := range []func(context.Context) error{t.loseIsolatedLeader, t.growAndRestartConsumers, t.drain} {
-		if err := step(ctx); err != nil {
-			return "", err
-		}
+	if err := t.loseIsolatedLeader(ctx); err != nil {
+		return "", err
+	}
+	if err := t.growAndRestartConsumers(ctx); err != nil {
+		return "", err
+	}
+	// librdkafka can keep sending to a former leader until its sends fail: see INTEROP.md.
+	t.timeout = max(t.timeout, sendTimeout)
+	if err := t.drain(ctx); err != nil {
+		return "", err
 	}
 	outcomes, err := t.judgeEach(ctx, func(c client) guarantees { return guarantees{durable: !c.unacknowledged} })
 	for i, got := range outcomes {
