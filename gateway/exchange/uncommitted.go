@@ -34,7 +34,7 @@ func StartUncommitted(b Broker, q *groups.FetchOffsets, client string, a *groups
 			done(q.Refuse(nothingDone(err)).(*groups.Fetched))
 			return
 		}
-		subscriptions := answer.(*groups.Subscriptions).All
+		subscriptions := answer.(*groups.Subscriptions)
 		starts, errs := make([]id.Offset, len(missing)), make([]error, len(missing))
 		each(len(missing), partitionWindow, func(i int, next func()) {
 			findUnreadStart(b, missing[i], subscriptions, func(start id.Offset, err error) {
@@ -75,15 +75,20 @@ func uncommitted(q *groups.FetchOffsets, a *groups.Fetched) []id.Partition {
 
 // findUnreadStart finds a partition's log start. It completes with -1 if there is no subscription to the
 // topic, or if the partition has older records.
-func findUnreadStart(b Broker, p id.Partition, subscriptions []groups.Subscription, done func(id.Offset, error)) {
-	i, found := groups.FindSubscription(subscriptions, p.Topic)
-	if !found {
+func findUnreadStart(b Broker, p id.Partition, s *groups.Subscriptions, done func(id.Offset, error)) {
+	i, found := groups.FindSubscription(s.All, p.Topic)
+	added := found && p.Number >= s.All[i].Partitions
+	find := partitions.ListOffsets{At: partitions.OffsetAppended}
+	switch {
+	case added && s.Joined != 0:
+		find.Time = s.Joined
+	case added: // all its records are new, whatever the clocks say
+		find.At = partitions.OffsetEarliest
+	case found && s.Joined == 0:
+		find.Time = s.All[i].Since
+	default:
 		done(-1, nil)
 		return
-	}
-	find := partitions.ListOffsets{At: partitions.OffsetAppended, Time: subscriptions[i].Since}
-	if p.Number >= subscriptions[i].Partitions { // all its records are new, whatever the clocks say
-		find = partitions.ListOffsets{At: partitions.OffsetEarliest}
 	}
 	b.ListOffsets(p, find, func(a partitions.OffsetAnswer) {
 		switch {

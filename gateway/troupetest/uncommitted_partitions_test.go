@@ -5,8 +5,10 @@ import (
 	"testing"
 	"time"
 
+	"github.com/twmb/franz-go/pkg/kerr"
 	"github.com/twmb/franz-go/pkg/kgo"
 	"github.com/twmb/franz-go/pkg/kmsg"
+	"github.com/twmb/franz-go/pkg/kversion"
 
 	"troupe/gateway/troupetest"
 	"troupe/partitions/catalog"
@@ -66,6 +68,82 @@ func TestGroupSkipsNoPartitionWithoutCommit(t *testing.T) {
 			}
 			if got := fetchedOffsets(t, franz(t, seeds), 0, 1, 2, 3); !slices.Equal(got, []int64{1, -1, -1, -1}) {
 				t.Errorf("a tool got %v", got)
+			}
+		})
+	}
+}
+
+// In each case, the last partition of t is new and has a record when the member first asks where to start.
+func TestGroupSkipsNoNewTopic(t *testing.T) {
+	for name, c := range map[string]struct {
+		exists, commits, recreated, restarts bool
+		want                                 int64
+	}{
+		"created while the member runs":               {},
+		"grown while a member without commits runs":   {exists: true},
+		"grown before a member without commits joins": {exists: true, restarts: true, want: -1},
+		"created before the member joins":             {restarts: true, want: -1},
+		"recreated while the group is stopped":        {exists: true, commits: true, recreated: true, restarts: true},
+	} {
+		t.Run(name, func(t *testing.T) {
+			b := troupetest.Start(t, troupetest.WithTopic("other", 1))
+			admin, seeds := b.Client(t), []string{b.KafkaAddr()}
+			check := func(err error) {
+				t.Helper()
+				if err != nil {
+					t.Fatal(err)
+				}
+			}
+			kafka := franz(t, seeds, kgo.ClientID("app"), kgo.MaxVersions(kversion.V4_0_0()))
+			beat := func(member string, epoch int32) {
+				req := kmsg.NewPtrConsumerGroupHeartbeatRequest()
+				req.Group, req.MemberID, req.MemberEpoch, req.RebalanceTimeoutMillis = "g", member, epoch, 60000
+				req.SubscribedTopicNames, req.Topics = []string{"other", "t"}, []kmsg.ConsumerGroupHeartbeatRequestTopic{}
+				resp, err := req.RequestWith(t.Context(), kafka)
+				check(err)
+				check(kerr.ErrorForCode(resp.ErrorCode))
+			}
+			create := func() {
+				_, err := admin.CreateTopic(t.Context(), "t", 1, nil)
+				check(err)
+			}
+			if c.exists {
+				create()
+			}
+			if c.commits {
+				req := kmsg.NewPtrOffsetCommitRequest()
+				req.Group = "g"
+				req.Topics = []kmsg.OffsetCommitRequestTopic{{Topic: "t", Partitions: make([]kmsg.OffsetCommitRequestTopicPartition, 1)}}
+				resp, err := req.RequestWith(t.Context(), kafka)
+				check(err)
+				check(kerr.ErrorForCode(resp.Topics[0].Partitions[0].ErrorCode))
+			}
+			beat("first", 0)
+			var last int32
+			if c.exists {
+				fetchedOffsets(t, kafka, 0)
+			}
+			switch {
+			case c.recreated:
+				check(admin.DeleteTopic(t.Context(), "t"))
+				create()
+			case c.exists:
+				_, err := admin.AddPartitions(t.Context(), "t", 2)
+				check(err)
+				last = 1
+			default:
+				create()
+			}
+			producer := franz(t, seeds, kgo.RecordPartitioner(kgo.ManualPartitioner()))
+			check(producer.ProduceSync(t.Context(), &kgo.Record{Topic: "t", Partition: last}).FirstErr())
+			if c.restarts {
+				for written := time.Now().UnixMilli(); time.Now().UnixMilli() == written; {
+				}
+				beat("second", 0)
+				beat("first", -1)
+			}
+			if got := fetchedOffsets(t, kafka, last); got[0] != c.want {
+				t.Errorf("the member starts at %d, want %d", got[0], c.want)
 			}
 		})
 	}

@@ -33,6 +33,9 @@ type memberSession struct {
 	// member is set if the state machine has the member. A classic group also has sessions for
 	// clients that have joined for the next epoch, or were only given an id.
 	member bool
+	// began is when the session began, and nextTopic the first topic id that was unused then, or 0 if unknown.
+	began     id.Timestamp
+	nextTopic id.TopicID
 	// expiry fires when the member has been silent for its session timeout.
 	expiry  timer
 	session time.Duration
@@ -73,7 +76,10 @@ func (c *Coordinator) renewSession(a *memberSession) {
 func (c *Coordinator) sessionFor(g *activeGroup, id, instance string) *memberSession {
 	a := g.members[id]
 	if a == nil {
-		a = &memberSession{id: id, instance: instance}
+		a = &memberSession{id: id, instance: instance, began: c.now.Time}
+		if c.topics != nil {
+			a.nextTopic = c.topics.NextTopic
+		}
 		a.expiry.call = func() { c.expireSession(g, a) }
 		g.members[id] = a
 		c.numSessions++

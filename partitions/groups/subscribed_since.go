@@ -15,13 +15,14 @@ import (
 // the partition was added or was empty while the group already read the topic. So from feature level
 // catalog.SafeDefaults on, a group remembers since when it reads each topic: since a member first asked where
 // to start in it, or since it was first seen to have a commit there. A topic that is still being restored
-// or mirrored does not count yet, because its old records get new append times.
+// or mirrored does not count yet, because its old records get new append times. A topic counts from its
+// creation if a member was running then, or if it has taken the name of a deleted topic that the group read.
 
 // Subscription says since when a group reads a topic.
 type Subscription struct {
 	Topic      id.TopicID
 	Since      id.Timestamp
-	Partitions int32 // that the topic had then
+	Partitions int32 // that the topic had then; 0 if it counts from its creation
 }
 
 // subscriptionBytes is the size of a Subscription: see size.go.
@@ -46,11 +47,13 @@ type FetchSubscriptions struct {
 	Topics []id.TopicID
 }
 
-// Subscriptions is empty if the client is no member, or if the group has no commits: such a group may
-// never commit, and would read the same records at every start.
+// Subscriptions is empty if the client is no member.
 type Subscriptions struct {
 	Outcome
 	All []Subscription // ordered by topic
+	// Joined is set if the group has no commits, to when the client joined. Such a group may never commit, and
+	// must not read the same records at every start. So only partitions that were added since then count.
+	Joined id.Timestamp
 }
 
 // At returns the group's partition.
@@ -70,6 +73,7 @@ func (q *FetchSubscriptions) code(c *codec.Coder) {
 
 func (a *Subscriptions) code(c *codec.Coder) {
 	codec.List(c, &a.All, func(e *Subscription) { e.code(c) })
+	codec.Int(c, &a.Joined)
 }
 
 // subscribe stores the subscriptions that a group lacks, with the time of the command.
@@ -130,7 +134,8 @@ func (f *StateMachine) codeSubscriptions(c *codec.Coder, all []*Group) {
 
 func (c *Coordinator) fetchSubscriptions(req *pendingRequest, q *FetchSubscriptions) {
 	g := c.machine.Group(q.Group)
-	if g == nil || !slices.ContainsFunc(g.Members, func(m Member) bool { return m.Client == q.Client }) {
+	asker := c.oldestSession(g, func(m *Member) bool { return m.Client == q.Client })
+	if asker == nil {
 		c.respond(req, &Subscriptions{})
 		return
 	}
@@ -140,8 +145,11 @@ func (c *Coordinator) fetchSubscriptions(req *pendingRequest, q *FetchSubscripti
 	}
 	respond := func(err error) {
 		a := &Subscriptions{Outcome: Outcome{err}}
-		if g := c.machine.Group(q.Group); err == nil && g != nil && len(g.Commits) > 0 {
+		if g := c.machine.Group(q.Group); err == nil && g != nil {
 			a.All = slices.Clone(c.machine.subscriptions[q.Group])
+			if len(g.Commits) == 0 {
+				a.Joined = max(1, asker.began)
+			}
 		}
 		c.respond(req, a)
 	}
@@ -151,12 +159,43 @@ func (c *Coordinator) fetchSubscriptions(req *pendingRequest, q *FetchSubscripti
 			c.addSubscription(k, topic)
 		}
 	}
+	oldest := c.oldestSession(g, func(*Member) bool { return true })
+	for i, s := range k.Topics {
+		if c.readsFromCreation(g.Name, oldest, c.topics.Topics.At(s.Topic)) {
+			k.Topics[i].Partitions = 0
+		}
+	}
 	// A group that has no room for them has none for commits either, and must still be able to read.
 	if len(k.Topics) == 0 || c.reserveBytes(q.Group, g.size(), subscriptionBytes*len(k.Topics)) != nil {
 		respond(nil)
 		return
 	}
 	c.propose(k, respond)
+}
+
+// oldestSession returns the oldest session among some members of a group, or nil. The group may be nil.
+func (c *Coordinator) oldestSession(g *Group, counts func(*Member) bool) (oldest *memberSession) {
+	if g == nil || c.groups[g.Name] == nil {
+		return nil
+	}
+	for i := range g.Members {
+		a := c.groups[g.Name].members[g.Members[i].ID]
+		if a != nil && counts(&g.Members[i]) && (oldest == nil || a.began < oldest.began) {
+			oldest = a
+		}
+	}
+	return oldest
+}
+
+// readsFromCreation reports whether a group was waiting for a topic to which it now subscribes. That excludes
+// restored topics, whose records are old.
+func (c *Coordinator) readsFromCreation(group string, oldest *memberSession, t *catalog.Topic) bool {
+	replaced := func(s Subscription) bool {
+		d := c.topics.Deleted.At(s.Topic)
+		return d != nil && d.Topic.Name == t.Name && s.Topic < t.ID
+	}
+	return t.Restore.Phase == catalog.NotRestored &&
+		(oldest.nextTopic != 0 && oldest.nextTopic <= t.ID || slices.ContainsFunc(c.machine.subscriptions[group], replaced))
 }
 
 // addSubscription adds a topic to a command, unless the group has the subscription or cannot have it yet.

@@ -24,25 +24,26 @@ func TestMemberLearnsSinceWhenItsGroupReads(t *testing.T) {
 	join := joinBeat("a")
 	join.Client = "app"
 	epoch := ask[*Beaten](h, join).Epoch
-	fetch := func(client string) []Subscription {
+	joined := h.now.Time
+	fetch := func(client string) *Subscriptions {
 		a := ask[*Subscriptions](h, &FetchSubscriptions{Group: "g", Client: client, Topics: []id.TopicID{first.Topic, first.Topic + 1}})
 		if a.Err != nil {
 			t.Fatal(a.Err)
 		}
-		return a.All
+		return a
 	}
 	want := []Subscription{{first.Topic, h.now.Time, 2}}
-	if got := fetch("app"); got != nil {
-		t.Errorf("a group without commits has %v", got)
+	if got := fetch("app"); got.Joined != joined {
+		t.Errorf("a member of a group without commits joined at %d, want %d", got.Joined, joined)
 	}
 	h.pass(time.Second)
 	ask[*Committed](h, &CommitOffsets{Group: "g", Member: "a", Epoch: epoch, Offsets: []Commit{{Partition: first, Offset: 5}}})
 	h.failOver()
 	h.c.Know(atNewestLevel("t:3", "u:1"))
-	if got := fetch("app"); !cmp.Equal(got, want) {
+	if got := fetch("app"); !cmp.Equal(got.All, want) || got.Joined != 0 {
 		t.Errorf("a member got %v, want %v", got, want)
 	}
-	if got := fetch("tool"); got != nil {
+	if got := fetch("tool"); got.All != nil {
 		t.Errorf("a tool got %v", got)
 	}
 }
