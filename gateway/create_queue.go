@@ -4,7 +4,6 @@ import (
 	"cmp"
 	"errors"
 	"fmt"
-	"maps"
 	"slices"
 	"strconv"
 	"strings"
@@ -116,7 +115,7 @@ func (q *queueChange) check() error {
 	name := q.settings.Name
 	if q.changesSettings() {
 		err := cmp.Or(q.require(catalog.OperationAlterConfigs, catalog.ResourceGroup, name),
-			q.seen.CheckQueueTopics(name), q.settings.Check(q.seen.State))
+			q.seen.CheckQueueTopics(name), q.settings.Check(q.seen.State), q.settings.CheckHeldLetters(q.seen.State))
 		if err != nil {
 			return err
 		}
@@ -145,9 +144,7 @@ func (q *queueChange) check() error {
 	if err := checkServing(q.seen, q.added); err != nil || topic == "" {
 		return err
 	}
-	if named {
-		q.enableCopies()
-	}
+	q.settings = q.settings.WithCopies(q.seen.State)
 	if err := q.planDeadLetters(id.Topic(topic)); err != nil {
 		return fmt.Errorf("dead-letter topic %q: %w", topic, err)
 	}
@@ -181,16 +178,6 @@ func (q *queueChange) checkLoading() error {
 func (q *queueChange) opensMirrors() bool {
 	return q.bare && q.seen.Level >= catalog.Interoperability &&
 		slices.ContainsFunc(q.added, func(t *catalog.Topic) bool { return t.Restore.Mirroring() })
-}
-
-// enableCopies turns copying on, unless the setting has a value or is being reset.
-func (q *queueChange) enableCopies() {
-	_, stored := q.seen.Stored(catalog.ScopeGroup, q.settings.Name)[catalog.QueueCopyRecords]
-	_, set := q.settings.Set[catalog.QueueCopyRecords]
-	if !stored && !set && !slices.Contains(q.settings.Unset, catalog.QueueCopyRecords) {
-		q.settings.Set = maps.Clone(q.settings.Set)
-		q.settings.Set[catalog.QueueCopyRecords] = "true"
-	}
 }
 
 // planDeadLetters decides how the dead-letter topic must change to take every record of the queue.

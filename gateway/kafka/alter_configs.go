@@ -164,9 +164,10 @@ func (a alteration) scopedCommand(seen exchange.CatalogView) (command catalog.Al
 		return command, err
 	}
 	attributeDeadLetterTopic(seen, &command)
+	command = command.WithCopies(seen.State)
 	if len(command.Set)+len(command.Unset) > 0 {
 		err = cmp.Or(checkDeadLetterTopic(seen, command), command.Check(seen.State),
-			command.CheckProtectedCopies(seen.State))
+			command.CheckProtectedCopies(seen.State), command.CheckHeldLetters(seen.State))
 	}
 	if a.of == kmsg.ConfigResourceTypeBroker && errors.Is(err, catalog.ErrInvalidSetting) {
 		err = fmt.Errorf("%w: %w", err, errInvalidRequest) // Kafka's code for an invalid broker setting

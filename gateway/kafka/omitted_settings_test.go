@@ -51,6 +51,10 @@ func TestAlterConfigsDeletesNothingByOmission(t *testing.T) {
 		"queue keeps more": {of: group, reset: topicSettings{catalog.QueueMaxLocks: "500"}, kept: topicSettings{
 			limit: "100", catalog.QueueDeadLetterTopic: "dead", catalog.QueueCopyRecords: "true", catalog.QueueOffsetReset: "earliest",
 		}},
+		"queue runs fewer jobs": {of: group, kept: topicSettings{
+			catalog.QueueIsolationLevel: "read_committed", catalog.QueueOrder: "key", catalog.QueueBackoff: "1000",
+		}},
+		"queue waits": {of: group, kept: topicSettings{catalog.QueueSchedule: "timestamp", catalog.QueueDelay: "1000"}},
 		"queue keeps less": {
 			of: group, defaults: topicSettings{"group." + limit: "100"},
 			reset: topicSettings{limit: "50", catalog.QueueOffsetReset: "latest"},

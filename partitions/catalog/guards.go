@@ -6,8 +6,9 @@ import (
 	"strings"
 )
 
-// A stored setting is a guard if its default would delete or skip more than its value does. A request that
-// resets every setting that it omits leaves the guards alone.
+// A stored setting is a guard if its default would delete or skip more than its value does, or would run jobs
+// that are aborted, not due or out of order. A request that resets every setting that it omits leaves the
+// guards alone.
 //
 // Each setting is judged by itself, even if others make it idle: retention.ms=-1 on a compacted topic
 // matters again as soon as the policy changes.
@@ -47,7 +48,8 @@ func (s *State) IsGuard(scope Scope, resource, name string) bool {
 func keepsMore(name, value, other string) bool {
 	switch name {
 	case RetentionMillis, RetentionBytes, deleteRetention, minCompactionLag, maxCompactionLag, DeletedTopicRetention,
-		OffsetsRetention, TransactionalIDExpiration, ProducerIDExpiration, QueueDeliveryLimit:
+		OffsetsRetention, TransactionalIDExpiration, ProducerIDExpiration, QueueDeliveryLimit, QueueBackoff,
+		QueueMaxBackoff, QueueDelay:
 		return storedLimit(value) > storedLimit(other)
 	case CleanupPolicy:
 		return slices.ContainsFunc(SplitList(other), func(item string) bool { return !slices.Contains(SplitList(value), item) })
@@ -59,6 +61,10 @@ func keepsMore(name, value, other string) bool {
 		return value != ""
 	case QueueOffsetReset:
 		return value != "latest"
+	case QueueIsolationLevel:
+		return value == "read_committed"
+	case QueueOrder, QueueSchedule:
+		return value != "none"
 	}
 	return false
 }
