@@ -125,6 +125,9 @@ type Topic struct {
 	// Inherited holds the values that State.ClusterSettings supply, by the names of topic settings.
 	// It is derived, except in a DeletedTopic.
 	Inherited map[string]string
+	// RetentionFloor is the least retention.ms that the topic inherits, or 0. A restore or undeletion sets it to
+	// the original's inherited value, if the cluster's default is shorter. It needs InheritsRetention.
+	RetentionFloor int64
 	// Restore is zero unless the topic was created from a backup.
 	Restore RestoreState
 	// Compactable is set for user topics from feature level Compaction on. It is derived, and no

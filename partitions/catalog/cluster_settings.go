@@ -122,7 +122,7 @@ func (in inheritance) of(t *Topic) map[string]string {
 	case t.ID < FirstUserTopic:
 		return nil
 	case t.InheritsRetention:
-		return in.kafka
+		return t.withRetentionFloor(in.kafka)
 	}
 	return in.other
 }

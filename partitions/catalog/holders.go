@@ -68,18 +68,3 @@ func (s *State) checkProtectedHolds(t, after *Topic) error {
 	}
 	return t.errProtected(fmt.Sprintf("it cannot have a %s of its own, which deletes unfinished jobs", RetentionMillis))
 }
-
-// keepHolds removes the limit by age from an undeleted topic with queues, if keepInherited has made that limit
-// the topic's own. It would delete unfinished jobs, and the cluster's shorter one other records.
-func (s *State) keepHolds(deleted, back *Topic) {
-	if s.Level >= SafeDefaults && deleted.EndsHolds(back) && len(s.Holders(deleted.ID)) > 0 {
-		back.Settings[RetentionMillis] = unlimited // keepInherited has copied the map
-	}
-}
-
-// inheritsLonger reports whether the topic inherits a limit by age that is at least that of the original.
-// Setting the original's on the topic would delete more, including unfinished jobs.
-func (t *Topic) inheritsLonger(original *Topic) bool {
-	was, now := original.number(RetentionMillis), t.number(RetentionMillis)
-	return t.InheritsRetention && was >= 0 && (now < 0 || now >= was)
-}

@@ -39,22 +39,6 @@ func TestHolders(t *testing.T) {
 	expect(dead, "[]")
 }
 
-func TestUndeletedTopicKeepsItsJobsAfterTheDefaultWasLowered(t *testing.T) {
-	s := withSafeDefaults(t)
-	s.want(setCluster("deleted.topic.retention.ms=1d"), nil)
-	jobs, plain := s.want(kafkaTopic("jobs", ""), nil).Topic.ID, s.want(kafkaTopic("plain", ""), nil).Topic.ID
-	s.want(open("mail", jobs), nil)
-	s.hide(jobs)
-	s.hide(plain)
-	s.want(setCluster("log.retention.ms=1h"), nil)
-	if got := s.want(UndeleteTopic{Topic: jobs}, nil).Topic.Effective().Retention; got.ByAge {
-		t.Errorf("with a queue: %+v", got)
-	}
-	if got := s.want(UndeleteTopic{Topic: plain}, nil).Topic.Settings[RetentionMillis]; got != DefaultRetention {
-		t.Errorf("without a queue: retention.ms=%q", got)
-	}
-}
-
 func TestProtectedTopicKeepsHoldingJobs(t *testing.T) {
 	s := withSafeDefaults(t)
 	topic := s.want(kafkaTopic("t", "deletion.protection=true"), nil).Topic.ID
@@ -73,13 +57,35 @@ func TestRestoredTopicThatInheritsNothingGetsTheOriginalsRetention(t *testing.T)
 	}
 }
 
-func TestRestoredTopicStillInheritsUnlessThatIsShorter(t *testing.T) {
-	for original, inherits := range map[string]bool{"1d": true, "7d": true, "8d": false, "-1": false} {
+func TestRestoredTopicStillInheritsItsRetention(t *testing.T) {
+	for original, inherits := range map[string]bool{"1d": true, "7d": true, "8d": true, "-1": false} {
 		s := withSafeDefaults(t)
 		create := kafkaTopic("t", "")
 		create.Origin = &Origin{Backup: 1, Level: SafeDefaults, Inherited: settings{RetentionMillis: original}}
 		if got := s.want(create, nil).Topic.resumed().Retention; got.Inherited != inherits {
 			t.Errorf("the original inherited %s: %+v", original, got)
+		}
+	}
+}
+
+func TestUndeletedTopicInheritsAtLeastItsFormerRetention(t *testing.T) {
+	s := withSafeDefaults(t)
+	s.want(setCluster("deleted.topic.retention.ms=1d"), nil)
+	s.want(setCluster("log.retention.ms=6000"), nil)
+	topic := s.want(kafkaTopic("t", ""), nil).Topic.ID
+	s.hide(topic)
+	s.want(setCluster("log.retention.ms=5000"), nil)
+	s.want(UndeleteTopic{Topic: topic}, nil)
+	for _, step := range []struct{ cluster, want int64 }{{5000, 6000}, {7000, 7000}, {1000, 6000}} {
+		s.want(setCluster(fmt.Sprint("log.retention.ms=", step.cluster)), nil)
+		restored := NewStateMachine()
+		if err := restored.Restore(s.machine.Snapshot()); err != nil {
+			t.Fatal(err)
+		}
+		for _, state := range []*State{s.machine.State(), restored.State()} {
+			if got := state.Topics.At(topic).Effective().Retention; !got.Inherited || got.Millis != step.want {
+				t.Errorf("with a default of %d: %+v, want an inherited %d", step.cluster, got, step.want)
+			}
 		}
 	}
 }

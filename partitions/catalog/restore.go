@@ -72,7 +72,7 @@ func (t *Topic) keepInherited(inherited map[string]string, level id.Level) (err 
 	maps.Copy(settings, t.Settings)
 	for i := range topicTable {
 		s := &topicTable[i]
-		if s.Name == RetentionMillis && level >= SafeDefaults && t.inheritsLonger(&original) {
+		if s.Name == RetentionMillis && level >= SafeDefaults && t.keepsRetentionInherited(&original) {
 			continue
 		}
 		if s.Synonym != "" && original.value(s.Name) != t.value(s.Name) {

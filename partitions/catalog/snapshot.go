@@ -19,6 +19,7 @@ import (
 //	topic       id uvarint | name string | created varint | level uvarint | inherits retention u8 | legacy policy u8
 //	            | restore phase u8, from format 9 on | backup u64, unless the phase is 0
 //	            | mirror bool, from format 12 on, unless the phase is 0
+//	            | retention floor varint, from format 20 on
 //	            | settings | partitions: uvarint n, n × assignment
 //	assignment  founders | replicas | leaving | ruined: uvarint n, n × uvarint replica | version varint | settled varint
 //	            | recoveries: uvarint n, n × recovery | fresh uvarint | pinned u8, from format 8 on
@@ -52,7 +53,8 @@ import (
 // The primitives are those of commands (codec.go). Equal states have equal snapshots. The feature level
 // determines the format:
 //
-//   - Format 20 is written while a user or an ACL is marked as a copy, which needs level SafeDefaults.
+//   - Format 20 is written while a user or an ACL is marked as a copy, or a topic has a RetentionFloor. Both
+//     need level SafeDefaults.
 //   - Format 18 is written unless its section is all zero, which needs level Undo. From level SafeDeletion on,
 //     format 19 takes its place.
 //   - Format 17 is written while any Node.Demotion is not zero, which needs level Demotions.
@@ -98,7 +100,7 @@ func (s *State) Snapshot() []byte { return s.encode() }
 // format returns the oldest snapshot format that can represent the state.
 func (s *State) format() byte {
 	switch {
-	case s.Level >= SafeDefaults && s.Security.hasCopies():
+	case s.Level >= SafeDefaults && (s.Security.hasCopies() || s.hasRetentionFloor()):
 		return snapshotFormatCopies
 	case s.Level >= Undo && (s.keepsDeleted || s.Undeletions > 0 || s.Deleted.Len() > 0):
 		if s.Level >= SafeDeletion {
@@ -234,6 +236,9 @@ func (t *Topic) encode(b []byte, format byte) []byte {
 	}
 	if format >= snapshotFormatOperations {
 		b = t.Restore.encode(b, format)
+	}
+	if format >= snapshotFormatCopies {
+		b = binary.AppendVarint(b, t.RetentionFloor)
 	}
 	b = appendSettings(b, t.Settings)
 	b = binary.AppendUvarint(b, uint64(len(t.Partitions)))
@@ -408,6 +413,11 @@ func decodeTopic(r *reader, format byte) *Topic {
 	}
 	if format >= snapshotFormatOperations {
 		t.Restore = r.restoreState(format)
+	}
+	if format >= snapshotFormatCopies {
+		if t.RetentionFloor = r.varint(); t.RetentionFloor < 0 {
+			r.fail()
+		}
 	}
 	t.Settings = r.settings()
 	if format < snapshotFormatParity {

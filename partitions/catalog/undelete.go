@@ -47,7 +47,6 @@ func (c UndeleteTopic) apply(next *State) (Result, error) {
 	if err := cmp.Or(validName(t.Name, next.Level), t.keepInherited(d.Topic.Inherited, next.Level)); err != nil {
 		return Result{}, err
 	}
-	next.keepHolds(d.Topic, &t)
 	if c.Replace != 0 {
 		if err := c.moveAside(next, t.Name); err != nil {
 			return Result{}, err

@@ -151,6 +151,21 @@ func TestDefaultRetentionStaysInherited(t *testing.T) {
 	f.expect(jobs.Settings["retention.ms"], "")
 }
 
+func TestOtherDefaultRetentionStaysInherited(t *testing.T) {
+	for target, want := range map[string]string{"1000": catalog.DefaultRetention, "900000000": "900000000"} {
+		f := newFixture(t)
+		f.createTopic("jobs", 1)
+		_, err := f.Target.ClusterSettings(t.Context(), map[string]string{"log.retention.ms": target}, nil)
+		f.must(err)
+		for range 2 { // the second pass compares the settings
+			f.must(f.copyOnce(RunOptions{}))
+		}
+		jobs := f.targetTopic("jobs")
+		f.expect(effectiveSettings(jobs)["retention.ms"], want)
+		f.expect(jobs.Settings["retention.ms"], "")
+	}
+}
+
 func TestRetentionOvertakesTheCopy(t *testing.T) {
 	f := newFixture(t)
 	f.createTopic("orders", 2)

@@ -157,10 +157,23 @@ func effectiveSettings(t client.ExportedTopic) map[string]string {
 	return values
 }
 
+// inheritsLess reports whether both topics inherit a limit by age, and the source's is not the longer one.
+// current has the target's effective settings.
+func (e topicExport) inheritsLess(target client.ExportedTopic, current map[string]string) bool {
+	const name = catalog.RetentionMillis
+	source, _ := strconv.ParseInt(e.effective[name], 10, 64)
+	copied, _ := strconv.ParseInt(current[name], 10, 64)
+	return e.Topic.Settings[name] == "" && target.Settings[name] == "" && target.InheritsRetention &&
+		source >= 0 && (copied < 0 || copied >= source)
+}
+
 // syncSettings changes the settings of a mirror whose values differ from the source's.
 func (m *Migration) syncSettings(ctx context.Context, want topicExport, have client.ExportedTopic) error {
 	changed, current := maps.Clone(want.effective), effectiveSettings(have)
 	maps.DeleteFunc(changed, func(name, value string) bool { return current[name] == value })
+	if want.inheritsLess(have, current) { // as the mirror's own, it would delete unfinished jobs
+		delete(changed, catalog.RetentionMillis)
+	}
 	// Turning tiered storage off would delete records that the source may still have.
 	if current[catalog.RemoteStorageEnable] == "true" && !want.tiered() {
 		maps.DeleteFunc(changed, isTieringSetting)
