@@ -12,6 +12,8 @@ const (
 	groupAdvice = "delete unused groups with `troupe group delete`, or lower " + catalog.OffsetsRetention
 	idAdvice    = "at the limit, idle ids are evicted; reuse ids (in Flink, with the POOLING naming strategy), or " +
 		"lower " + catalog.TransactionalIDExpiration
+	idleAdvice = "at the limit, the longest idle ones lose their offsets, starting with that group; delete unused " +
+		"groups with `troupe group delete`, or set " + catalog.OffsetsRetention
 	transactionAdvice = "at the limit, new transactions wait; find long ones with `troupe transaction list`"
 	queueAdvice       = "at the limit, no new records are delivered; find the cause with `troupe queue describe`"
 	deleteQueues      = "delete unused queues with `troupe queue delete`"
@@ -35,6 +37,8 @@ var limitTexts = map[partitions.Limit]struct{ counts, advice string }{
 
 	partitions.LimitGroups:               {"groups", groupAdvice},
 	partitions.LimitAllGroupBytes:        {"bytes of group state", groupAdvice},
+	partitions.LimitIdleGroups:           {"idle groups", idleAdvice},
+	partitions.LimitIdleGroupBytes:       {"bytes of idle groups", idleAdvice},
 	partitions.LimitAllGroupMembers:      {"group members", "at the limit, new members wait; stop unused consumers"},
 	partitions.LimitGroupBytes:           {"bytes of state", "split the group, or commit less metadata"},
 	partitions.LimitGroupMembers:         {"members", "use fewer consumers, or split the group"},
@@ -98,6 +102,8 @@ func limitPlace(state *catalog.State, view partitions.ClusterView, u partitions.
 		u.Limit == partitions.LimitUserConnections, u.Limit == partitions.LimitScrubSeconds:
 		at := slices.IndexFunc(view.Nodes, func(n partitions.NodeView) bool { return slices.Contains(n.NearLimits, u) })
 		return "broker " + view.Nodes[at].Node.String()
+	case u.Limit == partitions.LimitIdleGroups, u.Limit == partitions.LimitIdleGroupBytes:
+		return fmt.Sprintf("the coordinator of group %q", u.Group)
 	case u.Group != "":
 		return fmt.Sprintf("group %q", u.Group)
 	case u.Partition.Topic == 0:

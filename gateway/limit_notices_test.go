@@ -18,6 +18,15 @@ func TestScrubNoticeNamesTheBroker(t *testing.T) {
 	}
 }
 
+func TestIdleGroupNoticeNamesTheNextToExpire(t *testing.T) {
+	near := []partitions.LimitUsage{{Limit: partitions.LimitIdleGroups, Group: "monthly", Used: 800, Max: 1000}}
+	view := partitions.ClusterView{Nodes: []partitions.NodeView{{Node: 1, NearLimits: near}}}
+	got := limitNotices(catalog.NewStateMachine().State(), view, 9, 9)
+	if len(got) != 1 || !strings.HasPrefix(got[0], `the coordinator of group "monthly" has 800 idle groups, and the limit is 1000`) {
+		t.Errorf("notices: %q", got)
+	}
+}
+
 func TestLimitNotices(t *testing.T) {
 	fold := catalog.NewStateMachine()
 	for i, c := range []catalog.Command{

@@ -54,6 +54,10 @@ const (
 	// LimitHeldBytes bounds the expired records that a topic keeps for the queue in LimitUsage.Group. It
 	// depends on the free disk space, and is reported however little of it is used.
 	LimitHeldBytes
+	// LimitIdleGroups and LimitIdleGroupBytes bound the groups that a coordinator keeps because they could
+	// resume. LimitUsage.Group is the one that would expire first.
+	LimitIdleGroups
+	LimitIdleGroupBytes
 )
 
 var limitNames = [...]string{
@@ -89,6 +93,8 @@ var limitNames = [...]string{
 	LimitScrubSeconds:           "scrub_seconds",
 	LimitUserConnections:        "connections_per_user",
 	LimitHeldBytes:              "held_bytes",
+	LimitIdleGroups:             "idle_groups",
+	LimitIdleGroupBytes:         "idle_group_bytes",
 }
 
 // String returns the limit's name in metrics, or "" for a limit that this version does not know.

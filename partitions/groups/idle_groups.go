@@ -130,8 +130,8 @@ func (c *Coordinator) limitIdle(kept []*Group, room groupTotal) {
 	idle.usage = nil
 	if len(kept) > 0 {
 		idle.usage = []partitions.LimitUsage{
-			usage(partitions.Limit(40), kept[0].Name, all.groups, max(min(limit.groups, room.groups), 0)),
-			usage(partitions.Limit(41), kept[0].Name, all.bytes, max(min(limit.bytes, room.bytes), 0)),
+			usage(partitions.LimitIdleGroups, kept[0].Name, all.groups, max(min(limit.groups, room.groups), 0)),
+			usage(partitions.LimitIdleGroupBytes, kept[0].Name, all.bytes, max(min(limit.bytes, room.bytes), 0)),
 		}
 	}
 	if !slices.ContainsFunc(idle.usage, partitions.LimitUsage.Near) {

@@ -12,7 +12,7 @@ import (
 func (h *host) atRisk() string {
 	all := h.c.AppendLimitUsage(nil)
 	i := slices.IndexFunc(all, func(u partitions.LimitUsage) bool {
-		return u.Near() && (u.Limit == partitions.Limit(40) || u.Limit == partitions.Limit(41))
+		return u.Near() && (u.Limit == partitions.LimitIdleGroups || u.Limit == partitions.LimitIdleGroupBytes)
 	})
 	if i < 0 {
 		return ""

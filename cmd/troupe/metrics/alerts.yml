@@ -140,6 +140,14 @@ groups:
           summary: "Group {{ $labels.group }} is {{ $value | humanize }} records behind in topic {{ $labels.topic }}, and its lag keeps growing"
           next: "Run `troupe group describe` to find the partitions. Restart or add consumers. If the group is no longer used, run `troupe group delete`. For the group (other), run `troupe group list`."
 
+      # It fires at once, because the group may expire after an hour. The rule looks back to bridge a change of coordinator.
+      - alert: TroupeIdleGroupMayExpire
+        expr: max by (job, group) (max_over_time(troupe_partitions_group_next_to_expire[5m])) > 0
+        labels: {severity: warning}
+        annotations:
+          summary: "Too many groups are idle, so the longest idle ones may lose their offsets, starting with {{ $labels.group }}"
+          next: "Find unused groups with `troupe group list`, and run `troupe group delete`. Or set the cluster's offsets.retention.minutes."
+
       # A group whose source topics are missing has no lag.
       - alert: TroupeStreamsGroupNotReady
         expr: sum by (job, group) (troupe_partitions_group_not_ready) > 0
@@ -247,9 +255,9 @@ groups:
           summary: "A scheduled record of topic {{ $labels.topic }} was due {{ $value | humanizeDuration }} ago, and queue {{ $labels.queue }} has not delivered it"
           next: "Start or add workers. If they are idle, run `troupe queue describe` for the reason."
 
-      # Queues have their own alert. Idle producers and transactional ids are evicted at their limits.
+      # Queues and idle groups have their own alerts. Idle producers and transactional ids are evicted at their limits.
       - alert: TroupeLimitNear
-        expr: max by (job, limit) (troupe_partitions_limit_used{limit!~"queue_state_bytes|queue_unfinished_records|producers|transactional_id.*"} / troupe_partitions_limit_max) >= 0.8
+        expr: max by (job, limit) (troupe_partitions_limit_used{limit!~"queue_state_bytes|queue_unfinished_records|idle_group.*|producers|transactional_id.*"} / troupe_partitions_limit_max) >= 0.8
         for: 15m
         labels: {severity: warning}
         annotations:

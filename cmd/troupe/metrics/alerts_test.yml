@@ -430,6 +430,18 @@ tests:
         exp_samples:
           - {labels: 'ALERTS{alertname="TroupeLimitNear", alertstate="firing", job="troupe", limit="groups", severity="warning"}', value: 1}
 
+  - name: too many idle groups raise one alert, which names the group
+    interval: 1m
+    input_series:
+      - {series: 'troupe_partitions_limit_used{job="troupe", instance="a", limit="idle_groups"}', values: '800x20'}
+      - {series: 'troupe_partitions_limit_max{job="troupe", instance="a", limit="idle_groups"}', values: '1000x20'}
+      - {series: 'troupe_partitions_group_next_to_expire{job="troupe", instance="a", group="monthly"}', values: '1x20'}
+    promql_expr_test:
+      - expr: ALERTS{alertstate="firing"}
+        eval_time: 17m
+        exp_samples:
+          - {labels: 'ALERTS{alertname="TroupeIdleGroupMayExpire", alertstate="firing", job="troupe", group="monthly", severity="warning"}', value: 1}
+
   - name: a transaction that stays open, but not one that ends after ten minutes
     interval: 1m
     input_series:

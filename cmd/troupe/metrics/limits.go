@@ -30,6 +30,7 @@ func (m *Metrics) ExportLimits(maxTopics, maxPartitions int) {
 func (c *limitCollector) Describe(to chan<- *prometheus.Desc) {
 	to <- limitUsedDesc
 	to <- limitMaxDesc
+	to <- nextToExpireDesc
 	to <- keptDesc
 	to <- refusedDesc
 }
@@ -41,7 +42,9 @@ func (c *limitCollector) Collect(to chan<- prometheus.Metric) {
 		return
 	}
 	collectHeldRecords(to, node.HeldRecords(), node.Router().Catalog())
-	for _, u := range append(node.LimitUsage(), node.Router().Catalog().LimitUsage(c.maxTopics, c.maxPartitions)...) {
+	usage := node.LimitUsage()
+	collectIdleGroups(to, usage)
+	for _, u := range append(usage, node.Router().Catalog().LimitUsage(c.maxTopics, c.maxPartitions)...) {
 		to <- prometheus.MustNewConstMetric(limitUsedDesc, prometheus.GaugeValue, float64(u.Used), u.Limit.String())
 		to <- prometheus.MustNewConstMetric(limitMaxDesc, prometheus.GaugeValue, float64(u.Max), u.Limit.String())
 	}

@@ -277,6 +277,8 @@ func rows(t *testing.T) []row {
 		}
 		all = append(all, row{f.GetName(), strings.ToLower(f.GetType().String()), strings.Join(labels, ", "), f.GetHelp()})
 	}
+	// It has a series only near a limit on idle groups.
+	all = append(all, row{nextToExpireName, "gauge", "group", nextToExpireHelp})
 	// It has series only for transactions that have been open for a long time.
 	all = append(all, row{heldName, "gauge", "partition, topic, transactional_id", heldHelp})
 	// These have series only while a queue holds expired records.

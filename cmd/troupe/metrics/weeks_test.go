@@ -39,6 +39,7 @@ var unrecorded = []string{
 	"troupe_partitions_group_lag_records", "troupe_partitions_offline", "troupe_partitions_under_replicated",
 	"troupe_wal_disk_total_bytes", "troupe_partitions_compactions_waiting", "troupe_partitions_held_by_transaction_seconds",
 	"troupe_partitions_queue_stuck_dead_letter_partitions", "troupe_partitions_queue_lost_records_total",
+	"troupe_partitions_group_next_to_expire",
 	"troupe_partitions_queue_limited_partitions", "troupe_partitions_limit_used", "troupe_partitions_limit_max",
 	"troupe_backup_last_success_timestamp_seconds", "troupe_backup_interval_seconds", "troupe_backup_duration_seconds",
 	"troupe_backup_prune_failing", "troupe_partitions_tier_failing_partitions", "troupe_wal_abandoned_bytes",
