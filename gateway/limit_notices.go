@@ -88,11 +88,19 @@ func limitNotices(state *catalog.State, view partitions.ClusterView, maxTopics, 
 		}
 		text, known := limitTexts[u.Limit] // a newer broker may know more limits
 		if place := limitPlace(state, view, u); known && u.Near() && place != "" {
-			all = append(all, fmt.Sprintf("%s has %d %s, and the limit is %d; %s",
-				place, u.Used, text.counts, u.Max, text.advice))
+			all = append(all, fmt.Sprintf("%s has %d %s, and the limit is %d; %s%s",
+				place, u.Used, text.counts, u.Max, text.advice, queuesAt(state, u)))
 		}
 	}
 	return all
+}
+
+// queuesAt names the queues that a partition's limit on queues applies to. It returns "" for other limits.
+func queuesAt(state *catalog.State, u partitions.LimitUsage) string {
+	if u.Limit != partitions.LimitQueueStateBytes && u.Limit != partitions.LimitQueueUnfinishedRecords {
+		return ""
+	}
+	return fmt.Sprintf(" for each of the queues %q", slices.Sorted(slices.Values(state.QueuesOf(u.Partition.Topic))))
 }
 
 // limitPlace names what a limit applies to. It returns "" for a topic that was deleted.

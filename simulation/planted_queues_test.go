@@ -53,6 +53,16 @@ var plantedInQueues = []bug{
 		found: []string{"queue-dead-letter"}, workloads: "queues", nodes: "1", length: "5s", faults: "none",
 	},
 	{
+		name:    "an exhausted record is dropped without a dead-letter topic",
+		changes: []change{{"partitions/queues/acknowledge.go", "(cause == Rejected || !q.config.KeepExhausted)", "true"}},
+		found:   []string{"queue-dropped"}, workloads: "queues", nodes: "1", length: "5s", faults: "none",
+	},
+	{
+		name:    "a new leader forgets the kept records",
+		changes: []change{{"partitions/queues/timers.go", "slices.Clone(s.Zones), slices.Clone(s.Kept)", "slices.Clone(s.Zones), nil"}},
+		found:   []string{"queue-dropped"}, workloads: "queues", nodes: "1", length: "10s", faults: "crash",
+	},
+	{
 		name:    "a renewal does not extend the lock",
 		changes: []change{{"partitions/queues/acknowledge.go", "u.set(q.timed(r, q.config.LockDuration))", "u.set(r)"}},
 		found:   []string{"queue-early"}, workloads: "queues", nodes: "1", faults: "none",

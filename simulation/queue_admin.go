@@ -49,7 +49,7 @@ func (a *queueAdmin) done() {
 		case q.role == rewoundQueue && draw < 30:
 			q.paused = true
 			a.reset(8)
-		case q.role == rewoundQueue && draw < 85 && q.requested.DeadLetters:
+		case q.role == rewoundQueue && draw < 85 && (q.requested.DeadLetters || q.keepsExhausted):
 			a.redrive(&protocol.RedriveQueueRequest{Queue: q.name, Missing: protocol.Missing(x.random.IntN(3))})
 		case draw%2 == 0:
 			if engine.Chance(x.random, 15) && !q.requested.schedule.known {

@@ -94,7 +94,7 @@ func (x *queueWorkload) rewinding(log *queueLog, req *queues.Request) (rewinds [
 	case req.Op == queues.OpRedrive:
 		for _, s := range req.Spans {
 			rewinds = append(rewinds, &oracle.QueueRewind{First: s.First, Next: s.Next})
-			for offset := s.First; offset < s.Next; offset++ {
+			for offset := s.First; offset < s.Next && !log.queue.keepsExhausted; offset++ {
 				if !slices.ContainsFunc(log.Letters, func(l oracle.DeadLetter) bool { return l.Offset == offset }) &&
 					!x.excused(log.partition) {
 					x.world.violate(oracle.NewViolation("queue-returned",
@@ -184,7 +184,7 @@ func (x *queueWorkload) checkLog(log *queueLog) *oracle.Violation {
 	}
 	log.Records = x.records(log, h)
 	log.Settings, log.Releases, log.Slack = log.queue.settings, log.queue.releases, 2*time.Millisecond
-	log.WrongClocks = w.believedClocks()
+	log.WrongClocks, log.KeepsExhausted = w.believedClocks(), log.queue.keepsExhausted
 	return log.Check()
 }
 

@@ -55,14 +55,14 @@ func copyTable(table queues.Table) queueTableCopy {
 	for i, s := range table.States {
 		states[i] = *s
 		states[i].Ranges = slices.Clone(s.Ranges)
-		states[i].Zones = slices.Clone(s.Zones)
+		states[i].Zones, states[i].Kept = slices.Clone(s.Zones), slices.Clone(s.Kept)
 	}
 	return queueTableCopy{states, slices.Clone(table.Dropped)}
 }
 
 func sameState(a *queues.State, b queues.State) bool {
 	return a.Queue == b.Queue && a.Next == b.Next && a.LastLock == b.LastLock && a.Totals == b.Totals &&
-		slices.Equal(a.Ranges, b.Ranges) && slices.Equal(a.Zones, b.Zones)
+		slices.Equal(a.Ranges, b.Ranges) && slices.Equal(a.Zones, b.Zones) && slices.Equal(a.Kept, b.Kept)
 }
 
 // leftover describes the state of a deleted queue that a partition's leader still has, or returns "".

@@ -64,6 +64,8 @@ type simulatedQueue struct {
 	ids       map[id.TopicID]queues.ID // in the last request of any gateway
 	paused    bool                     // workers take no records
 	admin     *queueAdmin
+	// keepsExhausted is oracle.QueueHistory.KeepsExhausted.
+	keepsExhausted bool
 }
 
 func (q *simulatedQueue) topicNames() (names []string) {
@@ -133,21 +135,22 @@ func (x *queueWorkload) awaitLevel(waited bool) {
 	if waited && w.load && w.several() {
 		w.marks.count(MarkQueueUpgraded)
 	}
-	x.startQueue("steady", steadyQueue)
+	x.startQueue("steady", steadyQueue, s.Level)
 	if engine.Chance(x.random, 60) {
-		x.startQueue("rewound", rewoundQueue)
+		x.startQueue("rewound", rewoundQueue, s.Level)
 	} else {
-		x.startQueue("brief", briefQueue)
+		x.startQueue("brief", briefQueue, s.Level)
 	}
 	x.busy++
 	x.after(4*time.Second, x.createDeadLetterTopic)
 }
 
 // startQueue sets a queue's settings, and then starts its workers and its administrator.
-func (x *queueWorkload) startQueue(name string, role queueRole) {
+func (x *queueWorkload) startQueue(name string, role queueRole, level id.Level) {
 	w, q := x.world, &simulatedQueue{name: name, role: role, topics: []*Topic{x.jobs}, ids: map[id.TopicID]queues.ID{}}
 	q.requested.KeyOrder = engine.Chance(x.random, 50)
 	q.requested.DeadLetters = role != briefQueue && engine.Chance(x.random, 80)
+	q.keepsExhausted = !q.requested.DeadLetters && level >= catalog.SafeDefaults
 	if output := w.transactions.output; role == steadyQueue && output != nil {
 		q.topics, q.requested.readCommitted = append(q.topics, output), engine.Chance(x.random, 70)
 	}
@@ -322,14 +325,15 @@ func (x *queueWorkload) describe(log *queueLog) {
 	if b == nil || b.dark {
 		return
 	}
-	b.node.Router().Queue(log.partition, queues.Request{Op: queues.OpDescribe, Queue: log.id}, func(a queues.Answer) {
+	req := queues.Request{Op: queues.OpDescribe, Queue: log.id, Detail: true}
+	b.node.Router().Queue(log.partition, req, func(a queues.Answer) {
 		log.err = a.Err
 		if a.Err != nil || log.End != nil {
 			return
 		}
 		log.status = *a.Status
 		if a.Status.Started && unfinished(a.Status) == 0 {
-			log.End = &oracle.QueueEnd{Totals: &log.status.Totals}
+			log.End = &oracle.QueueEnd{Totals: &log.status.Totals, Kept: log.status.KeptSpans}
 			x.world.violate(x.checkLog(log))
 			x.countTotals(log)
 		}

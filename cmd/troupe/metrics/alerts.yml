@@ -210,6 +210,14 @@ groups:
           summary: "Queue {{ $labels.queue }} cannot write the dead letters of topic {{ $labels.topic }}"
           next: "Run `troupe queue describe` for the reason. The records are kept until their dead letters are written, or until a limit that you chose deletes them."
 
+      - alert: TroupeQueueKeepsDeadRecords
+        expr: sum by (job, queue, topic) (max_over_time(troupe_partitions_queue_kept_dead_records[2m])) > 0
+        for: 15m
+        labels: {severity: warning}
+        annotations:
+          summary: "Queue {{ $labels.queue }} keeps records of topic {{ $labels.topic }} that have failed all their deliveries"
+          next: "Run `troupe queue dead` for the reasons, and then `troupe queue redrive` or `troupe queue discard`. Kept records do not expire, and too many stop new deliveries."
+
       # The second term covers a series whose first sample is not 0, which increase() ignores.
       - alert: TroupeQueueRecordsLost
         expr: |

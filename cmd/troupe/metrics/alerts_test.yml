@@ -364,6 +364,17 @@ tests:
         eval_time: 150m
         exp_samples: []
 
+  - name: a queue that keeps dead records, but not one that is redriven
+    interval: 1m
+    input_series:
+      - {series: 'troupe_partitions_queue_kept_dead_records{job="troupe", instance="a", queue="bad", topic="jobs"}', values: '1x30'}
+      - {series: 'troupe_partitions_queue_kept_dead_records{job="troupe", instance="a", queue="good", topic="jobs"}', values: '20x8 0x21'}
+    promql_expr_test:
+      - expr: ALERTS{alertstate="firing"}
+        eval_time: 16m
+        exp_samples:
+          - {labels: 'ALERTS{alertname="TroupeQueueKeepsDeadRecords", alertstate="firing", job="troupe", queue="bad", topic="jobs", severity="warning"}', value: 1}
+
   - name: a queue that keeps expired records and then stops writes, but not one that catches up
     interval: 1m
     input_series:

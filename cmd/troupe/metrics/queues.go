@@ -30,6 +30,9 @@ var (
 	queueStuckDesc = gauge("troupe_partitions_queue_stuck_dead_letter_partitions",
 		"Partitions for which the queue cannot write dead letters. Covers the partitions that this broker leads.",
 		"queue", "topic")
+	queueKeptDesc = gauge("troupe_partitions_queue_kept_dead_records",
+		"Exhausted records that a queue without a dead-letter topic keeps for a redrive. "+
+			"Covers the partitions that this broker leads.", "queue", "topic")
 	queueEventsDesc = prometheus.NewDesc("troupe_partitions_queue_events_total",
 		"Record events in the queue, such as deliveries and rejections. Counted while this broker leads the partition.",
 		[]string{"queue", "topic", "event"}, nil)
@@ -52,7 +55,7 @@ var (
 
 	queueDescs = []*prometheus.Desc{
 		queueRecordsDesc, queueAgeDesc, queueLimitedDesc, queueStuckDesc, queueEventsDesc, queueLostDesc, omittedQueuesDesc,
-		queueScheduledDesc, queueNextDueDesc, queueOverdueDesc, queueHeldDesc,
+		queueScheduledDesc, queueNextDueDesc, queueOverdueDesc, queueHeldDesc, queueKeptDesc,
 	}
 )
 
@@ -100,6 +103,7 @@ type queueSeries struct {
 	counts                         queueCounts
 	led                            bool // the remaining fields are valid
 	waiting, locked, delayed, dead int64
+	kept                           int64
 	lockLimited, sizeLimited       int
 	stuck                          int
 	starts                         []position // of the oldest unfinished record in each partition
@@ -110,7 +114,7 @@ type queueSeries struct {
 }
 
 func (s *queueSeries) add(p id.Partition, q *queues.Status) {
-	s.led = true
+	s.led, s.kept = true, s.kept+q.Kept
 	s.waiting, s.locked, s.delayed, s.dead = s.waiting+q.Waiting, s.locked+q.Locked, s.delayed+q.Delayed, s.dead+q.Dead
 	if q.Limit == catalog.QueueMaxLocks {
 		s.lockLimited++
@@ -173,6 +177,7 @@ func (c *queueCollector) collect(to chan<- prometheus.Metric, all []partitions.S
 		send(queueRecordsDesc, prometheus.GaugeValue, float64(s.dead), "dead")
 		send(queueLimitedDesc, prometheus.GaugeValue, float64(s.lockLimited), "locks")
 		send(queueLimitedDesc, prometheus.GaugeValue, float64(s.sizeLimited), "size")
+		send(queueKeptDesc, prometheus.GaugeValue, float64(s.kept))
 		send(queueStuckDesc, prometheus.GaugeValue, float64(s.stuck))
 		if age, ok := oldestAge(s.starts, stamps, now); ok {
 			send(queueAgeDesc, prometheus.GaugeValue, max(age, s.overdue(now)).Seconds())

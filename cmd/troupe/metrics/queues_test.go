@@ -112,10 +112,10 @@ func TestQueueMetrics(t *testing.T) {
 
 	s.all = []partitions.Status{
 		replica(0, queues.Status{Queue: redrive, Started: true, Waiting: 1000},
-			queues.Status{Queue: mail, Started: true, Start: 40, Waiting: 1, Locked: 2, Delayed: 3, Dead: 4,
+			queues.Status{Queue: mail, Started: true, Start: 40, Waiting: 1, Locked: 2, Delayed: 3, Dead: 4, Kept: 5,
 				Limit: catalog.QueueMaxLocks, Problem: "no topic", Totals: queues.Totals{Accepted: 500}}),
 		replica(1, queues.Status{Queue: mail, Totals: queues.Totals{Accepted: 7000}}),
-		replica(2, queues.Status{Queue: mail, Started: true, Start: 70, Waiting: 10, Limit: "max 20000"}),
+		replica(2, queues.Status{Queue: mail, Started: true, Start: 70, Waiting: 10, Kept: 1, Limit: "max 20000"}),
 		replica(3, queues.Status{Queue: mail, Started: true, Start: 5}),
 	}
 	expect("first scrape", map[string]string{
@@ -126,7 +126,8 @@ func TestQueueMetrics(t *testing.T) {
 		name("limited_partitions", `limit="locks",`+pair):                         "1",
 		name("limited_partitions", `limit="size",`+pair):                          "1",
 		name("stuck_dead_letter_partitions", pair):                                "1",
-		age: "60", accepted: "0", "troupe_cmd_omitted_queues": "0",
+		name("kept_dead_records", pair):                                           "6",
+		age:                                                                       "60", accepted: "0", "troupe_cmd_omitted_queues": "0",
 	})
 
 	late := openQueue(t, node, "late", topic)
