@@ -34,7 +34,7 @@ func TestATopicsLife(t *testing.T) {
 	third.Settled, third.Members = false, []protocol.DescribedReplica{{Replica: 4, Node: testNode, Match: 9, Lacks: -1}}
 	third.Partition, third.Role, third.Ready, third.Leader, third.Problem = 2, "stopped", false, 0, "its disk is gone: partitions: unavailable"
 	want := &protocol.DescribeTopicResponse{PartitionCount: 3, Topic: "orders", TopicID: 16, Created: testStart, Settings: map[string]string{"max.message.bytes": "2048"},
-		Partitions: []protocol.DescribedPartition{leader, second, third}}
+		Partitions: []protocol.DescribedPartition{leader, second, third}, DueTimes: "unscheduled"}
 	if diff := cmp.Diff(want, described); diff != "" {
 		t.Error(diff)
 	}

@@ -214,7 +214,7 @@ var kinds = []ErrorKind{
 	{CodeDamaged, "DAMAGED", true, NotDone,
 		"The partition's data on this broker failed verification. Corrupt data is never served.", detailsNone},
 	{CodeDiskFull, "DISK_FULL", true, NotDone,
-		"The broker's free disk space is below the disk reserve. Reads still work.", detailsNone},
+		"The broker's free disk space is below the disk reserve, or the topic keeps too many expired records for a queue. Reads still work.", detailsNone},
 	{CodeStaleLeader, "STALE_LEADER", true, NotDone,
 		"The broker forwarded the request to a broker that is no longer the leader, and discarded the " +
 			"response because it may be out of date.", detailsNone},

@@ -125,6 +125,8 @@ func TestGroupSkipsNoNewTopic(t *testing.T) {
 			}
 			switch {
 			case c.recreated:
+				_, err := admin.ClusterSettings(t.Context(), map[string]string{catalog.DeletedTopicRetention: "1d"}, nil)
+				check(err)
 				check(admin.DeleteTopic(t.Context(), "t"))
 				create()
 			case c.exists:

@@ -78,7 +78,8 @@ var queueSettings = []Setting{
 			DeadLettersEnable + "=true",
 		check: checkDeadLetterTopic, since: KafkaParity,
 	}.revisedAt(Queues, func(old *Setting) { old.check = nil }),
-	boolean(QueueCopyRecords, false, "whether a dead letter includes the record's key, value and headers"),
+	boolean(QueueCopyRecords, false, "whether a dead letter includes the record's key, value and headers; "+
+		"setting the dead-letter topic turns this on, unless it has a value"),
 }
 
 // atLeast gives a 32-bit setting a range without an upper limit.
