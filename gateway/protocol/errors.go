@@ -290,8 +290,8 @@ var kinds = []ErrorKind{
 		"The cluster has reached its limit on groups. Delete unused groups.", detailsNone},
 
 	{CodeLoginRequired, "LOGIN_REQUIRED", false, NotDone,
-		"The listener requires a login, the logged-in user has been deleted, or its token has expired. " +
-			"Send Authenticate first.",
+		"The listener requires a login, or the session's password, token or certificate is no longer valid. " +
+			"Log in again.",
 		detailsNone},
 	{CodeLoginFailed, "LOGIN_FAILED", false, NotDone,
 		"The password or token is not valid, the SASL mechanism is not accepted, or the SASL exchange is invalid. " +

@@ -49,7 +49,7 @@ groups:
         for: 1m
         labels: {severity: warning}
         annotations:
-          summary: "Broker {{ $labels.instance }} has replicas that a recovery abandoned, and will delete them"
+          summary: "Broker {{ $labels.instance }} has replicas that a recovery abandoned"
           next: "They may have the only copy of some records. Read them with `troupe log dump`, and then move or delete them as RECOVERY.md describes."
 
       - alert: TroupeDiskFull
