@@ -83,6 +83,7 @@ func TestGroupSkipsNoNewTopic(t *testing.T) {
 		"grown while a member without commits runs":   {exists: true},
 		"grown before a member without commits joins": {exists: true, restarts: true, want: -1},
 		"created before the member joins":             {restarts: true, want: -1},
+		"grown while the group is stopped":            {exists: true, commits: true, restarts: true},
 		"recreated while the group is stopped":        {exists: true, commits: true, recreated: true, restarts: true},
 	} {
 		t.Run(name, func(t *testing.T) {
@@ -127,6 +128,7 @@ func TestGroupSkipsNoNewTopic(t *testing.T) {
 			case c.recreated:
 				_, err := admin.ClusterSettings(t.Context(), map[string]string{catalog.DeletedTopicRetention: "1d"}, nil)
 				check(err)
+				check(franz(t, seeds).ProduceSync(t.Context(), &kgo.Record{Topic: "t"}).FirstErr())
 				check(admin.DeleteTopic(t.Context(), "t"))
 				create()
 			case c.exists:
