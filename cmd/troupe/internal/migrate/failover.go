@@ -54,7 +54,8 @@ func (m *Migration) Failover(ctx context.Context, o CutoverOptions) (done []Cuto
 		o.list(left, "an unknown number of records: no run has reported on the source")
 	} else {
 		o.list(left, fmt.Sprintf("all changes since the source was last seen, at %s (%v ago)",
-			f.seen.UTC().Format(time.RFC3339), max(0, time.Since(f.seen)).Round(time.Second)))
+			f.seen.UTC().Format(time.RFC3339), max(0, time.Since(f.seen)).Round(time.Second)),
+			fmt.Sprintf("changes of users, ACLs and settings in the %v before that", slowIntervals*defaultInterval))
 	}
 	if len(left.Losses) > 0 && !o.AcceptGaps {
 		err = fmt.Errorf("%w\nTo cut over regardless, pass --accept-gaps", lossError(left.Losses))
