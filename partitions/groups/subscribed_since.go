@@ -16,7 +16,7 @@ import (
 // catalog.SafeDefaults on, a group remembers since when it reads each topic: since a member first asked where
 // to start in it, or since it was first seen to have a commit there. A topic that is still being restored
 // or mirrored does not count yet, because its old records get new append times. A topic counts from its
-// creation if a member was running then, or if it has taken the name of a deleted topic that the group read.
+// creation if the group could not have read it earlier: see readsFromCreation.
 
 // Subscription says since when a group reads a topic.
 type Subscription struct {
@@ -161,7 +161,7 @@ func (c *Coordinator) fetchSubscriptions(req *pendingRequest, q *FetchSubscripti
 	}
 	oldest := c.oldestSession(g, func(*Member) bool { return true })
 	for i, s := range k.Topics {
-		if c.readsFromCreation(g.Name, oldest, c.topics.Topics.At(s.Topic)) {
+		if readsFromCreation(g, oldest, c.topics.Topics.At(s.Topic)) {
 			k.Topics[i].Partitions = 0
 		}
 	}
@@ -187,15 +187,20 @@ func (c *Coordinator) oldestSession(g *Group, counts func(*Member) bool) (oldest
 	return oldest
 }
 
-// readsFromCreation reports whether a group was waiting for a topic to which it now subscribes. That excludes
-// restored topics, whose records are old.
-func (c *Coordinator) readsFromCreation(group string, oldest *memberSession, t *catalog.Topic) bool {
-	replaced := func(s Subscription) bool {
-		d := c.topics.Deleted.At(s.Topic)
-		return d != nil && d.Topic.Name == t.Name && s.Topic < t.ID
+// discoveryMillis is how long a running consumer may take to notice a new topic: twice the default age of
+// the clients' metadata.
+const discoveryMillis = 10 * 60 * 1000
+
+// readsFromCreation reports whether a group has had no chance to read a topic to which it now subscribes: the
+// topic is newer than its oldest session, or than the end of its previous run. That excludes restored topics,
+// whose records are old.
+func readsFromCreation(g *Group, oldest *memberSession, t *catalog.Topic) bool {
+	var stopped id.Timestamp
+	for i := range g.Commits {
+		stopped = max(stopped, min(g.Commits[i].At, oldest.began))
 	}
 	return t.Restore.Phase == catalog.NotRestored &&
-		(oldest.nextTopic != 0 && oldest.nextTopic <= t.ID || slices.ContainsFunc(c.machine.subscriptions[group], replaced))
+		(oldest.nextTopic != 0 && oldest.nextTopic <= t.ID || stopped != 0 && t.Created >= stopped-discoveryMillis)
 }
 
 // addSubscription adds a topic to a command, unless the group has the subscription or cannot have it yet.

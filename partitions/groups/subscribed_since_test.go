@@ -48,6 +48,19 @@ func TestMemberLearnsSinceWhenItsGroupReads(t *testing.T) {
 	}
 }
 
+func TestTopicCountsFromItsCreationUnlessAnEarlierRunCouldReadIt(t *testing.T) {
+	const stopped, restarted = 10 * discoveryMillis, 20 * discoveryMillis
+	g := &Group{Commits: []Commit{{At: 1}, {At: stopped}}}
+	for created, want := range map[id.Timestamp]bool{
+		restarted - 1: true, stopped - discoveryMillis: true, stopped - discoveryMillis - 1: false,
+	} {
+		topic := &catalog.Topic{ID: 16, Created: created}
+		if got := readsFromCreation(g, &memberSession{began: restarted, nextTopic: 17}, topic); got != want {
+			t.Errorf("created at %d: got %v", created, got)
+		}
+	}
+}
+
 func TestCommittedTopicsCountFromUpgradeCutOverAndDeletion(t *testing.T) {
 	h := newHost(t, Limits{})
 	know := func(level id.Level, phase catalog.RestorePhase) {
