@@ -173,7 +173,9 @@ func TestReplayFileRepeatsTheRun(t *testing.T) {
 	whole := Run(Config{Seed: 3, Nodes: 3, Length: time.Second, Compaction: CompactionNever, Queues: QueuesNever})
 	c := configOf(whole)
 	c.Choice = Choice{Only: whole.Struck, Operations: whole.Done}
-	delete(c.Choice.Operations, "producer-a")
+	for _, name := range []string{"producer-a", "producer-b"} { // a short run need not reach both
+		delete(c.Choice.Operations, name)
+	}
 	want := Run(c)
 	if got := parsed(t, want.ReplayFile()).Run(nil); got.Hash != want.Hash || got.Hash == whole.Hash {
 		t.Errorf("got hash %s, want %s and not %s, from\n%s", got.Hash, want.Hash, whole.Hash, want.ReplayFile())
