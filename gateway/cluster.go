@@ -19,12 +19,21 @@ var describeClusterAPI = api{
 }
 
 // describeCluster describes the cluster as this broker sees it.
-func (s *Session) describeCluster(c call, _ *protocol.DescribeClusterRequest, _ exchange.CatalogView) {
+func (s *Session) describeCluster(c call, _ *protocol.DescribeClusterRequest, seen exchange.CatalogView) {
 	resp := describeClusterWith(s.broker, s.limits.Topics, s.limits.Partitions)
 	if s.shared.Notices != nil {
 		resp.Notices = append(resp.Notices, s.shared.Notices()...)
 	}
-	c.reply(resp)
+	c.reply(HideNames(resp, seen.Identity, s.broker.Catalog()))
+}
+
+// HideNames removes the names that a client may not learn from a description of the cluster, and returns it.
+func HideNames(resp *protocol.DescribeClusterResponse, from *access.Identity, state *catalog.State) *protocol.DescribeClusterResponse {
+	resp.Notices = from.HideNames(state, resp.Notices)
+	for i := range resp.Nodes {
+		resp.Nodes[i].Problems = from.HideNames(state, resp.Nodes[i].Problems)
+	}
+	return resp
 }
 
 // DescribeCluster describes the cluster as a broker sees it.

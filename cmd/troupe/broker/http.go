@@ -20,6 +20,7 @@ import (
 	"troupe/cmd/troupe/metrics"
 	"troupe/cmd/troupe/terminal"
 	"troupe/gateway"
+	"troupe/gateway/access"
 	"troupe/gateway/exchange"
 	"troupe/gateway/registry"
 	"troupe/membership"
@@ -111,7 +112,7 @@ func (s *httpServer) routes(profiles bool, o console.Options) http.Handler {
 	routes.Handle("GET /metrics", protect(s.metrics.HandlerWithout(console.Hidden)))
 	routes.HandleFunc("GET /healthz", s.alive)
 	routes.HandleFunc("GET /readyz", s.ready)
-	starting, cluster := console.Guard(o.Hosts, http.HandlerFunc(s.noCluster)), own.Private(http.HandlerFunc(s.cluster))
+	starting, cluster := console.Guard(o.Hosts, http.HandlerFunc(s.noCluster)), own.Private(s.cluster)
 	routes.HandleFunc("GET /cluster", func(w http.ResponseWriter, r *http.Request) {
 		if s.broker() == nil {
 			starting.ServeHTTP(w, r)
@@ -204,8 +205,9 @@ func (s *httpServer) alive(w http.ResponseWriter, _ *http.Request) {
 
 // cluster serves the cluster's state as this broker sees it, its problems, and the age of that
 // information.
-func (s *httpServer) cluster(w http.ResponseWriter, _ *http.Request) {
-	h, status := health.Assess(gateway.DescribeCluster(s.node.Load().Router())), http.StatusOK
+func (s *httpServer) cluster(w http.ResponseWriter, client *access.Identity) {
+	router := s.node.Load().Router()
+	h, status := health.Assess(gateway.HideNames(gateway.DescribeCluster(router), client, router.Catalog())), http.StatusOK
 	if !h.Healthy {
 		status = http.StatusServiceUnavailable
 	}

@@ -5,6 +5,7 @@ import (
 
 	"troupe/actors"
 	"troupe/cmd/troupe/terminal"
+	"troupe/gateway/access"
 )
 
 // partitionName matches what catalog.State.Name returns, as a whole word.
@@ -15,7 +16,7 @@ var partitionName = regexp.MustCompile(`(^| )[\w.-]+/\d+\b`)
 func withoutPartitions(reasons []string) []string {
 	public := make([]string, len(reasons))
 	for i, reason := range reasons {
-		public[i] = partitionName.ReplaceAllString(reason, "${1}[name hidden]")
+		public[i] = partitionName.ReplaceAllString(reason, "${1}"+access.HiddenName)
 	}
 	return public
 }

@@ -123,8 +123,8 @@ func (s *httpServer) ready(w http.ResponseWriter, req *http.Request) {
 		r.Problems = append(r.Problems, others)
 	}
 	if node := s.node.Load(); node != nil {
-		if s.console.Describes(req) {
-			r.Problems = append(r.Problems, node.Problems()...)
+		if client, state := s.console.Describer(req), node.Router().Catalog(); client != nil {
+			r.Reasons, r.Problems = client.HideNames(state, r.Reasons), append(r.Problems, client.HideNames(state, node.Problems())...)
 		} else {
 			r.Reasons, r.Problems = withoutPartitions(r.Reasons), append(r.Problems, publicProblems(node)...)
 		}

@@ -16,7 +16,7 @@ func TestDenyRuleWithoutUsers(t *testing.T) {
 		must(t, b.Client(t).ProduceSync(t.Context(), &client.Record{Topic: topic, Value: []byte("a")}))
 	}
 	pages := serveConsole(t, b)
-	private := httptest.NewServer(New(Options{Broker: b.Inside, Local: true}).Private(http.NotFoundHandler()))
+	private := httptest.NewServer(New(Options{Broker: b.Inside, Local: true}).Private(notFound))
 	defer private.Close()
 	deny := func(op catalog.Operation, of catalog.ResourceType, name string) {
 		change(t, b, catalog.PutRules{Rules: []catalog.Rule{{

@@ -114,8 +114,8 @@ func New(o Options) *Console {
 }
 
 // Private protects an endpoint that describes the cluster to programs. It requires a login once clients
-// need one.
-func (c *Console) Private(next http.Handler) http.Handler {
+// need one. next also gets the client's identity.
+func (c *Console) Private(next func(http.ResponseWriter, *access.Identity)) http.Handler {
 	return Guard(c.options.Hosts, http.HandlerFunc(func(w http.ResponseWriter, r *http.Request) {
 		b := c.options.Broker()
 		if b == nil {
@@ -123,7 +123,7 @@ func (c *Console) Private(next http.Handler) http.Handler {
 			return
 		}
 		if c.public(b.Catalog().Security, r) {
-			next.ServeHTTP(w, r)
+			next(w, c.open.Begin(c.peer(r)))
 			return
 		}
 		if !c.secure(r) {
@@ -139,7 +139,7 @@ func (c *Console) Private(next http.Handler) http.Handler {
 			http.Error(w, "403: user "+strconv.Quote(cmp.Or(identity.User(), catalog.Anonymous))+
 				" is not authorized to describe the cluster", http.StatusForbidden)
 		default:
-			next.ServeHTTP(w, r)
+			next(w, identity)
 		}
 	}))
 }
@@ -147,20 +147,24 @@ func (c *Console) Private(next http.Handler) http.Handler {
 // noCatalog is why no client is admitted while the broker starts.
 const noCatalog = "cannot check logins until the broker has loaded the catalog"
 
-// Describes reports whether Private would admit a request. It is for endpoints that tell others less.
-func (c *Console) Describes(r *http.Request) bool {
+// Describer returns the identity with which Private would admit a request, or nil. It is for endpoints that
+// tell other clients less.
+func (c *Console) Describer(r *http.Request) *access.Identity {
 	b := c.options.Broker()
 	if b == nil {
-		return false
+		return nil
 	}
 	if c.public(b.Catalog().Security, r) {
-		return true
+		return c.open.Begin(c.peer(r))
 	}
 	if !c.secure(r) {
-		return false
+		return nil
 	}
 	identity := c.authenticate(b, r)
-	return identity != nil && identity.MayCluster(b.Catalog().Security, catalog.OperationDescribe)
+	if identity == nil || !identity.MayCluster(b.Catalog().Security, catalog.OperationDescribe) {
+		return nil
+	}
+	return identity
 }
 
 // clientsLogIn reports whether any of the broker's client listeners requires a login.

@@ -30,7 +30,7 @@ func credentials(password string) []catalog.Credential {
 func TestRights(t *testing.T) {
 	b := troupetest.Start(t, troupetest.WithTopic("pets", 1), troupetest.WithTopic("salaries", 1))
 	s := serveConsole(t, b)
-	private := httptest.NewServer(New(Options{Broker: b.Inside, Local: true}).Private(http.NotFoundHandler()))
+	private := httptest.NewServer(New(Options{Broker: b.Inside, Local: true}).Private(notFound))
 	defer private.Close()
 	if status, _, _ := get(t, private.URL); status != http.StatusNotFound {
 		t.Errorf("without users a program is told %d", status)

@@ -7,6 +7,7 @@ import (
 	"strings"
 	"testing"
 
+	"troupe/gateway/access"
 	"troupe/gateway/troupetest"
 )
 
@@ -23,7 +24,7 @@ func TestLoginIsRequiredWheneverClientsNeedOne(t *testing.T) {
 			h.ServeHTTP(w, httptest.NewRequest(http.MethodGet, "http://127.0.0.1"+path, nil))
 			return w
 		}
-		for path, h := range map[string]http.Handler{"/topics": c.Handler(), "/cluster": c.Private(empty), "/metrics": c.PrivateMetrics(empty)} {
+		for path, h := range map[string]http.Handler{"/topics": c.Handler(), "/cluster": c.Private(func(http.ResponseWriter, *access.Identity) {}), "/metrics": c.PrivateMetrics(empty)} {
 			if got := ask(h, path).Code; got != test.want {
 				t.Errorf("%+v: %s has status %d", test, path, got)
 			}
@@ -33,3 +34,5 @@ func TestLoginIsRequiredWheneverClientsNeedOne(t *testing.T) {
 		}
 	}
 }
+
+func notFound(w http.ResponseWriter, _ *access.Identity) { w.WriteHeader(http.StatusNotFound) }
