@@ -77,7 +77,18 @@ func lostCatalog(t *testing.T) (members []*member, epoch string) {
 // checkConsumed compares a topic's records with want, ignoring the order between partitions.
 func checkConsumed(t *testing.T, gateway, topic string, want ...string) {
 	t.Helper()
-	got := strings.Fields(must(t, "", "consume", topic, "--until", "end", "--broker", gateway))
+	checkRecords(t, topic, must(t, "", "consume", topic, "--until", "end", "--broker", gateway), want)
+}
+
+// checkRecovered is checkConsumed for a topic in which a recovery has left gaps.
+func checkRecovered(t *testing.T, gateway, topic string, want ...string) {
+	t.Helper()
+	checkRecords(t, topic, must(t, "", "consume", topic, "--until", "end", "--accept-gaps", "--broker", gateway), want)
+}
+
+func checkRecords(t *testing.T, topic, printed string, want []string) {
+	t.Helper()
+	got := strings.Fields(printed)
 	slices.Sort(got)
 	slices.Sort(want)
 	if !slices.Equal(got, want) {
@@ -227,7 +238,7 @@ func TestRecoveredCatalogOfAWipedCluster(t *testing.T) {
 	for n := range 2 {
 		must(t, "", "partition", "recover", "pets/"+string(rune('0'+n)), "--accept-loss", "--wait", "--broker", survivor.Gateway)
 	}
-	checkConsumed(t, members[1].Gateway, "pets", "cat", "dog", "owl", "bee")
+	checkRecovered(t, members[1].Gateway, "pets", "cat", "dog", "owl", "bee")
 	must(t, "elk\n", "produce", "pets", "--broker", members[2].Gateway)
 	for _, node := range lost {
 		await(t, survivor.Gateway, "let go of "+node, func(*client.Client) (bool, error) {
@@ -237,7 +248,7 @@ func TestRecoveredCatalogOfAWipedCluster(t *testing.T) {
 	}
 	awaitTopic(t, members[2].Gateway, "__catalog", "a catalog on all three", fullyInSync)
 	awaitTopic(t, members[2].Gateway, "pets", "whole", fullyInSync)
-	checkConsumed(t, members[2].Gateway, "pets", "cat", "dog", "owl", "bee", "elk")
+	checkRecovered(t, members[2].Gateway, "pets", "cat", "dog", "owl", "bee", "elk")
 
 	members[1].Kill()
 	old.expectExit(t, epoch)

@@ -31,7 +31,7 @@ func TestCommandsSayWhatTheyDestroy(t *testing.T) {
 	commands := map[string]string{
 		"topic alter orders --set retention.ms=6m":        "6m means 6 minutes this permanently deletes 2 of 3 records",
 		"topic alter orders --set cleanup.policy=compact": "deletes up to 3 of 3 records",
-		"cluster settings --set log.retention.ms=1d":      "1d means 1 day this permanently deletes 1 of 3 records",
+		"cluster settings --set log.retention.ms=1d":      "1d means 1 day this permanently deletes up to 1 of 3 records",
 		"topic trim orders --before -90m":                 "1 hour 30 minutes ago this permanently deletes 1 of 3 records",
 		"topic delete orders":                             "permanently deletes 3 of 3 records",
 	}

@@ -113,9 +113,9 @@ func (c *tieredCluster) awaitTrimmed() {
 	})
 }
 
-func (c *tieredCluster) readAll() {
+func (c *tieredCluster) readAll(flags ...string) {
 	c.t.Helper()
-	if got := c.must("consume", "orders", "--until=end", recordFormat); got != c.want {
+	if got := c.must(append([]string{"consume", "orders", "--until=end", recordFormat}, flags...)...); got != c.want {
 		c.t.Fatalf("read %d records that differ from the %d written", strings.Count(got, "\n"), c.next)
 	}
 }
@@ -281,6 +281,6 @@ func (c *tieredCluster) recoverFromOneReplica() {
 			fmt.Errorf("%s%s", r.out, r.problems)
 	})
 	c.must("partition", "recover", "orders/0", "--accept-loss", "--wait")
-	c.readAll()
+	c.readAll("--accept-gaps") // every recovery leaves one
 	c.must("tier", "verify", "orders", c.endpoint)
 }
