@@ -56,7 +56,7 @@ func (in *Input) urgencyOfRunning(a catalog.Assignment) urgency {
 	fresh := incoming(a)
 	old := slices.DeleteFunc(slices.Clone(a.All()), func(r partitions.Placed) bool { return slices.Contains(fresh, r) })
 	up := slices.DeleteFunc(slices.Clone(old), func(r partitions.Placed) bool {
-		return down(r) || slices.Contains(a.Ruined, r.Replica)
+		return down(r) || in.Lost[r.Replica] || slices.Contains(a.Ruined, r.Replica)
 	})
 	blocked := func(r partitions.Placed) bool { return down(r) || in.full(r.Node) }
 	if len(fresh) == 0 || slices.ContainsFunc(fresh, blocked) || 2*len(up) < len(old) {

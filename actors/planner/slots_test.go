@@ -144,3 +144,31 @@ func TestCatalogKeepsItsLeaderDuringMoves(t *testing.T) {
 		t.Error("after the move, one broker still leads everything")
 	}
 }
+
+// The first partition has one replica on a broker that is down, and one whose log is lost.
+func TestMoveWithoutAMajorityDoesNotHoldUpADrain(t *testing.T) {
+	w := newRackedCluster(t, 6, 1)
+	w.must(catalog.CreateTopic{Name: "stuck", Partitions: 1, Placements: catalog.PlaceOn(1, 1, 2, 3)})
+	w.must(catalog.CreateTopic{Name: "t", Partitions: 1, Placements: catalog.PlaceOn(1, 1, 4, 5)})
+	stuck := id.Partition{Topic: catalog.FirstUserTopic}
+	w.must(catalog.Drain{Node: 1, On: true})
+	w.must(catalog.Assign{Partition: stuck, Nodes: []id.Node{4, 2, 3}, If: catalog.AnyVersion})
+	w.lost[w.at().Replicas[1].Replica] = true
+	w.takeDown(3)
+	w.planner.Moves = 1
+	for range 100 {
+		in := w.input()
+		in.Leaderless = map[id.Partition]bool{stuck: true}
+		for _, step := range w.planner.Next(in) {
+			w.must(step.Command)
+		}
+		for at, a := range w.input().assignments {
+			if a.Moving() && at != stuck {
+				w.must(a.Moved(at))
+			}
+		}
+	}
+	if a, _ := w.fold.State().Assignment(id.Partition{Topic: stuck.Topic + 1}); slices.Contains(nodesOf(a.All()), 1) {
+		t.Errorf("the healthy partition stays on the draining broker: %+v", a)
+	}
+}
