@@ -1,7 +1,7 @@
 # Linters, and the checks of the other Go modules.
 
 STATICCHECK := honnef.co/go/tools/cmd/staticcheck@v0.8.2
-AXE         := axe-core@4.14.1
+AXE         := axe-core@4.14.2
 
 # The linter and the console's accessibility checker are installed into bin/ at exact versions, so that all machines agree.
 staticcheck:

@@ -1,7 +1,5 @@
 # The simulator and the example applications that use it.
 
-NEXT_GO := go1.27.3
-
 # Only runs with real files have a commit journal.
 sim-briefly: build
 	bin/troupe-sim --seed 100 --seeds 80
@@ -25,9 +23,6 @@ sim-applications: sim-examples-install tools ## run SEEDS=500 with the current G
 
 sim-reported: sim-examples-install ## search old versions of Go clients for their publicly reported bugs
 	$(ACCEPTANCE) -tags nightly -run TestReportedBugsAreFound
-
-sim-next-go: sim-examples-install
-	GOTOOLCHAIN=$(NEXT_GO) $(ACCEPTANCE) -run 'TestClientsReplay|TestMistakes|TestOnlyARunning'
 
 sim-examples-install:
 	@$(MAKE) --no-print-directory install BUILT=bin/troupe DESTDIR= PREFIX="$(CURDIR)/bin/sim-examples"

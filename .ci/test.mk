@@ -81,8 +81,6 @@ released-programs:
 FUZZ     ?= .
 FUZZTIME ?= $(if $(MINUTES),$(MINUTES)m,20s)
 
-# A number of inputs instead of a duration: before Go 1.27, a fuzz test sometimes fails with "context deadline exceeded"
-# when its time is up (go.dev/issue/75804).
 fuzz-briefly:
 	@$(MAKE) --no-print-directory fuzz FUZZTIME=5000x
 

@@ -28,11 +28,11 @@ func RealSeamsWithQueue(disk Disk, queue JobQueue, peers Peers) (seams Seams, re
 	crew := env.NewCrew()
 	pool, stopPool := env.NewReusingPool(queue)
 	return Seams{
-			Clock: RealClock{}, Disk: disk, Pool: pool, Stopwatch: NewStopwatch(), Dispatcher: crew, Peers: peers,
-		}, func() {
-			crew.Stop()
-			stopPool()
-		}
+		Clock: RealClock{}, Disk: disk, Pool: pool, Stopwatch: NewStopwatch(), Dispatcher: crew, Peers: peers,
+	}, func() {
+		crew.Stop()
+		stopPool()
+	}
 }
 
 // HandOverTime is how long a stopping broker waits for HandOver. It takes a moment if other brokers

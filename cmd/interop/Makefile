@@ -1,6 +1,6 @@
 # Installs the clients, Kafka, its applications and the linters at pinned versions into bin/interop,
-# for the interop targets of the top-level Makefile. Needs Go, Java 17, Maven, Node.js 18 and Python
-# 3.11 with venv.
+# for the interop targets of the top-level Makefile. Needs Go, Java 25, Maven, Node.js 26, and the Python
+# of .python-version with venv. lz4, and the confluent-kafka that Quix Streams accepts, have no build for a later one.
 
 KAFKA        := 4.4.0
 JAVA_CLIENTS := 3.9.2 4.4.0
@@ -63,7 +63,7 @@ check: clients quix
 	cd $(BIN)/node && npm run --silent lint
 
 $(BIN)/python/installed $(BIN)/quix/installed: $(BIN)/%/installed: clients/%/requirements.txt
-	python3 -m venv --clear $(@D)
+	python$(file < .python-version) -m venv --clear $(@D)
 	$(@D)/bin/pip install --quiet --disable-pip-version-check -r $<
 	@touch $@
 

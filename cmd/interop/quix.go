@@ -13,7 +13,7 @@ import (
 	"github.com/twmb/franz-go/pkg/kgo"
 )
 
-const quixVersion = "3.28.1"
+const quixVersion = "3.28.2"
 
 // The output and changelog topics are named by clients/quix/visits.py and by Quix Streams.
 const (

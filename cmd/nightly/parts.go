@@ -37,7 +37,6 @@ var parts = []part{
 	{"simtest", []check{
 		{"current-clients", "make sim-applications SEED=$SEED"},
 		{"reported-bugs", "make sim-reported"},
-		{"next-go", "make sim-next-go SEED=$SEED SEEDS=50"},
 	}},
 	{"hours", []check{{"hours", "bin/troupe-sim --seed $SEED --seeds 10 --length 1h --shrink 0"}}},
 	{"years", []check{{"years", "make years SEED=$SEED"}}},

@@ -1,6 +1,6 @@
 // Command peers compares Troupe with Apache Kafka and NATS JetStream on the local machine. It is a
 // separate module, so the broker does not depend on their client libraries. Kafka's jars are
-// downloaded with Maven and need Java 17.
+// downloaded with Maven and need Java 25.
 //
 //	peers figures        runs the benchmarks behind the README and the sizing advice, and writes their tables
 //	peers kafka          throughput, CPU, latency and memory against Kafka

@@ -1,12 +1,10 @@
 package main
 
 import (
-	"cmp"
 	"errors"
 	"fmt"
 	"os"
 	"slices"
-	"strconv"
 	"strings"
 
 	"github.com/spf13/cobra"
@@ -95,9 +93,6 @@ func noArguments(c *cobra.Command, arguments []string) error {
 func flagError(c *cobra.Command, err error) error {
 	var unknown *pflag.NotExistError
 	if !errors.As(err, &unknown) {
-		if text, _, found := strings.Cut(err.Error(), ": strconv."); found {
-			err = errors.New(text + ": must be " + expectedValue(err))
-		}
 		return asUsageError(err)
 	}
 	name := unknown.GetSpecifiedName()
@@ -124,13 +119,4 @@ func flagError(c *cobra.Command, err error) error {
 var relatedFlags = map[string][]string{
 	"nodes": {"brokers"}, "length": {"duration", "time"}, "seeds": {"runs", "count"}, "html": {"timeline"},
 	"scenario": {"file", "script"}, "jobs": {"parallel"}, "json": {"output", "format"},
-}
-
-// expectedValue describes the valid values of a flag whose value strconv rejected.
-func expectedValue(err error) string {
-	number := &strconv.NumError{}
-	errors.As(err, &number)
-	return cmp.Or(map[string]string{
-		"ParseBool": "true or false", "ParseInt": "a whole number", "ParseUint": "a whole number from 0 to 18446744073709551615",
-	}[number.Func], "a number")
 }

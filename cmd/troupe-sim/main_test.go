@@ -194,7 +194,7 @@ func TestWrongUses(t *testing.T) {
 		"-nods 3: unknown flag: -nods; did you mean --nodes?",
 		"--brokers 3: did you mean --nodes?",
 		"--faults kill: closest match: crash",
-		"--seed x: must be a whole number",
+		"--seed x: must be a non-negative integer",
 		"--seeds -1: must be from 1",
 		"--nodes 27: must be from 0 to 26",
 		"--length -1s: must not be negative",

@@ -36,7 +36,7 @@ Each test runs its saved scenarios in testdata/sim first, and then its seeds, ea
 failure is run again to check that it replays, shrunk to the faults that it needs, saved, and drawn as a timeline.
 
 The tests are built with an edited copy of a few files of the Go runtime, which is kept in your cache directory
-or in $TROUPE_SIM_CACHE. The installed toolchain is not changed. Go 1.26 and 1.27 are supported. Plain "go test"
+or in $TROUPE_SIM_CACHE. The installed toolchain is not changed. It must be Go 1.27. Plain "go test"
 needs no edits and injects the same faults, but its histories differ from run to run, and it cannot refuse real sockets.
 
 Exit codes: 0 all tests passed, 1 a test failed or could not run, 2 invalid command line.`

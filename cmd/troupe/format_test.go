@@ -18,7 +18,7 @@ func TestJSONLosesNothing(t *testing.T) {
 	record := client.Record{Topic: "pets", Partition: 1, Offset: 2, Timestamp: time.UnixMilli(0), Key: []byte("z\xfc"), Value: []byte("\xff"),
 		Headers: []client.Header{{Key: "m\xfc", Value: []byte("\xfe")}, {Key: "mü\ufffd", Value: nil}, {Key: "", Value: []byte{}}}}
 	want := `{"topic":"pets","partition":1,"offset":2,"time":"1970-01-01T00:00:00.000Z","key":null,"key_base64":"evw=","value":null,"value_base64":"/w==",` +
-		`"headers":[{"key":"m\ufffd","key_base64":"bfw=","value":null,"value_base64":"/g=="},` + `{"key":"mü` + "\ufffd" + `","value":null},{"key":"","value":""}]}` + "\n"
+		`"headers":[{"key":"m` + "\ufffd" + `","key_base64":"bfw=","value":null,"value_base64":"/g=="},` + `{"key":"mü` + "\ufffd" + `","value":null},{"key":"","value":""}]}` + "\n"
 	if diff := cmp.Diff(want, string(recordjson.Append(nil, &record))); diff != "" {
 		t.Error(diff)
 	}

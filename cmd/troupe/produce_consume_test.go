@@ -159,7 +159,7 @@ func TestStreamRefusals(t *testing.T) {
 		{"no verb", "topic destroy pets", "", cli.ExitUsage, "destroy"},
 		{"no output", "topic list --output xml", "", cli.ExitUsage, "table or json"},
 		{"no number", "topic create many --partitions three", "", cli.ExitUsage,
-			`"three" for "-p, --partitions" flag: must be a number`},
+			`"three" for "-p, --partitions" flag: must be an integer`},
 		{"nearly a command", "serv", "", cli.ExitUsage, `unknown command "serv" for "troupe"; did you mean serve?`},
 		{"no flag", "topic list --every", "", cli.ExitUsage, "--every"},
 		{"no address", "topic list --broker here", "", cli.ExitUsage, "HOST:PORT"},

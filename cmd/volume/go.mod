@@ -1,10 +1,10 @@
 module troupe/cmd/volume
 
-go 1.26.0
+go 1.27.0
 
 require (
 	github.com/hanwen/go-fuse/v2 v2.12.1
-	golang.org/x/sys v0.49.0
+	golang.org/x/sys v0.51.0
 	troupe v0.0.0
 )
 

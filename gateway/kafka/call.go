@@ -2,6 +2,7 @@ package kafka
 
 import (
 	"encoding/binary"
+	"errors"
 	"fmt"
 	"sync"
 	"time"
@@ -55,11 +56,17 @@ func (c *call) replyWith(build func() kmsg.Response) {
 	c.send(func() protocol.Frame { return c.framed(build()) })
 }
 
-// framed encodes a response.
+var errStringTooLong = errors.New("the response has a string of more than 32,767 bytes, which the protocol cannot encode")
+
+// framed encodes a response. If that is impossible, it closes the connection.
 func (c *call) framed(r kmsg.Response) protocol.Frame {
 	c.setThrottle(r)
 	c.trackError(firstError(r))
 	frame := r.AppendTo(c.header())
+	if frame == nil {
+		c.session.end(errStringTooLong)
+		return nil
+	}
 	binary.BigEndian.PutUint32(frame, uint32(len(frame)-4))
 	return protocol.Frame{frame}
 }

@@ -1,6 +1,7 @@
 package kafka
 
 import (
+	"slices"
 	"strings"
 	"testing"
 
@@ -35,7 +36,7 @@ func (c *groupClient) streams(r *kmsg.StreamsGroupHeartbeatRequest) *kmsg.Stream
 func TestRejectedTopologyReachesNoCoordinator(t *testing.T) {
 	type copartition = kmsg.StreamsGroupHeartbeatRequestTopologySubtopologyCopartitionGroup
 	orders := []string{"orders"}
-	huge := []kmsg.TopicInfo{{Topic: "c", Configs: []kmsg.TopicInfoConfig{{Key: "k", Value: strings.Repeat("v", 1<<20)}}}}
+	huge := []kmsg.TopicInfo{{Topic: "c", Configs: slices.Repeat([]kmsg.TopicInfoConfig{{Key: "k", Value: strings.Repeat("v", 1<<14)}}, 1<<6)}}
 	for want, s := range map[string]subtopology{
 		"reads no topic":    {},
 		"no input 1":        {SourceTopics: orders, CopartitionGroups: []copartition{{SourceTopics: []int16{1}}}},

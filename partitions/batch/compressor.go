@@ -73,7 +73,8 @@ func (c *Compressor) compressLevel(dst []byte, to Compression, src []byte) ([]by
 	case Zstd:
 		level := zstd.SpeedDefault
 		if to.Level != 0 {
-			level = zstd.EncoderLevelFromZstd(to.Level)
+			// An encoder above SpeedBestCompression takes up to 100 MB.
+			level = min(zstd.EncoderLevelFromZstd(to.Level), zstd.SpeedBestCompression)
 		}
 		if c.zstd[level] == nil {
 			var err error

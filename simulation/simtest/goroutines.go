@@ -62,8 +62,8 @@ const (
 
 var (
 	goroutineHeader = regexp.MustCompile(`^goroutine (\d+) [^\[]*\[([^,\]]+)(?:.*synctest bubble (\d+))?`)
-	// processLabel matches the formats of Go 1.26 and 1.27, which quotes only where it must.
-	processLabel = regexp.MustCompile(`\{"?process"?: (.+)\}`)
+	// processLabel matches the label in a goroutine's header. The runtime quotes its value only where it must.
+	processLabel = regexp.MustCompile(`\{process: (.+)\}`)
 	// synctestFrame matches the functions in which the bubble's own goroutines wait for its end.
 	synctestFrame = regexp.MustCompile(`^testing/synctest\.(Test|testingSynctestTest)\b`)
 	// frameNoise matches arguments, addresses and goroutine numbers.

@@ -66,7 +66,7 @@ func TestLeakNamesEveryProcess(t *testing.T) {
 		return nil
 	})
 	wantReport(t, fmt.Sprint(r.Err), "4 goroutines of "+strings.Join(names, ", ")+" had not ended")
-	for _, header := range []string{`[select labels:{"process": "app"}]:`, `[select] {process: app}:`} {
+	for _, header := range []string{`[select] {process: "app"}:`, `[select] {process: app}:`} {
 		if got := processOf(header); got != "app" {
 			t.Errorf("%s names %q", header, got)
 		}

@@ -101,7 +101,7 @@ func (m module) search(test string, symptom *regexp.Regexp) string {
 
 func TestCurrentClientsPass(t *testing.T) {
 	m, n := exampleModule(t), seeds(t)
-	m.succeed("go get " + sarama + "@v1.62.0 " + franzGo + "@v1.22.5 && go mod tidy")
+	m.succeed("go get " + sarama + "@v1.63.0 " + franzGo + "@v1.22.6 && go mod tidy")
 	const tests = "./clients -run 'FranzGo|Sarama|KafkaGo|Watermill' "
 	first, second := m.results(tests+seedFlags(n), 0), m.results(tests+seedFlags(max(2, n/10)), 0)
 	for _, test := range []string{"TestFranzGo", "TestSarama", "TestKafkaGo", "TestWatermill"} {

@@ -89,7 +89,7 @@ func (k *Kafka) Fetch(ctx context.Context) (string, error) {
 func FetchJars(ctx context.Context, cache, name, pom string) (string, error) {
 	for _, tool := range []string{"java", "mvn"} {
 		if _, err := exec.LookPath(tool); err != nil {
-			return "", Unavailablef("%s is not installed; Kafka needs Java 17 or newer and Maven", tool)
+			return "", Unavailablef("%s is not installed; Kafka needs Java 25 and Maven", tool)
 		}
 	}
 	directory, err := filepath.Abs(filepath.Join(cache, name))

@@ -2,7 +2,7 @@ package gotest
 
 // releases lists the Go releases whose runtime the edits are known to fit. To add one, compare the
 // edited functions with those of a listed release, and run `make sim-examples` with it.
-var releases = []string{"go1.26", "go1.27"}
+var releases = []string{"go1.27"}
 
 // An edit replaces text that occurs exactly once in a file below GOROOT/src. In replacement, @
 // stands for that text.

@@ -100,10 +100,10 @@ func TestOverlayHasAStablePathAndRepairsItself(t *testing.T) {
 }
 
 func TestOverlayRefusesUnknownVersions(t *testing.T) {
-	for _, v := range []string{"go1.25.9", "go1.28.0", "go1.26rc1", "go1.260.0", "devel go1.27-abcdef", ""} {
-		wantError(t, toolchain{GOVERSION: v}.check(), v+" is not supported", "go1.26.x", "plain `go test`")
+	for _, v := range []string{"go1.26.8", "go1.28.0", "go1.27rc1", "go1.270.0", "devel go1.27-abcdef", ""} {
+		wantError(t, toolchain{GOVERSION: v}.check(), v+" is not supported", "go1.27.x", "plain `go test`")
 	}
-	for _, v := range []string{"go1.26.0", "go1.27.3", "go1.26.8 X:nogreenteagc", "go1.26.8-X:nodwarf5"} {
+	for _, v := range []string{"go1.27.0", "go1.27.3", "go1.27.5 X:nogreenteagc", "go1.27.5-X:nodwarf5"} {
 		if err := (toolchain{GOVERSION: v, GOROOT: "/home/go/pkg/modern", GOMODCACHE: "/home/go/pkg/mod"}).check(); err != nil {
 			t.Error(err)
 		}

@@ -2,10 +2,12 @@ package clientconfig
 
 import (
 	"bytes"
+	"crypto/sha1"
 	"crypto/x509"
 	"encoding/pem"
 	"errors"
 	"fmt"
+	"slices"
 	"strings"
 
 	"github.com/pavlo-v-chernykh/keystore-go/v4"
@@ -99,18 +101,29 @@ func pkcs12Error(f certfile.File, cause, conversion error, setting string) error
 // loadJKS reads a store. Like Java, it skips the integrity check if there is no password.
 func loadJKS(f certfile.File, password, setting string) (keystore.KeyStore, error) {
 	store := keystore.New(keystore.WithOrderedAliases())
-	err := store.Load(bytes.NewReader(f.Data), latin1(password))
+	data := f.Data
+	if password == "" {
+		data = withEmptyPassword(data)
+	}
+	err := store.Load(bytes.NewReader(data), latin1(password))
 	switch {
 	case err == nil:
-	case !strings.Contains(err.Error(), "invalid digest"):
+		return store, nil
+	case password == "" || !strings.Contains(err.Error(), "invalid digest"):
 		return store, fmt.Errorf("%v is a damaged JKS file (%w); get a new copy", f, err)
 	case strings.ContainsFunc(password, func(r rune) bool { return r > 0xff }):
 		_, conversion := certfile.KeyPair(f, f)
 		return store, fmt.Errorf("JKS passwords must be in ISO 8859-1; %w", conversion)
-	case password != "":
-		return store, fmt.Errorf("cannot open %v: %s is wrong, or the file is damaged", f, setting)
 	}
-	return store, nil
+	return store, fmt.Errorf("cannot open %v: %s is wrong, or the file is damaged", f, setting)
+}
+
+// withEmptyPassword replaces the digest at the end of a JKS file, because the library always checks it. The digest
+// covers the password, a phrase that the format fixes, and the rest of the file.
+func withEmptyPassword(data []byte) []byte {
+	body := data[:max(len(data)-sha1.Size, 0)]
+	digest := sha1.Sum(slices.Concat([]byte("Mighty Aphrodite"), body))
+	return slices.Concat(body, digest[:])
 }
 
 // latin1 encodes a password for the JKS library, which takes each byte as one character.
