@@ -53,6 +53,7 @@ func TestSamplesAskOnlyWhatHasChanged(t *testing.T) {
 		must(t, err)
 	}
 	produceTo(t, c, "pets", 0, 10)
+	commit(0) // The first commit in a topic is followed by a record of the subscription.
 	commit(1)
 	counted := &countingBroker{Broker: b.Inside(), gaps: id.Gaps{{First: 7, Next: 9}}}
 	s := &sampler{Console: New(Options{Broker: func() exchange.Broker { return counted }, Local: true})}
