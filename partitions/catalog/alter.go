@@ -41,7 +41,7 @@ func (c AlterTopic) result(s *State) (*Topic, error) {
 		return nil, err
 	}
 	return altered, cmp.Or(t.CheckProtection(altered), s.admitTiered(altered), s.checkScheduledReaders(t, altered),
-		s.checkProtectedHolds(t, altered))
+		s.checkProtectedHolds(t, altered), s.checkHeldLetters(t, altered))
 }
 
 // Altered returns a copy of the topic with changed settings. It returns ErrInvalidSetting like

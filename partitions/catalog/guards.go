@@ -57,7 +57,7 @@ func keepsMore(name, value, other string) bool {
 		return value == "true"
 	case DeleteTopicEnable:
 		return value == "false"
-	case QueueDeadLetterTopic:
+	case QueueDeadLetterTopic, DeadLettersEnable: // even false keeps the letters: see Holders
 		return value != ""
 	case QueueOffsetReset:
 		return value != "latest"

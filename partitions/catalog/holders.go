@@ -60,6 +60,21 @@ func (t *Topic) resumed() partitions.Settings {
 	return confirmed.Effective()
 }
 
+// checkHeldLetters rejects the removal of DeadLettersEnable while only that setting keeps dead letters from expiring.
+func (s *State) checkHeldLetters(t, after *Topic) error {
+	removed := t.Settings[DeadLettersEnable] != "" && after.Settings[DeadLettersEnable] == ""
+	if !removed || s.Level < SafeDefaults || t.Restore.Phase == RestoreLoading || !after.resumed().Retention.Inherited {
+		return nil
+	}
+	for _, h := range s.Holders(t.ID) {
+		if queue, letters := strings.CutPrefix(h.Name, RedrivePrefix); letters {
+			return fmt.Errorf("without %s, the dead letters of queue %q would expire by the cluster's default retention; "+
+				"set it to false instead, or give the topic its own %s: %w", DeadLettersEnable, queue, RetentionMillis, ErrInvalidSetting)
+		}
+	}
+	return nil
+}
+
 // checkProtectedHolds rejects a change that would let a protected topic delete unfinished records.
 func (s *State) checkProtectedHolds(t, after *Topic) error {
 	if s.Level < SafeDefaults || !t.Protected() || t.Restore.Phase == RestoreLoading || !t.EndsHolds(after) ||

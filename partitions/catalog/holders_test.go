@@ -39,6 +39,24 @@ func TestHolders(t *testing.T) {
 	expect(dead, "[]")
 }
 
+func TestDeadLettersKeepTheSettingThatHoldsThem(t *testing.T) {
+	s := withSafeDefaults(t)
+	jobs := s.want(kafkaTopic("jobs", ""), nil).Topic.ID
+	dead := s.want(kafkaTopic("dead", DeadLettersEnable+"=true"), nil).Topic.ID
+	s.want(AlterSettings{Scope: ScopeGroup, Name: "mail", Set: settings{QueueDeadLetterTopic: "dead"}}, nil)
+	s.want(open("mail", jobs), nil)
+	unset := AlterTopic{Topic: dead, Unset: []string{DeadLettersEnable}}
+	for _, value := range []string{"true", "false"} {
+		s.want(AlterTopic{Topic: dead, Set: settings{DeadLettersEnable: value}}, nil)
+		if !s.machine.State().Topic("dead").IsGuard(DeadLettersEnable) {
+			t.Errorf("a request that omits the setting would reset %s", value)
+		}
+		s.want(unset, ErrInvalidSetting)
+	}
+	unset.Set = pairs("retention.ms=1d")
+	s.want(unset, nil)
+}
+
 func TestProtectedTopicKeepsHoldingJobs(t *testing.T) {
 	s := withSafeDefaults(t)
 	topic := s.want(kafkaTopic("t", "deletion.protection=true"), nil).Topic.ID
