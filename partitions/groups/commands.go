@@ -117,11 +117,17 @@ func (c *change) apply(f *StateMachine, at id.Timestamp) error {
 			}
 		}
 	}
+	ran := len(g.Members) > 0
 	for _, member := range c.Gone {
 		g.drop(member)
 	}
 	for _, m := range c.Put {
 		g.put(m)
+	}
+	if runs := len(g.Members) > 0; runs && !ran {
+		f.keepHorizon(g, at)
+	} else if ran && !runs {
+		delete(f.horizons, g.Name)
 	}
 	g.Emptied = 0
 	if len(g.Members) == 0 {
@@ -188,6 +194,9 @@ func (c *commitAny) apply(f *StateMachine, at id.Timestamp) error {
 
 func (c *commit) store(f *StateMachine, at id.Timestamp) {
 	g := f.create(c.Group)
+	if len(g.Members) == 0 {
+		f.keepHorizon(g, 0)
+	}
 	for _, o := range c.Offsets {
 		o.At = at
 		f.putCommit(g, o)

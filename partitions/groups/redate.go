@@ -18,6 +18,9 @@ func (f *StateMachine) Redate(at id.Timestamp) {
 			all[i].Since = min(all[i].Since, at)
 		}
 	}
+	for name, horizon := range f.horizons { // any order: independent
+		f.horizons[name] = min(horizon, at)
+	}
 	for _, t := range f.pending.transactions { // any order: independent
 		t.Started = min(t.Started, at)
 	}

@@ -90,7 +90,8 @@ func (k *subscribe) code(c *codec.Coder) {
 }
 
 func (k *subscribe) apply(f *StateMachine, at id.Timestamp) error {
-	if f.groups[k.Group] == nil {
+	g := f.groups[k.Group]
+	if g == nil {
 		return unknownGroup(k.Group)
 	}
 	for _, s := range k.Topics {
@@ -99,21 +100,46 @@ func (k *subscribe) apply(f *StateMachine, at id.Timestamp) error {
 			f.subscriptions[k.Group] = slices.Insert(f.subscriptions[k.Group], i, s)
 		}
 	}
+	if len(g.Members) > 0 {
+		f.keepHorizon(g, at)
+	}
 	return nil
 }
 
 func (f *StateMachine) unsubscribe(group string, topic id.TopicID) {
 	all := f.subscriptions[group]
 	if i, found := FindSubscription(all, topic); found && len(all) == 1 {
-		delete(f.subscriptions, group)
+		f.deleteSubscriptions(group)
 	} else if found {
 		f.subscriptions[group] = slices.Delete(all, i, i+1)
 	}
 }
 
+func (f *StateMachine) deleteSubscriptions(group string) {
+	delete(f.subscriptions, group)
+	delete(f.horizons, group)
+}
+
+// horizon returns the time from which a topic is new to a group: shortly before the last commit of its previous
+// run, or else the start of its current one. It is 0 if neither is known.
+func (f *StateMachine) horizon(g *Group) id.Timestamp {
+	horizon, kept := f.horizons[g.Name]
+	for i := 0; !kept && i < len(g.Commits); i++ {
+		horizon = max(horizon, g.Commits[i].At-discoveryMillis, 1)
+	}
+	return horizon
+}
+
+// keepHorizon stores a group's horizon before new commits change it. began is the start of its run, or 0.
+func (f *StateMachine) keepHorizon(g *Group, began id.Timestamp) {
+	if horizon := cmp.Or(f.horizon(g), began); horizon != 0 && f.subscriptions[g.Name] != nil {
+		f.horizons[g.Name] = horizon
+	}
+}
+
 // codeSubscriptions codes the last part of a snapshot, for each group in order:
 //
-//	count uvarint | count × { topic uvarint | since varint | partitions varint }
+//	count uvarint | count × { topic uvarint | since varint | partitions varint } | horizon varint, unless count is 0
 func (f *StateMachine) codeSubscriptions(c *codec.Coder, all []*Group) {
 	for _, g := range all {
 		if g == nil { // in a truncated list
@@ -126,8 +152,16 @@ func (f *StateMachine) codeSubscriptions(c *codec.Coder, all []*Group) {
 				c.Refuse()
 			}
 		}
-		if c.Reading() && len(list) > 0 {
+		if len(list) == 0 {
+			continue
+		}
+		horizon := f.horizons[g.Name]
+		codec.Int(c, &horizon)
+		if c.Reading() {
 			f.subscriptions[g.Name] = list
+			if horizon != 0 {
+				f.horizons[g.Name] = horizon
+			}
 		}
 	}
 }
@@ -161,7 +195,7 @@ func (c *Coordinator) fetchSubscriptions(req *pendingRequest, q *FetchSubscripti
 	}
 	oldest := c.oldestSession(g, func(*Member) bool { return true })
 	for i, s := range k.Topics {
-		if readsFromCreation(g, oldest, c.topics.Topics.At(s.Topic)) {
+		if readsFromCreation(c.machine.horizon(g), oldest, c.topics.Topics.At(s.Topic)) {
 			k.Topics[i].Partitions = 0
 		}
 	}
@@ -192,15 +226,11 @@ func (c *Coordinator) oldestSession(g *Group, counts func(*Member) bool) (oldest
 const discoveryMillis = 10 * 60 * 1000
 
 // readsFromCreation reports whether a group has had no chance to read a topic to which it now subscribes: the
-// topic is newer than its oldest session, or than the end of its previous run. That excludes restored topics,
+// topic is newer than its oldest session, or than its horizon. That excludes restored topics,
 // whose records are old.
-func readsFromCreation(g *Group, oldest *memberSession, t *catalog.Topic) bool {
-	var stopped id.Timestamp
-	for i := range g.Commits {
-		stopped = max(stopped, min(g.Commits[i].At, oldest.began))
-	}
+func readsFromCreation(horizon id.Timestamp, oldest *memberSession, t *catalog.Topic) bool {
 	return t.Restore.Phase == catalog.NotRestored &&
-		(oldest.nextTopic != 0 && oldest.nextTopic <= t.ID || stopped != 0 && t.Created >= stopped-discoveryMillis)
+		(oldest.nextTopic != 0 && oldest.nextTopic <= t.ID || horizon != 0 && t.Created >= horizon)
 }
 
 // addSubscription adds a topic to a command, unless the group has the subscription or cannot have it yet.

@@ -50,13 +50,64 @@ func TestMemberLearnsSinceWhenItsGroupReads(t *testing.T) {
 
 func TestTopicCountsFromItsCreationUnlessAnEarlierRunCouldReadIt(t *testing.T) {
 	const stopped, restarted = 10 * discoveryMillis, 20 * discoveryMillis
-	g := &Group{Commits: []Commit{{At: 1}, {At: stopped}}}
+	horizon := NewStateMachine().horizon(&Group{Commits: []Commit{{At: 1}, {At: stopped}}})
 	for created, want := range map[id.Timestamp]bool{
 		restarted - 1: true, stopped - discoveryMillis: true, stopped - discoveryMillis - 1: false,
 	} {
 		topic := &catalog.Topic{ID: 16, Created: created}
-		if got := readsFromCreation(g, &memberSession{began: restarted, nextTopic: 17}, topic); got != want {
+		if got := readsFromCreation(horizon, &memberSession{began: restarted, nextTopic: 17}, topic); got != want {
 			t.Errorf("created at %d: got %v", created, got)
+		}
+	}
+}
+
+func TestResetDoesNotHideATopicFromAStoppedGroup(t *testing.T) {
+	h := newHost(t, Limits{})
+	h.c.Know(atNewestLevel("t:2"))
+	ask[*Committed](h, committing("g", Commit{Partition: first, Offset: 5}))
+	h.pass(time.Second)
+	state := atNewestLevel("t:2", "u:1")
+	state.Topic("u").Created = h.now.Time
+	for offset := range id.Offset(2) {
+		h.pass(2 * discoveryMillis * time.Millisecond)
+		ask[*Committed](h, committing("g", Commit{Partition: first, Offset: offset}))
+	}
+	if err := h.machine.Restore(h.machine.Snapshot()); err != nil {
+		t.Fatal(err)
+	}
+	h.c.Know(state)
+	join := joinBeat("a")
+	join.Topics = []id.Topic{"t", "u"}
+	ask[*Beaten](h, join)
+	got := ask[*Subscriptions](h, &FetchSubscriptions{Group: "g", Topics: []id.TopicID{first.Topic + 1}}).All
+	if len(got) != 2 || got[1].Partitions != 0 {
+		t.Errorf("the new topic does not count from its creation: %v", got)
+	}
+}
+
+func TestRunOutlastsItsCoordinator(t *testing.T) {
+	for _, restarts := range []bool{false, true} {
+		h := newHost(t, Limits{Session: 24 * time.Hour})
+		h.c.Know(atNewestLevel("t:2"))
+		epoch := ask[*Beaten](h, joinBeat("a")).Epoch
+		ask[*Subscriptions](h, &FetchSubscriptions{Group: "g", Topics: []id.TopicID{first.Topic}})
+		h.pass(time.Second)
+		state := atNewestLevel("t:2", "u:1")
+		state.Topic("u").Created = h.now.Time
+		h.pass(2 * discoveryMillis * time.Millisecond)
+		ask[*Committed](h, &CommitOffsets{Group: "g", Member: "a", Epoch: epoch, Offsets: []Commit{{Partition: first, Offset: 6}}})
+		h.c.Know(state)
+		h.failOver()
+		h.c.Know(state)
+		if restarts {
+			ask[*Left](h, &Leave{Group: "g", Members: []Leaving{{Member: "a"}}})
+		}
+		join := joinBeat("b")
+		join.Topics = []id.Topic{"u"}
+		ask[*Beaten](h, join)
+		got := ask[*Subscriptions](h, &FetchSubscriptions{Group: "g", Topics: []id.TopicID{first.Topic + 1}}).All
+		if len(got) != 2 || (got[1].Partitions == 0) == restarts {
+			t.Errorf("in a new run: %v; subscriptions: %v", restarts, got)
 		}
 	}
 }
@@ -114,6 +165,7 @@ func TestSnapshotWithSubscriptionsKeepsItsBytes(t *testing.T) {
 	if err := (&subscribe{"tool", []Subscription{{Topic: 17, Partitions: 1}, {Topic: 16, Partitions: 3}}}).apply(f, 9); err != nil {
 		t.Fatal(err)
 	}
+	f.horizons["tool"] = 7
 	b, restored := f.Snapshot(), NewStateMachine()
 	pinned(t, "snapshot-subscriptions.txt", fmt.Sprintf("%x\n", b))
 	if err := restored.Restore(b); err != nil || !cmp.Equal(restored.subscriptions, f.subscriptions) {
