@@ -14,7 +14,7 @@ import (
 const HiddenName = "[name hidden]"
 
 // nameInText matches a quoted string, or a word that could be a topic's name.
-var nameInText = regexp.MustCompile(`"(?:[^"\\]|\\.)*"|[\w.-]*[\w-]`)
+var nameInText = regexp.MustCompile(`"(?:[^"\\]|\\.)*"|[\w.-]+`)
 
 // HideNames returns the cluster's problems or notices without the names of the topics and groups that an ACL
 // denies the client to describe. Those texts come from all brokers, and quote the name of every group.
@@ -25,7 +25,8 @@ func (i *Identity) HideNames(s *catalog.State, lines []string) []string {
 	denied := func(of catalog.ResourceType, name string) bool {
 		return i.Denies(s.Security, catalog.OperationDescribe, of, name)
 	}
-	hide := func(text string) string {
+	var hide func(string) string
+	hide = func(text string) string {
 		name, err := strconv.Unquote(text)
 		quoted := err == nil
 		if !quoted {
@@ -35,6 +36,9 @@ func (i *Identity) HideNames(s *catalog.State, lines []string) []string {
 		if (quoted || s.Topic(id.Topic(name)) != nil) && denied(catalog.ResourceTopic, name) ||
 			(quoted || s.Queue(group) != nil) && denied(catalog.ResourceGroup, group) {
 			return HiddenName
+		}
+		if word, found := strings.CutSuffix(text, "."); found { // the end of a sentence
+			return hide(word) + "."
 		}
 		return text
 	}

@@ -30,10 +30,11 @@ func (s CatalogView) Lists(name string) bool {
 	return s.Needs.Topic == 0 || s.Identity.May(s.Security, s.Needs.Topic, catalog.ResourceTopic, name)
 }
 
-// ListsGroup is Lists for a group.
+// ListsGroup is Lists for a group. Unlike in Kafka, a permission on the cluster does not override a denial.
 func (s CatalogView) ListsGroup(name string) bool {
 	if s.Needs.OrCluster {
-		return s.Identity.MayOrCluster(s.Security, s.Needs.Group, catalog.ResourceGroup, name)
+		return s.Identity.MayOrCluster(s.Security, s.Needs.Group, catalog.ResourceGroup, name) &&
+			!s.Identity.Denies(s.Security, s.Needs.Group, catalog.ResourceGroup, name)
 	}
 	return s.Identity.May(s.Security, s.Needs.Group, catalog.ResourceGroup, name)
 }
