@@ -79,6 +79,8 @@ func TestQueueCommands(t *testing.T) {
 		{"queue delete q --topic absent", cli.ExitFailed, "does not read topic absent"},
 		{"queue delete q --topic more", cli.ExitOK, "deleted queue q in topic more with 0 unfinished records"},
 		{"queue delete q --dry-run", cli.ExitOK, "would delete queue q with 2 unfinished records"},
+		{"queue alter q --dead-letters q.dead", cli.ExitOK, "q.dead"},
+		{"queue delete q --dry-run", cli.ExitOK, "the dead letters in topic q.dead expire"},
 		{"queue delete q", cli.ExitOK, "deleted queue q"},
 		{"queue delete q", cli.ExitFailed, "UNKNOWN_QUEUE"},
 		{"queue delete q --if-exists", cli.ExitOK, "nothing changed"},

@@ -23,8 +23,8 @@ func queueDeleteCommand(s *cli.Session) *cobra.Command {
 		Aliases: []string{"rm"},
 		Short:   "Delete a queue, or remove topics from it",
 		Long: `Delete a queue, including its settings and its progress. With --topic, only remove the given topics from
-the queue. No records are deleted, and the dead-letter topic remains. A new queue with the same name starts from
-scratch, so by default it delivers all records again.
+the queue. No records are deleted, but the queue no longer keeps its jobs and dead letters from expiring. A new queue
+with the same name starts from scratch, so by default it delivers all records again.
 
 Stop the workers first. The command fails while the queue has members (Kafka share consumers). Unless you pass
 --force, it also fails while records are in flight, or scheduled and not due yet.`,
@@ -96,6 +96,9 @@ func deleteQueue(ctx context.Context, s *cli.Session, broker *client.Client, req
 		if dryRun && !req.Force && q.Settings[catalog.QueueScheduleProtection] != "false" {
 			records += ", but only with --force"
 		}
+	}
+	if letters := q.Settings[catalog.QueueDeadLetterTopic]; letters != "" && len(req.Topics) == 0 {
+		records += fmt.Sprintf("\nwithout the queue, the dead letters in topic %s expire by that topic's retention", view.Printable(letters))
 	}
 	return s.Printf("%s %s with %s\n", done, what, records)
 }
