@@ -126,7 +126,7 @@ func (c *change) apply(f *StateMachine, at id.Timestamp) error {
 	}
 	if runs := len(g.Members) > 0; runs && !ran {
 		f.keepHorizon(g, at)
-	} else if ran && !runs {
+	} else if !runs && f.horizons[g.Name].committed {
 		delete(f.horizons, g.Name)
 	}
 	g.Emptied = 0
@@ -194,9 +194,7 @@ func (c *commitAny) apply(f *StateMachine, at id.Timestamp) error {
 
 func (c *commit) store(f *StateMachine, at id.Timestamp) {
 	g := f.create(c.Group)
-	if len(g.Members) == 0 {
-		f.keepHorizon(g, 0)
-	}
+	f.beforeCommit(g)
 	for _, o := range c.Offsets {
 		o.At = at
 		f.putCommit(g, o)

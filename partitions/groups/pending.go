@@ -151,6 +151,9 @@ func (f *StateMachine) endTransaction(t *transaction, commit bool, at id.Timesta
 		}
 		f.pending.supersede(k, earlier)
 		g := f.groups[k.group]
+		if len(g.Members) > 0 {
+			f.beforeCommit(g)
+		}
 		f.putCommit(g, o.Commit)
 		if len(g.Members) == 0 {
 			g.Emptied = at

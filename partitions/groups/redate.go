@@ -19,7 +19,8 @@ func (f *StateMachine) Redate(at id.Timestamp) {
 		}
 	}
 	for name, horizon := range f.horizons { // any order: independent
-		f.horizons[name] = min(horizon, at)
+		horizon.time = min(horizon.time, at)
+		f.horizons[name] = horizon
 	}
 	for _, t := range f.pending.transactions { // any order: independent
 		t.Started = min(t.Started, at)

@@ -25,9 +25,9 @@ type StateMachine struct {
 	copies  map[offsetKey]lastCopy // each key has a commit
 	// subscriptions has a key only for groups that exist. Each list is ordered by topic, and not empty.
 	subscriptions map[string][]Subscription
-	// horizons has the result of horizon for groups whose commits no longer show it, because a run has begun or
-	// the offsets were reset. The end of a run removes it. Each key has subscriptions, and no time is 0.
-	horizons map[string]id.Timestamp
+	// horizons has a key for groups that are running, or were reset since their last run that committed.
+	// Each key has subscriptions, and no time is 0.
+	horizons map[string]keptHorizon
 	// clock is the newest record timestamp. It never decreases, so that the writes of a leader with
 	// a slow clock do not look old to the next leader.
 	clock id.Timestamp
@@ -39,7 +39,7 @@ var _ partitions.StateMachine = (*StateMachine)(nil)
 func NewStateMachine() *StateMachine {
 	return &StateMachine{
 		groups: map[string]*Group{}, topics: map[id.TopicID]int{}, pending: newPending(), copies: map[offsetKey]lastCopy{},
-		subscriptions: map[string][]Subscription{}, horizons: map[string]id.Timestamp{},
+		subscriptions: map[string][]Subscription{}, horizons: map[string]keptHorizon{},
 	}
 }
 

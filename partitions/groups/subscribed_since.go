@@ -120,26 +120,9 @@ func (f *StateMachine) deleteSubscriptions(group string) {
 	delete(f.horizons, group)
 }
 
-// horizon returns the time from which a topic is new to a group: shortly before the last commit of its previous
-// run, or else the start of its current one. It is 0 if neither is known.
-func (f *StateMachine) horizon(g *Group) id.Timestamp {
-	horizon, kept := f.horizons[g.Name]
-	for i := 0; !kept && i < len(g.Commits); i++ {
-		horizon = max(horizon, g.Commits[i].At-discoveryMillis, 1)
-	}
-	return horizon
-}
-
-// keepHorizon stores a group's horizon before new commits change it. began is the start of its run, or 0.
-func (f *StateMachine) keepHorizon(g *Group, began id.Timestamp) {
-	if horizon := cmp.Or(f.horizon(g), began); horizon != 0 && f.subscriptions[g.Name] != nil {
-		f.horizons[g.Name] = horizon
-	}
-}
-
 // codeSubscriptions codes the last part of a snapshot, for each group in order:
 //
-//	count uvarint | count × { topic uvarint | since varint | partitions varint } | horizon varint, unless count is 0
+//	count uvarint | count × { topic uvarint | since varint | partitions varint } | unless count is 0: horizon varint | committed u8
 func (f *StateMachine) codeSubscriptions(c *codec.Coder, all []*Group) {
 	for _, g := range all {
 		if g == nil { // in a truncated list
@@ -156,10 +139,14 @@ func (f *StateMachine) codeSubscriptions(c *codec.Coder, all []*Group) {
 			continue
 		}
 		horizon := f.horizons[g.Name]
-		codec.Int(c, &horizon)
+		codec.Int(c, &horizon.time)
+		c.Bool(&horizon.committed)
+		if horizon.time == 0 && horizon.committed {
+			c.Refuse()
+		}
 		if c.Reading() {
 			f.subscriptions[g.Name] = list
-			if horizon != 0 {
+			if horizon.time != 0 {
 				f.horizons[g.Name] = horizon
 			}
 		}
@@ -220,10 +207,6 @@ func (c *Coordinator) oldestSession(g *Group, counts func(*Member) bool) (oldest
 	}
 	return oldest
 }
-
-// discoveryMillis is how long a running consumer may take to notice a new topic: twice the default age of
-// the clients' metadata.
-const discoveryMillis = 10 * 60 * 1000
 
 // readsFromCreation reports whether a group has had no chance to read a topic to which it now subscribes: the
 // topic is newer than its oldest session, or than its horizon. That excludes restored topics,

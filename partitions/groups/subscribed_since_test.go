@@ -72,6 +72,8 @@ func TestResetDoesNotHideATopicFromAStoppedGroup(t *testing.T) {
 		h.pass(2 * discoveryMillis * time.Millisecond)
 		ask[*Committed](h, committing("g", Commit{Partition: first, Offset: offset}))
 	}
+	ask[*Beaten](h, joinBeat("idle"))
+	ask[*Left](h, &Leave{Group: "g", Members: []Leaving{{Member: "idle"}}})
 	if err := h.machine.Restore(h.machine.Snapshot()); err != nil {
 		t.Fatal(err)
 	}
@@ -165,7 +167,7 @@ func TestSnapshotWithSubscriptionsKeepsItsBytes(t *testing.T) {
 	if err := (&subscribe{"tool", []Subscription{{Topic: 17, Partitions: 1}, {Topic: 16, Partitions: 3}}}).apply(f, 9); err != nil {
 		t.Fatal(err)
 	}
-	f.horizons["tool"] = 7
+	f.horizons["tool"] = keptHorizon{time: 7, committed: true}
 	b, restored := f.Snapshot(), NewStateMachine()
 	pinned(t, "snapshot-subscriptions.txt", fmt.Sprintf("%x\n", b))
 	if err := restored.Restore(b); err != nil || !cmp.Equal(restored.subscriptions, f.subscriptions) {
