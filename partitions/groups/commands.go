@@ -231,6 +231,9 @@ func (c *removeOffsets) apply(f *StateMachine, _ id.Timestamp) error {
 		f.dropPending(offsetKey{c.Group, p})
 		f.unsubscribe(c.Group, p.Topic)
 	}
+	if len(g.Commits) == 0 {
+		delete(f.horizons, c.Group)
+	}
 	return nil
 }
 
@@ -247,6 +250,7 @@ func (c *expire) apply(f *StateMachine, _ id.Timestamp) error {
 
 func (c *removeTopics) apply(f *StateMachine, _ id.Timestamp) error {
 	for _, g := range f.groups { // any order: groups are independent
+		f.beforePurge(g, c.Topics)
 		for _, t := range c.Topics {
 			from, _ := g.committed(id.Partition{Topic: t})
 			until, _ := g.committed(id.Partition{Topic: t + 1})

@@ -67,7 +67,8 @@ func (f *StateMachine) create(name string) *Group {
 func (f *StateMachine) deleteGroup(g *Group) {
 	f.deleteCommits(g, 0, len(g.Commits))
 	delete(f.groups, g.Name)
-	f.deleteSubscriptions(g.Name)
+	delete(f.subscriptions, g.Name)
+	delete(f.horizons, g.Name)
 }
 
 // mayCommit returns an error if a member at an epoch, or a client that is not a member, may not

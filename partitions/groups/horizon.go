@@ -2,7 +2,9 @@ package groups
 
 import (
 	"cmp"
+	"slices"
 
+	"troupe/partitions/codec"
 	"troupe/partitions/id"
 )
 
@@ -18,6 +20,9 @@ type keptHorizon struct {
 	time id.Timestamp
 	// committed is set once the current run has committed. Its end then removes the horizon.
 	committed bool
+	// purged is set if the group's commits all went with their topics, and no member has committed since. It tells
+	// the group from one that never commits.
+	purged bool
 }
 
 // horizon returns a group's horizon, or 0 if it has none.
@@ -31,7 +36,8 @@ func (f *StateMachine) horizon(g *Group) (horizon id.Timestamp) {
 	return horizon
 }
 
-// keepHorizon stores a group's horizon, unless it is stored. began is the start of its run, or 0.
+// keepHorizon stores a group's horizon, unless it is stored. began is the start of its run, or 0. A group
+// without subscriptions gets none, because the cluster may be below feature level catalog.SafeDefaults.
 func (f *StateMachine) keepHorizon(g *Group, began id.Timestamp) {
 	if _, found := f.horizons[g.Name]; found || f.subscriptions[g.Name] == nil {
 		return
@@ -47,5 +53,31 @@ func (f *StateMachine) beforeCommit(g *Group) {
 		f.keepHorizon(g, 0)
 	} else if kept, found := f.horizons[g.Name]; found && !kept.committed {
 		f.horizons[g.Name] = keptHorizon{time: kept.time, committed: true}
+	}
+}
+
+// beforePurge keeps the horizon of a group whose commits are all in topics that are about to be removed.
+func (f *StateMachine) beforePurge(g *Group, topics []id.TopicID) {
+	if len(g.Commits) == 0 || slices.ContainsFunc(g.Commits, func(o Commit) bool { return !slices.Contains(topics, o.Partition.Topic) }) {
+		return
+	}
+	f.keepHorizon(g, 0)
+	if kept, found := f.horizons[g.Name]; found {
+		f.horizons[g.Name] = keptHorizon{time: kept.time, purged: true}
+	}
+}
+
+// codeHorizon codes a group's kept horizon in a snapshot. The time is 0 if it has none:
+//
+//	time varint | unless it is 0: committed u8 | purged u8
+func (f *StateMachine) codeHorizon(c *codec.Coder, group string) {
+	kept := f.horizons[group]
+	if codec.Int(c, &kept.time); kept.time == 0 {
+		return
+	}
+	c.Bool(&kept.committed)
+	c.Bool(&kept.purged)
+	if c.Reading() {
+		f.horizons[group] = kept
 	}
 }

@@ -19,8 +19,8 @@ import (
 // groups is 1 if open transactions follow, and otherwise 0. With copied offsets the version is 4, which
 // is version 3 followed by the bytes of codeCopies. If a consumer has a rack, the version is 5, which is
 // version 4 followed by the racks of each group: see rack_codec.go. With a streams group the version is
-// 6, which is laid out as version 5: see streams_codec.go. With a subscription the version is 7, which
-// is version 6 followed by the bytes of codeSubscriptions.
+// 6, which is laid out as version 5: see streams_codec.go. With a subscription or a kept horizon the
+// version is 7, which is version 6 followed by the bytes of codeSubscriptions.
 
 const (
 	plainSnapshotVersion   = 1
@@ -34,7 +34,7 @@ const (
 
 // snapshotVersion returns the oldest version that can hold the groups.
 func (f *StateMachine) snapshotVersion() byte {
-	if len(f.subscriptions) > 0 {
+	if len(f.subscriptions) > 0 || len(f.horizons) > 0 {
 		return snapshotVersion
 	}
 	for _, g := range f.groups { // any order: one is enough

@@ -51,7 +51,7 @@ type FetchSubscriptions struct {
 type Subscriptions struct {
 	Outcome
 	All []Subscription // ordered by topic
-	// Joined is set if the group has no commits, to when the client joined. Such a group may never commit, and
+	// Joined is set if the group has had no commits, to when the client joined. Such a group may never commit, and
 	// must not read the same records at every start. So only partitions that were added since then count.
 	Joined id.Timestamp
 }
@@ -109,20 +109,15 @@ func (k *subscribe) apply(f *StateMachine, at id.Timestamp) error {
 func (f *StateMachine) unsubscribe(group string, topic id.TopicID) {
 	all := f.subscriptions[group]
 	if i, found := FindSubscription(all, topic); found && len(all) == 1 {
-		f.deleteSubscriptions(group)
+		delete(f.subscriptions, group)
 	} else if found {
 		f.subscriptions[group] = slices.Delete(all, i, i+1)
 	}
 }
 
-func (f *StateMachine) deleteSubscriptions(group string) {
-	delete(f.subscriptions, group)
-	delete(f.horizons, group)
-}
-
 // codeSubscriptions codes the last part of a snapshot, for each group in order:
 //
-//	count uvarint | count × { topic uvarint | since varint | partitions varint } | unless count is 0: horizon varint | committed u8
+//	count uvarint | count × { topic uvarint | since varint | partitions varint } | the bytes of codeHorizon
 func (f *StateMachine) codeSubscriptions(c *codec.Coder, all []*Group) {
 	for _, g := range all {
 		if g == nil { // in a truncated list
@@ -135,21 +130,10 @@ func (f *StateMachine) codeSubscriptions(c *codec.Coder, all []*Group) {
 				c.Refuse()
 			}
 		}
-		if len(list) == 0 {
-			continue
-		}
-		horizon := f.horizons[g.Name]
-		codec.Int(c, &horizon.time)
-		c.Bool(&horizon.committed)
-		if horizon.time == 0 && horizon.committed {
-			c.Refuse()
-		}
-		if c.Reading() {
+		if c.Reading() && len(list) > 0 {
 			f.subscriptions[g.Name] = list
-			if horizon.time != 0 {
-				f.horizons[g.Name] = horizon
-			}
 		}
+		f.codeHorizon(c, g.Name)
 	}
 }
 
@@ -168,7 +152,7 @@ func (c *Coordinator) fetchSubscriptions(req *pendingRequest, q *FetchSubscripti
 		a := &Subscriptions{Outcome: Outcome{err}}
 		if g := c.machine.Group(q.Group); err == nil && g != nil {
 			a.All = slices.Clone(c.machine.subscriptions[q.Group])
-			if len(g.Commits) == 0 {
+			if len(g.Commits) == 0 && !c.machine.horizons[q.Group].purged {
 				a.Joined = max(1, asker.began)
 			}
 		}

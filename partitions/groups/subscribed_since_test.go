@@ -87,6 +87,33 @@ func TestResetDoesNotHideATopicFromAStoppedGroup(t *testing.T) {
 	}
 }
 
+func TestGroupOutlastsItsOnlyTopic(t *testing.T) {
+	h := newHost(t, Limits{Kept: 24 * time.Hour})
+	state := atNewestLevel("t:2", "u:1")
+	h.c.Know(state)
+	for _, group := range []string{"g", "abandoned"} {
+		ask[*Committed](h, committing(group, Commit{Partition: first, Offset: 5}))
+	}
+	purged := *state
+	purged.Topics = state.Topics.Without(first.Topic)
+	purged.Topic("u").Created = h.now.Time
+	h.c.Know(&purged)
+	h.pass(time.Hour)
+	if err := h.machine.Restore(h.machine.Snapshot()); err != nil {
+		t.Fatal(err)
+	}
+	join := joinBeat("a")
+	join.Topics = []id.Topic{"u"}
+	ask[*Beaten](h, join)
+	got := ask[*Subscriptions](h, &FetchSubscriptions{Group: "g", Topics: []id.TopicID{first.Topic + 1}})
+	if len(got.All) != 1 || got.All[0].Partitions != 0 || got.Joined != 0 {
+		t.Errorf("the new topic does not count from its creation: %v", got)
+	}
+	if h.pass(25 * time.Hour); h.machine.Group("abandoned") != nil {
+		t.Error("a group without topics never expires")
+	}
+}
+
 func TestRunOutlastsItsCoordinator(t *testing.T) {
 	for _, restarts := range []bool{false, true} {
 		h := newHost(t, Limits{Session: 24 * time.Hour})
