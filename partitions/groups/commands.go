@@ -194,7 +194,9 @@ func (c *commitAny) apply(f *StateMachine, at id.Timestamp) error {
 
 func (c *commit) store(f *StateMachine, at id.Timestamp) {
 	g := f.create(c.Group)
-	f.beforeCommit(g)
+	if len(c.Offsets) > 0 {
+		f.beforeCommit(g)
+	}
 	for _, o := range c.Offsets {
 		o.At = at
 		f.putCommit(g, o)
@@ -229,9 +231,12 @@ func (c *removeOffsets) apply(f *StateMachine, _ id.Timestamp) error {
 			f.deleteCommits(g, i, i+1)
 		}
 		f.dropPending(offsetKey{c.Group, p})
-		f.unsubscribe(c.Group, p.Topic)
+		// A topic with other commits keeps its subscription, so that removing a reset's commit undoes the reset.
+		if i, _ := g.committed(id.Partition{Topic: p.Topic}); i == len(g.Commits) || g.Commits[i].Partition.Topic != p.Topic {
+			f.unsubscribe(c.Group, p.Topic)
+		}
 	}
-	if len(g.Commits) == 0 {
+	if len(g.Commits) == 0 && !f.horizons[c.Group].purged {
 		delete(f.horizons, c.Group)
 	}
 	return nil

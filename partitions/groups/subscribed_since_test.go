@@ -2,6 +2,7 @@ package groups
 
 import (
 	"fmt"
+	"strings"
 	"testing"
 	"time"
 
@@ -102,10 +103,15 @@ func TestGroupOutlastsItsOnlyTopic(t *testing.T) {
 	if err := h.machine.Restore(h.machine.Snapshot()); err != nil {
 		t.Fatal(err)
 	}
+	// Neither a reset that is undone nor a commit without a valid offset makes it a group that never commits.
+	next := id.Partition{Topic: first.Topic + 1}
+	ask[*Committed](h, committing("g", Commit{Partition: next}))
+	ask[*Committed](h, &DeleteOffsets{Group: "g", Partitions: []id.Partition{next}})
 	join := joinBeat("a")
 	join.Topics = []id.Topic{"u"}
-	ask[*Beaten](h, join)
-	got := ask[*Subscriptions](h, &FetchSubscriptions{Group: "g", Topics: []id.TopicID{first.Topic + 1}})
+	epoch := ask[*Beaten](h, join).Epoch
+	ask[*Committed](h, &CommitOffsets{Group: "g", Member: "a", Epoch: epoch, Offsets: []Commit{{Partition: next, Metadata: strings.Repeat("m", 1<<14)}}})
+	got := ask[*Subscriptions](h, &FetchSubscriptions{Group: "g", Topics: []id.TopicID{next.Topic}})
 	if len(got.All) != 1 || got.All[0].Partitions != 0 || got.Joined != 0 {
 		t.Errorf("the new topic does not count from its creation: %v", got)
 	}
@@ -141,7 +147,7 @@ func TestRunOutlastsItsCoordinator(t *testing.T) {
 	}
 }
 
-func TestCommittedTopicsCountFromUpgradeCutOverAndDeletion(t *testing.T) {
+func TestCommittedTopicsCountFromUpgradeAndCutOverUntilDeletion(t *testing.T) {
 	h := newHost(t, Limits{})
 	know := func(level id.Level, phase catalog.RestorePhase) {
 		h.pass(time.Second)
@@ -158,7 +164,8 @@ func TestCommittedTopicsCountFromUpgradeCutOverAndDeletion(t *testing.T) {
 	h.pass(2 * sweepInterval)
 	h.expectSubscriptions("old")
 	know(catalog.SafeDefaults, catalog.RestoreConfirmed)
-	h.expectSubscriptions("old", Subscription{first.Topic, h.now.Time, 2})
+	upgraded := Subscription{first.Topic, h.now.Time, 2}
+	h.expectSubscriptions("old", upgraded)
 
 	know(catalog.SafeDefaults, catalog.RestoreLoading)
 	ask[*OffsetsCopied](h, &CopyOffsets{Group: "copied", Offsets: both})
@@ -168,7 +175,7 @@ func TestCommittedTopicsCountFromUpgradeCutOverAndDeletion(t *testing.T) {
 
 	h.pass(time.Second)
 	ask[*Committed](h, &DeleteOffsets{Group: "old", Partitions: []id.Partition{first}})
-	h.expectSubscriptions("old", Subscription{first.Topic, h.now.Time, 2})
+	h.expectSubscriptions("old", upgraded)
 	ask[*Committed](h, &DeleteOffsets{Group: "old", Partitions: []id.Partition{both[1].Partition}})
 	h.expectSubscriptions("old")
 }
