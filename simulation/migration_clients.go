@@ -31,7 +31,11 @@ func (c *mirrorCopier) step(p *mirroredPartition, done func()) {
 	}
 	if x.world.options.TrimEvery > 0 && engine.Chance(x.random, 3) {
 		trimmer := &Trimmer{world: x.world, client: c.client, random: x.random}
-		trimmer.trim(p.topic.Topic, p.Number, trimmer.upTo(p.copied))
+		end := p.copied
+		if harm := x.world.damageMap.sole(p.Partition); harm.Forgets(end) { // the only replica has lost its tail
+			end = harm.From
+		}
+		trimmer.trim(p.topic.Topic, p.Number, trimmer.upTo(end))
 	}
 	c.copy(p, done)
 }
