@@ -215,7 +215,9 @@ func (res *resource) replace(b *broker, req *kmsg.AlterConfigsRequest) int16 {
 		return code
 	}
 	omitted := changeConfigs(false, ofTopic, res.name)
-	for _, name := range []string{"cleanup.policy", "delete.retention.ms", "min.compaction.lag.ms", "retention.ms"} {
+	for _, name := range []string{
+		"cleanup.policy", "delete.retention.ms", "errors.deadletterqueue.group.enable", "min.compaction.lag.ms", "retention.ms",
+	} {
 		if !slices.ContainsFunc(req.Resources[0].Configs, func(c kmsg.AlterConfigsRequestResourceConfig) bool { return c.Name == name }) {
 			omitted.Resources[0].Configs = append(omitted.Resources[0].Configs, change(unset, name, ""))
 		}
