@@ -41,7 +41,7 @@ var confined = []struct {
 	{"the text of an error", matchesErrorText, []string{
 		// A library's error has no type.
 		"actors/remote/outbound.go", "cmd/interop/clients/golang/franz.go", "cmd/troupe/main.go",
-		"cmd/troupe-sim/arguments.go", "cmd/troupe/internal/clientconfig/encrypted_key.go",
+		"cmd/troupe/internal/clientconfig/encrypted_key.go",
 		"cmd/troupe/internal/clientconfig/explain.go", "cmd/troupe/internal/clientconfig/keystore.go",
 		"cmd/troupe/internal/objectstore/errors.go", "cmd/troupe/internal/recordjson/parse.go",
 		"gateway/schema/internal/protobuf/load.go", "gateway/tls_handshake.go", "membership/serf_log.go",
