@@ -126,8 +126,8 @@ func (c *change) apply(f *StateMachine, at id.Timestamp) error {
 	}
 	if runs := len(g.Members) > 0; runs && !ran {
 		f.keepHorizon(g, at)
-	} else if !runs && f.horizons[g.Name].committed {
-		delete(f.horizons, g.Name)
+	} else if !runs {
+		f.endRun(g)
 	}
 	g.Emptied = 0
 	if len(g.Members) == 0 {
@@ -194,10 +194,10 @@ func (c *commitAny) apply(f *StateMachine, at id.Timestamp) error {
 
 func (c *commit) store(f *StateMachine, at id.Timestamp) {
 	g := f.create(c.Group)
-	if len(c.Offsets) > 0 {
-		f.beforeCommit(g)
-	}
-	for _, o := range c.Offsets {
+	for i, o := range c.Offsets {
+		if i == 0 || o.Partition.Topic != c.Offsets[i-1].Partition.Topic {
+			f.beforeCommit(g, o.Partition.Topic)
+		}
 		o.At = at
 		f.putCommit(g, o)
 		f.pending.supersede(offsetKey{c.Group, o.Partition}, math.MaxInt)
@@ -228,16 +228,11 @@ func (c *removeOffsets) apply(f *StateMachine, _ id.Timestamp) error {
 	}
 	for _, p := range c.Partitions {
 		if i, found := g.committed(p); found {
+			f.keepHorizon(g, 0)
 			f.deleteCommits(g, i, i+1)
+			f.unsubscribeIfForgotten(g, p.Topic)
 		}
 		f.dropPending(offsetKey{c.Group, p})
-		// A topic with other commits keeps its subscription, so that removing a reset's commit undoes the reset.
-		if i, _ := g.committed(id.Partition{Topic: p.Topic}); i == len(g.Commits) || g.Commits[i].Partition.Topic != p.Topic {
-			f.unsubscribe(c.Group, p.Topic)
-		}
-	}
-	if len(g.Commits) == 0 && !f.horizons[c.Group].purged {
-		delete(f.horizons, c.Group)
 	}
 	return nil
 }
@@ -255,11 +250,11 @@ func (c *expire) apply(f *StateMachine, _ id.Timestamp) error {
 
 func (c *removeTopics) apply(f *StateMachine, _ id.Timestamp) error {
 	for _, g := range f.groups { // any order: groups are independent
-		f.beforePurge(g, c.Topics)
 		for _, t := range c.Topics {
-			from, _ := g.committed(id.Partition{Topic: t})
-			until, _ := g.committed(id.Partition{Topic: t + 1})
-			f.deleteCommits(g, from, until)
+			if from, until := g.commitsIn(t); from < until {
+				f.beforePurge(g)
+				f.deleteCommits(g, from, until)
+			}
 			f.unsubscribe(g.Name, t)
 		}
 	}

@@ -28,6 +28,13 @@ func (g *Group) committed(p id.Partition) (int, bool) {
 	})
 }
 
+// commitsIn returns the range of Commits that are in a topic.
+func (g *Group) commitsIn(topic id.TopicID) (from, until int) {
+	from, _ = g.committed(id.Partition{Topic: topic})
+	until, _ = g.committed(id.Partition{Topic: topic + 1})
+	return from, until
+}
+
 // putCommit and deleteCommits change a group's commits, and keep the counts per topic up to date.
 func (f *StateMachine) putCommit(g *Group, o Commit) {
 	i, found := g.committed(o.Partition)
@@ -259,8 +266,9 @@ func (c *Coordinator) deleteOffsets(req *pendingRequest, q *DeleteOffsets) {
 	if len(k.Partitions) == len(errs) {
 		errs = nil
 	}
+	before := slices.Clone(c.machine.subscriptions[q.Group])
 	c.propose(k, func(err error) {
-		c.subscribeGroup(q.Group) // the topics that keep some commits count from now
+		c.renewSubscriptions(q.Group, before)
 		c.respond(req, &Committed{Outcome{err}, errs})
 	})
 }

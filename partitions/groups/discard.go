@@ -13,8 +13,8 @@ import (
 
 // A group is vacant if it has no members, no committed offsets and no pending offsets. From feature
 // level catalog.Expiry on, the coordinator discards vacant groups after vacantFor, or at once if a
-// new group would exceed the limit. One whose topics were purged still has its horizon, so below
-// that limit it expires like any idle group. A queue loses nothing with its share group: its settings are in
+// new group would exceed the limit. One whose offsets were purged or deleted still has its horizon and
+// subscriptions, so below that limit it expires like any idle group. A queue loses nothing with its share group: its settings are in
 // the catalog, and its delivery state is in its topics' partitions.
 
 // vacantFor is how long a vacant group remains visible to tools.

@@ -56,7 +56,7 @@ func (c *Coordinator) expireGroups() {
 		return
 	}
 	for _, name := range c.machine.names() {
-		if g := c.machine.groups[name]; c.emptyFor(g, vacantFor) && c.discardable(g) && !c.machine.horizons[name].purged {
+		if g := c.machine.groups[name]; c.emptyFor(g, vacantFor) && c.discardable(g) && !c.machine.resumes(g) {
 			c.proposeRemoval(name, &discard{Group: name})
 		}
 	}

@@ -2,7 +2,6 @@ package groups
 
 import (
 	"cmp"
-	"slices"
 
 	"troupe/partitions/codec"
 	"troupe/partitions/id"
@@ -15,68 +14,89 @@ import (
 // the clients' metadata.
 const discoveryMillis = 10 * 60 * 1000
 
-// keptHorizon is a horizon that was stored before new commits could hide it.
+// keptHorizon is a stored horizon. It lasts as long as its group, so resets, deletions of offsets and purges
+// cannot move it.
 type keptHorizon struct {
 	time id.Timestamp
-	// committed is set once the current run has committed. Its end then removes the horizon.
+	// committed is set once the current run has committed. Its end then advances the horizon.
 	committed bool
-	// purged is set if the group's commits all went with their topics, and no member has committed since. It tells
-	// the group from one that never commits.
-	purged bool
+	// resumes is set once the group has run with commits, or has lost some with their topic. It tells a group
+	// whose commits are gone from one that never commits.
+	resumes bool
 }
 
 // horizon returns a group's horizon, or 0 if it has none.
-func (f *StateMachine) horizon(g *Group) (horizon id.Timestamp) {
-	if kept, found := f.horizons[g.Name]; found {
-		return kept.time
-	}
+func (f *StateMachine) horizon(g *Group) id.Timestamp {
+	return cmp.Or(f.horizons[g.Name].time, horizonOfCommits(g))
+}
+
+func horizonOfCommits(g *Group) (horizon id.Timestamp) {
 	for i := range g.Commits {
 		horizon = max(horizon, g.Commits[i].At-discoveryMillis, 1)
 	}
 	return horizon
 }
 
-// keepHorizon stores a group's horizon, unless it is stored. began is the start of its run, or 0. A group
-// without subscriptions gets none, because the cluster may be below feature level catalog.SafeDefaults.
+// resumes reports whether a group is known to commit its offsets.
+func (f *StateMachine) resumes(g *Group) bool { return len(g.Commits) > 0 || f.horizons[g.Name].resumes }
+
+// keepHorizon stores a group's horizon before its commits change, or when it starts to run. began is the start of
+// its run, or 0. A group without subscriptions gets none, because the cluster may be below feature level
+// catalog.SafeDefaults.
 func (f *StateMachine) keepHorizon(g *Group, began id.Timestamp) {
-	if _, found := f.horizons[g.Name]; found || f.subscriptions[g.Name] == nil {
-		return
+	kept, found := f.horizons[g.Name]
+	if !found {
+		kept.time = cmp.Or(horizonOfCommits(g), began)
+		if kept.time == 0 || f.subscriptions[g.Name] == nil {
+			return
+		}
 	}
-	if horizon := cmp.Or(f.horizon(g), began); horizon != 0 {
-		f.horizons[g.Name] = keptHorizon{time: horizon}
-	}
+	ran := len(g.Members) > 0 || !found && g.Kind != Offsets
+	kept.resumes = kept.resumes || ran && len(g.Commits) > 0
+	f.horizons[g.Name] = kept
 }
 
-// beforeCommit prepares a group's horizon for a commit. One without a member, such as a reset, must not move it.
-func (f *StateMachine) beforeCommit(g *Group) {
+// beforeCommit prepares a group's horizon and subscription for a commit. One without a member, such as a reset,
+// must change neither.
+func (f *StateMachine) beforeCommit(g *Group, topic id.TopicID) {
 	if len(g.Members) == 0 {
 		f.keepHorizon(g, 0)
-	} else if kept, found := f.horizons[g.Name]; found && !kept.committed {
-		f.horizons[g.Name] = keptHorizon{time: kept.time, committed: true}
+		return
+	}
+	if kept, found := f.horizons[g.Name]; found && !kept.committed {
+		f.horizons[g.Name] = keptHorizon{time: kept.time, committed: true, resumes: true}
+	}
+	if i, found := FindSubscription(f.subscriptions[g.Name], topic); found {
+		f.subscriptions[g.Name][i].Read = true
 	}
 }
 
-// beforePurge keeps the horizon of a group whose commits are all in topics that are about to be removed.
-func (f *StateMachine) beforePurge(g *Group, topics []id.TopicID) {
-	if len(g.Commits) == 0 || slices.ContainsFunc(g.Commits, func(o Commit) bool { return !slices.Contains(topics, o.Partition.Topic) }) {
-		return
+// endRun advances the horizon of a group whose last member has left, if its run committed.
+func (f *StateMachine) endRun(g *Group) {
+	if kept := f.horizons[g.Name]; kept.committed {
+		f.horizons[g.Name] = keptHorizon{time: cmp.Or(horizonOfCommits(g), kept.time), resumes: true}
 	}
+}
+
+// beforePurge keeps the horizon of a group that is about to lose commits with their topic.
+func (f *StateMachine) beforePurge(g *Group) {
 	f.keepHorizon(g, 0)
 	if kept, found := f.horizons[g.Name]; found {
-		f.horizons[g.Name] = keptHorizon{time: kept.time, purged: true}
+		kept.resumes = true
+		f.horizons[g.Name] = kept
 	}
 }
 
 // codeHorizon codes a group's kept horizon in a snapshot. The time is 0 if it has none:
 //
-//	time varint | unless it is 0: committed u8 | purged u8
+//	time varint | unless it is 0: committed u8 | resumes u8
 func (f *StateMachine) codeHorizon(c *codec.Coder, group string) {
 	kept := f.horizons[group]
 	if codec.Int(c, &kept.time); kept.time == 0 {
 		return
 	}
 	c.Bool(&kept.committed)
-	c.Bool(&kept.purged)
+	c.Bool(&kept.resumes)
 	if c.Reading() {
 		f.horizons[group] = kept
 	}

@@ -25,8 +25,8 @@ type StateMachine struct {
 	copies  map[offsetKey]lastCopy // each key has a commit
 	// subscriptions has a key only for groups that exist. Each list is ordered by topic, and not empty.
 	subscriptions map[string][]Subscription
-	// horizons has a key for groups that are running, or whose commits were reset or purged since their last run
-	// that committed. Each key is a group that exists, and no time is 0.
+	// horizons has a key for groups that have run, or whose commits have changed, since their first subscription.
+	// Each key is a group that exists, and no time is 0.
 	horizons map[string]keptHorizon
 	// clock is the newest record timestamp. It never decreases, so that the writes of a leader with
 	// a slow clock do not look old to the next leader.

@@ -23,6 +23,9 @@ type Subscription struct {
 	Topic      id.TopicID
 	Since      id.Timestamp
 	Partitions int32 // that the topic had then; 0 if it counts from its creation
+	// Read is set if the group may have read some records since then: a member has committed in the topic, or
+	// the subscription began with a commit. Only then does deleting the topic's offsets start it anew.
+	Read bool
 }
 
 // subscriptionBytes is the size of a Subscription: see size.go.
@@ -32,6 +35,7 @@ func (s *Subscription) code(c *codec.Coder) {
 	codec.Uint(c, &s.Topic)
 	codec.Int(c, &s.Since)
 	codec.Int(c, &s.Partitions)
+	c.Bool(&s.Read)
 }
 
 // FindSubscription returns the position of a topic in a list that is ordered by topic.
@@ -45,9 +49,11 @@ type FetchSubscriptions struct {
 	Group  string
 	Client string // the client id, which tells a member from a tool that lists offsets
 	Topics []id.TopicID
+	// Preview asks for the subscriptions that the next member would get. It needs no member, and stores nothing.
+	Preview bool
 }
 
-// Subscriptions is empty if the client is no member.
+// Subscriptions is empty if the client is no member. A preview is empty if the group has had no commits.
 type Subscriptions struct {
 	Outcome
 	All []Subscription // ordered by topic
@@ -69,6 +75,7 @@ func (q *FetchSubscriptions) code(c *codec.Coder) {
 	codec.Text(c, &q.Group)
 	codec.Text(c, &q.Client)
 	codec.List(c, &q.Topics, func(e *id.TopicID) { codec.Uint(c, e) })
+	c.Bool(&q.Preview)
 }
 
 func (a *Subscriptions) code(c *codec.Coder) {
@@ -115,9 +122,18 @@ func (f *StateMachine) unsubscribe(group string, topic id.TopicID) {
 	}
 }
 
+// unsubscribeIfForgotten ends the subscription to a topic that a group has read, once it has no commit there.
+// Otherwise its consumers would read the topic again instead of following auto.offset.reset.
+func (f *StateMachine) unsubscribeIfForgotten(g *Group, topic id.TopicID) {
+	i, found := FindSubscription(f.subscriptions[g.Name], topic)
+	if from, until := g.commitsIn(topic); found && from == until && f.subscriptions[g.Name][i].Read {
+		f.unsubscribe(g.Name, topic)
+	}
+}
+
 // codeSubscriptions codes the last part of a snapshot, for each group in order:
 //
-//	count uvarint | count × { topic uvarint | since varint | partitions varint } | the bytes of codeHorizon
+//	count uvarint | count × { topic uvarint | since varint | partitions varint | read u8 } | the bytes of codeHorizon
 func (f *StateMachine) codeSubscriptions(c *codec.Coder, all []*Group) {
 	for _, g := range all {
 		if g == nil { // in a truncated list
@@ -137,22 +153,28 @@ func (f *StateMachine) codeSubscriptions(c *codec.Coder, all []*Group) {
 	}
 }
 
+var errTopicUnknown = fmt.Errorf("the group coordinator does not know the topic yet: %w", partitions.ErrNotReady)
+
 func (c *Coordinator) fetchSubscriptions(req *pendingRequest, q *FetchSubscriptions) {
 	g := c.machine.Group(q.Group)
+	if q.Preview {
+		c.respond(req, c.previewSubscriptions(g, q.Topics))
+		return
+	}
 	asker := c.oldestSession(g, func(m *Member) bool { return m.Client == q.Client })
 	if asker == nil {
 		c.respond(req, &Subscriptions{})
 		return
 	}
 	if c.topics == nil || slices.ContainsFunc(q.Topics, func(t id.TopicID) bool { return t >= c.topics.NextTopic }) {
-		c.reject(req, fmt.Errorf("the group coordinator does not know the topic yet: %w", partitions.ErrNotReady))
+		c.reject(req, errTopicUnknown)
 		return
 	}
 	respond := func(err error) {
 		a := &Subscriptions{Outcome: Outcome{err}}
 		if g := c.machine.Group(q.Group); err == nil && g != nil {
 			a.All = slices.Clone(c.machine.subscriptions[q.Group])
-			if len(g.Commits) == 0 && !c.machine.horizons[q.Group].purged {
+			if !c.machine.resumes(g) {
 				a.Joined = max(1, asker.began)
 			}
 		}
@@ -166,7 +188,7 @@ func (c *Coordinator) fetchSubscriptions(req *pendingRequest, q *FetchSubscripti
 	}
 	oldest := c.oldestSession(g, func(*Member) bool { return true })
 	for i, s := range k.Topics {
-		if readsFromCreation(c.machine.horizon(g), oldest, c.topics.Topics.At(s.Topic)) {
+		if readsFromCreation(c.machine.horizon(g), oldest.nextTopic, c.topics.Topics.At(s.Topic)) {
 			k.Topics[i].Partitions = 0
 		}
 	}
@@ -176,6 +198,25 @@ func (c *Coordinator) fetchSubscriptions(req *pendingRequest, q *FetchSubscripti
 		return
 	}
 	c.propose(k, respond)
+}
+
+// previewSubscriptions returns a group's subscriptions, and those to the topics that it would read from their
+// creation. The group may be nil.
+func (c *Coordinator) previewSubscriptions(g *Group, topics []id.TopicID) *Subscriptions {
+	switch {
+	case g == nil || !c.machine.resumes(g):
+		return &Subscriptions{}
+	case c.topics == nil:
+		return &Subscriptions{Outcome: Outcome{errTopicUnknown}}
+	}
+	all := slices.Clone(c.machine.subscriptions[g.Name])
+	for _, topic := range topics {
+		t := c.topics.Topics.At(topic)
+		if i, found := FindSubscription(all, topic); !found && t != nil && readsFromCreation(c.machine.horizon(g), 0, t) {
+			all = slices.Insert(all, i, Subscription{Topic: topic})
+		}
+	}
+	return &Subscriptions{All: all}
 }
 
 // oldestSession returns the oldest session among some members of a group, or nil. The group may be nil.
@@ -193,11 +234,11 @@ func (c *Coordinator) oldestSession(g *Group, counts func(*Member) bool) (oldest
 }
 
 // readsFromCreation reports whether a group has had no chance to read a topic to which it now subscribes: the
-// topic is newer than its oldest session, or than its horizon. That excludes restored topics,
-// whose records are old.
-func readsFromCreation(horizon id.Timestamp, oldest *memberSession, t *catalog.Topic) bool {
+// topic is newer than its horizon, or than its oldest session, whose nextTopic is given or 0. That excludes
+// restored topics, whose records are old.
+func readsFromCreation(horizon id.Timestamp, nextTopic id.TopicID, t *catalog.Topic) bool {
 	return t.Restore.Phase == catalog.NotRestored &&
-		(oldest.nextTopic != 0 && oldest.nextTopic <= t.ID || horizon != 0 && t.Created >= horizon)
+		(nextTopic != 0 && nextTopic <= t.ID || horizon != 0 && t.Created >= horizon)
 }
 
 // addSubscription adds a topic to a command, unless the group has the subscription or cannot have it yet.
@@ -232,19 +273,33 @@ func (c *Coordinator) subscribeToCommitted(group string, commits []Commit) {
 			c.addSubscription(&k, commits[i].Partition.Topic)
 		}
 	}
+	// A reset must not hide the other partitions of a topic that is new to the group.
+	for i, s := range k.Topics {
+		if readsFromCreation(c.machine.horizons[group].time, 0, c.topics.Topics.At(s.Topic)) {
+			k.Topics[i].Partitions = 0
+		}
+		k.Topics[i].Read = k.Topics[i].Partitions > 0
+	}
 	if len(k.Topics) > 0 {
 		c.propose(&subscribe{group, k.Topics}, func(error) {})
 	}
 }
 
-// subscribeGroup is subscribeToCommitted for all commits of a group, which need not exist.
-func (c *Coordinator) subscribeGroup(name string) {
-	if g := c.machine.Group(name); g != nil {
-		c.subscribeToCommitted(name, g.Commits)
+// renewSubscriptions starts those subscriptions anew that a deletion of offsets has ended.
+func (c *Coordinator) renewSubscriptions(group string, before []Subscription) {
+	if c.term == 0 || !c.atLevel(catalog.SafeDefaults) || c.machine.Group(group) == nil {
+		return
+	}
+	k := &subscribe{Group: group}
+	for _, s := range before {
+		c.addSubscription(k, s.Topic)
+	}
+	if len(k.Topics) > 0 {
+		c.propose(k, func(error) {})
 	}
 }
 
-// subscribeAll is subscribeGroup for all groups. It also removes the subscriptions to purged topics.
+// subscribeAll is subscribeToCommitted for all commits of all groups. It also removes the subscriptions to purged topics.
 func (c *Coordinator) subscribeAll() {
 	if c.term == 0 || !c.atLevel(catalog.SafeDefaults) {
 		return
@@ -253,7 +308,7 @@ func (c *Coordinator) subscribeAll() {
 	clear(c.sweep.loading)
 	purged := map[id.TopicID]bool{}
 	for _, name := range c.machine.names() {
-		c.subscribeGroup(name)
+		c.subscribeToCommitted(name, c.machine.groups[name].Commits)
 		for _, s := range c.machine.subscriptions[name] {
 			if c.isPurged(s.Topic) && c.machine.topics[s.Topic] == 0 { // otherwise forgetTopics does it
 				purged[s.Topic] = true

@@ -2,6 +2,8 @@ package groups
 
 import (
 	"fmt"
+	"math/rand/v2"
+	"slices"
 	"strings"
 	"testing"
 	"time"
@@ -33,7 +35,7 @@ func TestMemberLearnsSinceWhenItsGroupReads(t *testing.T) {
 		}
 		return a
 	}
-	want := []Subscription{{first.Topic, h.now.Time, 2}}
+	want := []Subscription{{first.Topic, h.now.Time, 2, true}}
 	if got := fetch("app"); got.Joined != joined {
 		t.Errorf("a member of a group without commits joined at %d, want %d", got.Joined, joined)
 	}
@@ -56,7 +58,7 @@ func TestTopicCountsFromItsCreationUnlessAnEarlierRunCouldReadIt(t *testing.T) {
 		restarted - 1: true, stopped - discoveryMillis: true, stopped - discoveryMillis - 1: false,
 	} {
 		topic := &catalog.Topic{ID: 16, Created: created}
-		if got := readsFromCreation(horizon, &memberSession{began: restarted, nextTopic: 17}, topic); got != want {
+		if got := readsFromCreation(horizon, 17, topic); got != want {
 			t.Errorf("created at %d: got %v", created, got)
 		}
 	}
@@ -120,6 +122,54 @@ func TestGroupOutlastsItsOnlyTopic(t *testing.T) {
 	}
 }
 
+// A group has read one topic, subscribes to a quiet one, and stops before a third is created. Whatever tools then do
+// to its offsets, its next member must get the same subscriptions to the two that it has not read.
+func TestToolsHideNoUnreadTopic(t *testing.T) {
+	read, quiet, later := first.Topic, first.Topic+1, first.Topic+2
+	for seed := range uint64(24) {
+		h, random := newHost(t, Limits{Session: time.Hour}), rand.New(rand.NewPCG(seed, 0))
+		h.c.Know(atNewestLevel("t:2", "u:2"))
+		h.pass(2 * discoveryMillis * time.Millisecond)
+		join := joinBeat("a")
+		join.Topics = []id.Topic{"t", "u", "v"}
+		epoch := ask[*Beaten](h, join).Epoch
+		ask[*Subscriptions](h, &FetchSubscriptions{Group: "g", Topics: []id.TopicID{read, quiet}})
+		subscribed := h.now.Time
+		ask[*Committed](h, &CommitOffsets{Group: "g", Member: "a", Epoch: epoch, Offsets: []Commit{{Partition: first, Offset: 5}}})
+		ask[*Left](h, &Leave{Group: "g", Members: []Leaving{{Member: "a"}}})
+		state := atNewestLevel("t:2", "u:2", "v:2")
+		state.Topic("v").Created = h.now.Time
+		h.c.Know(state)
+		for range 8 {
+			p := id.Partition{Topic: read + id.TopicID(random.IntN(3)), Number: random.Int32N(2)}
+			switch random.IntN(8) {
+			case 0, 1, 2:
+				ask[*Committed](h, committing("g", Commit{Partition: p, Offset: 20}))
+			case 3, 4, 5:
+				ask[*Committed](h, &DeleteOffsets{Group: "g", Partitions: []id.Partition{p, {Topic: p.Topic}}})
+			case 6:
+				purged := *state
+				purged.Topics = state.Topics.Without(read)
+				state = &purged
+			case 7:
+				h.failOver()
+			}
+			h.c.Know(state)
+			h.pass(2 * discoveryMillis * time.Millisecond)
+		}
+		q := &FetchSubscriptions{Group: "g", Topics: []id.TopicID{quiet, later}, Preview: true}
+		preview := ask[*Subscriptions](h, q)
+		q.Preview, join.Member, join.Topics = false, "b", join.Topics[1:]
+		ask[*Beaten](h, join)
+		for _, got := range []*Subscriptions{preview, ask[*Subscriptions](h, q)} {
+			all := slices.DeleteFunc(got.All, func(s Subscription) bool { return s.Topic == read })
+			if len(all) != 2 || all[0].Since != subscribed || all[1].Partitions != 0 || got.Joined != 0 {
+				t.Fatalf("seed %d: the group subscribed at %d, but got %+v", seed, subscribed, got)
+			}
+		}
+	}
+}
+
 func TestRunOutlastsItsCoordinator(t *testing.T) {
 	for _, restarts := range []bool{false, true} {
 		h := newHost(t, Limits{Session: 24 * time.Hour})
@@ -164,20 +214,20 @@ func TestCommittedTopicsCountFromUpgradeAndCutOverUntilDeletion(t *testing.T) {
 	h.pass(2 * sweepInterval)
 	h.expectSubscriptions("old")
 	know(catalog.SafeDefaults, catalog.RestoreConfirmed)
-	upgraded := Subscription{first.Topic, h.now.Time, 2}
+	upgraded := Subscription{first.Topic, h.now.Time, 2, true}
 	h.expectSubscriptions("old", upgraded)
 
 	know(catalog.SafeDefaults, catalog.RestoreLoading)
 	ask[*OffsetsCopied](h, &CopyOffsets{Group: "copied", Offsets: both})
 	h.expectSubscriptions("copied")
 	know(catalog.SafeDefaults, catalog.RestoreLoaded)
-	h.expectSubscriptions("copied", Subscription{first.Topic, h.now.Time, 2})
+	h.expectSubscriptions("copied", Subscription{first.Topic, h.now.Time, 2, true})
 
 	h.pass(time.Second)
 	ask[*Committed](h, &DeleteOffsets{Group: "old", Partitions: []id.Partition{first}})
 	h.expectSubscriptions("old", upgraded)
 	ask[*Committed](h, &DeleteOffsets{Group: "old", Partitions: []id.Partition{both[1].Partition}})
-	h.expectSubscriptions("old")
+	h.expectSubscriptions("old", Subscription{first.Topic, h.now.Time, 2, false})
 }
 
 func TestSubscriptionEndsWithItsTopic(t *testing.T) {
@@ -186,7 +236,7 @@ func TestSubscriptionEndsWithItsTopic(t *testing.T) {
 	h.c.Know(state)
 	ask[*Beaten](h, joinBeat("a"))
 	ask[*Subscriptions](h, &FetchSubscriptions{Group: "g", Topics: []id.TopicID{first.Topic}})
-	h.expectSubscriptions("g", Subscription{first.Topic, h.now.Time, 2})
+	h.expectSubscriptions("g", Subscription{first.Topic, h.now.Time, 2, false})
 	purged := *state
 	purged.Topics = state.Topics.Without(first.Topic)
 	h.c.Know(&purged)
@@ -198,7 +248,7 @@ func TestSubscriptionEndsWithItsTopic(t *testing.T) {
 
 func TestSnapshotWithSubscriptionsKeepsItsBytes(t *testing.T) {
 	f := everything()
-	if err := (&subscribe{"tool", []Subscription{{Topic: 17, Partitions: 1}, {Topic: 16, Partitions: 3}}}).apply(f, 9); err != nil {
+	if err := (&subscribe{"tool", []Subscription{{Topic: 17, Partitions: 1}, {Topic: 16, Partitions: 3, Read: true}}}).apply(f, 9); err != nil {
 		t.Fatal(err)
 	}
 	f.horizons["tool"] = keptHorizon{time: 7, committed: true}
