@@ -3,6 +3,7 @@ package gateway
 import (
 	"cmp"
 	"fmt"
+	"maps"
 	"slices"
 
 	"troupe/gateway/access"
@@ -170,31 +171,60 @@ var groupOffsetsAPI = api{
 
 // groupOffsets returns a group's committed offsets.
 func (s *Session) groupOffsets(c call, r *protocol.GroupOffsetsRequest, seen exchange.CatalogView) {
-	resp := &protocol.GroupOffsetsResponse{}
 	q := &groups.FetchOffsets{Group: r.Group, All: len(r.Partitions) == 0}
 	if r.IgnorePending {
 		q.Pending = groups.IgnorePending
 	}
-	resp.Offsets, q.Partitions = s.resolveGroupPartitions(r.Partitions, seen)
+	var asked []protocol.GroupOffset
+	asked, q.Partitions = s.resolveGroupPartitions(r.Partitions, seen)
+	reply := func(a *groups.Fetched) {
+		if a.Err != nil {
+			c.reject(s.clientError("group "+quote(r.Group), a.Err))
+			return
+		}
+		c.reply(&protocol.GroupOffsetsResponse{Offsets: s.fetchedOffsets(q, a, asked, seen)})
+	}
 	coordinate(s, c, r.Group, q, func(a *groups.Fetched) {
-		known := make(map[id.Partition]groups.Commit, len(a.Offsets))
-		for _, o := range a.Offsets {
-			if o.Offset < 0 {
-				continue // Kafka's clients commit a negative offset to clear the position
-			}
-			known[o.Partition] = o
-			if t := s.broker.Catalog().Topics.At(o.Partition.Topic); q.All && t != nil && seen.Lists(string(t.Name)) {
-				resp.Offsets = append(resp.Offsets, s.groupOffset(string(t.Name), t.ID, o.Partition.Number, nil))
-			}
+		if !r.Starts {
+			reply(a)
+			return
 		}
-		for i := range resp.Offsets {
-			result := &resp.Offsets[i]
-			if o, found := known[id.Partition{Topic: result.TopicID, Number: result.Partition}]; found && result.Err == nil {
-				result.Offset, result.Metadata, result.Time = o.Offset, o.Metadata, o.At
-			}
-		}
-		c.reply(resp)
+		exchange.PreviewUncommitted(s.broker, q, a, func(a *groups.Fetched) { s.run(func() { reply(a) }) })
 	})
+}
+
+// fetchedOffsets fills in the results for the partitions that were asked for, or lists all that are known.
+func (s *Session) fetchedOffsets(q *groups.FetchOffsets, a *groups.Fetched, results []protocol.GroupOffset,
+	seen exchange.CatalogView) []protocol.GroupOffset {
+	known, unavailable := make(map[id.Partition]groups.Commit, len(a.Offsets)), map[id.Partition]bool{}
+	for _, o := range a.Offsets {
+		if o.Offset >= 0 { // Kafka's clients commit a negative offset to clear the position
+			known[o.Partition] = o
+		}
+	}
+	for _, p := range a.Unstable {
+		unavailable[p] = true
+	}
+	if q.All {
+		all := slices.AppendSeq(slices.Clone(a.Unstable), maps.Keys(known))
+		slices.SortFunc(all, id.Partition.Compare)
+		for _, p := range all {
+			if t := s.broker.Catalog().Topics.At(p.Topic); t != nil && seen.Lists(string(t.Name)) {
+				results = append(results, s.groupOffset(string(t.Name), t.ID, p.Number, nil))
+			}
+		}
+	}
+	for i := range results {
+		result := &results[i]
+		p := id.Partition{Topic: result.TopicID, Number: result.Partition}
+		if o, found := known[p]; found && result.Err == nil {
+			result.Offset, result.Metadata, result.Time = o.Offset, o.Metadata, o.At
+		} else if unavailable[p] && result.Err == nil {
+			result.Err = protocol.NewError(protocol.CodeUnavailable,
+				"cannot tell where group %s would start in %s/%d, which is unavailable", quote(q.Group), result.Topic, p.Number)
+		}
+	}
+	return results
 }
 
 var deleteGroupOffsetsAPI = api{

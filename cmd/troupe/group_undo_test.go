@@ -6,6 +6,8 @@ import (
 	"strings"
 	"testing"
 
+	"github.com/twmb/franz-go/pkg/kgo"
+
 	"troupe/cmd/troupe/internal/cli"
 	"troupe/gateway/troupetest"
 	"troupe/simulation/testenv"
@@ -26,7 +28,7 @@ func billingIsAt(offsets string) commandCase {
 }
 
 func TestGroupChangesCanBeUndone(t *testing.T) {
-	at, unchanged := startBilling(t), billingIsAt("orders:0=2,refunds:0=1")
+	at, unchanged := startBilling(t), billingIsAt("orders:0=2,1=0,refunds:0=1")
 	for _, change := range []string{"reset billing --to end --topic orders", "delete billing --topic refunds",
 		"delete billing"} {
 		got := troupe(t, "", strings.Fields("group "+change+" "+at)...)
@@ -44,9 +46,39 @@ func TestGroupChangesCanBeUndone(t *testing.T) {
 		{"group reset billing --offsets orders:0=1,9=0", cli.ExitFailed, "UNKNOWN_TOPIC"},
 		{"group reset billing --offsets orders:0=1 --dry-run", cli.ExitOK, "would reset"},
 		unchanged,
+		{"group reset billing --offsets orders:1=0", cli.ExitOK, ""},
+		{"group reset billing --offsets orders:1=none", cli.ExitOK, ""},
+		{"group reset billing --topic orders --partition 1 --shift 1", cli.ExitOK, "in 0 partitions"},
 		{"topic trim refunds --before end", cli.ExitOK, ""},
 		{"group reset billing --offsets refunds:0=0", cli.ExitOK, "no longer has offset 0"},
-		{"group delete billing --output json", cli.ExitOK, `"before": "orders:0=2,refunds:0=2"`},
+		{"group delete billing --output json", cli.ExitOK, `"before": "orders:0=2,1=0,refunds:0=2"`},
+	})
+}
+
+// The group has a commit in orders/0. A member would start orders/1, which was added, and refunds at their oldest records.
+func TestUndoAndBackupKeepStartsWithoutACommit(t *testing.T) {
+	b := troupetest.Start(t, troupetest.WithTopic("orders", 1), troupetest.WithTopic("refunds", 1))
+	at, dir := "--broker="+b.Addr(), t.TempDir()
+	must(t, "a\n", "produce", "orders", at)
+	member, err := kgo.NewClient(kgo.SeedBrokers(b.KafkaAddr()), kgo.ConsumerGroup("billing"), kgo.ConsumeTopics("orders", "refunds"))
+	if err != nil {
+		t.Fatal(err)
+	}
+	err = member.CommitRecords(t.Context(), member.PollFetches(t.Context()).Records()...)
+	if member.Close(); err != nil {
+		t.Fatal(err)
+	}
+	must(t, "", "topic", "alter", "orders", "--partitions=2", at)
+	must(t, "a\nb\n", "produce", "refunds", at)
+	position := billingIsAt("orders:0=1,1=0,refunds:0=0")
+	runCases(t, at, []commandCase{
+		position,
+		{"group reset billing --topic refunds --to end --dry-run --output json", cli.ExitOK, `"before": "refunds:0=0"`},
+		{"backup " + dir, cli.ExitOK, ""},
+		{"group delete billing --topic orders", cli.ExitOK, "--offsets orders:0=1,1=0 "},
+		{"group delete billing", cli.ExitOK, "refunds:0=0 "},
+		{"restore " + dir + " --group billing", cli.ExitOK, ""},
+		position,
 	})
 }
 

@@ -195,6 +195,18 @@ func (c *Client) GroupOffsetsNoWait(ctx context.Context, group string) ([]GroupO
 	return resp.Offsets, nil
 }
 
+// GroupPosition is GroupOffsets for a tool that saves a group's position. It does not wait for transactions. In
+// a partition without a commit, it returns the offset at which a member would start, if the broker decides that.
+// Such an offset has no time. If the partition is unavailable, its result has an error.
+func (c *Client) GroupPosition(ctx context.Context, group string, partitions map[string][]int32) ([]GroupOffset, error) {
+	req := &protocol.GroupOffsetsRequest{Group: group, Partitions: namedPartitions(partitions), IgnorePending: true, Starts: true}
+	resp := new(protocol.GroupOffsetsResponse)
+	if err := c.cluster.query(ctx, "look up offsets of group "+group, req, resp); err != nil {
+		return nil, err
+	}
+	return resp.Offsets, nil
+}
+
 // CommitGroupOffsets is SetGroupOffsets with metadata and topic IDs.
 func (c *Client) CommitGroupOffsets(ctx context.Context, group string, offsets []OffsetCommit) ([]GroupOffset, error) {
 	req, resp := &protocol.CommitOffsetsRequest{Group: group, Epoch: -1, Offsets: offsets}, new(protocol.CommitOffsetsResponse)

@@ -52,7 +52,7 @@ func (h *commitHistory) advance(q *groups.CommitOffsets, now time.Duration) bool
 func (h *commitHistory) continues(group string, moves []offsetMove) bool {
 	return !slices.ContainsFunc(moves, func(m offsetMove) bool {
 		last := h.groups[group][m.partition]
-		return m.to < m.from || m.to > m.from && (last.series < loggedCommits || last.offset != m.from)
+		return m.implied || m.to < m.from || m.to > m.from && (last.series < loggedCommits || last.offset != m.from)
 	})
 }
 

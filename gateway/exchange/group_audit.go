@@ -122,19 +122,22 @@ func (g *groupAudit) resume(group string) {
 
 // audit reads the old offsets, sends a change, and logs it.
 func (g *groupAudit) audit(c *offsetChange) {
-	g.broker.Coordinate(c.read(), func(old groups.Answer) {
-		// For an invalid name, the change fails with an error of its own.
-		if err := old.Refused(); err != nil && !errors.Is(err, groups.ErrInvalidGroup) {
-			g.refuse(c, err)
-			return
-		}
-		g.broker.Coordinate(c.request, func(resp groups.Answer) {
-			moves := c.moves(old.(*groups.Fetched).Offsets, resp)
-			if !g.remember(c, moves, resp.Refused()) {
-				c.log(g.by, g.broker.Catalog(), moves, resp.Refused())
+	q := c.read()
+	g.broker.Coordinate(q, func(old groups.Answer) {
+		PreviewUncommitted(g.broker, q, old.(*groups.Fetched), func(old *groups.Fetched) {
+			// For an invalid name, the change fails with an error of its own.
+			if old.Err != nil && !errors.Is(old.Err, groups.ErrInvalidGroup) {
+				g.refuse(c, old.Err)
+				return
 			}
-			c.done(resp)
-			g.resume(c.group)
+			g.broker.Coordinate(c.request, func(resp groups.Answer) {
+				moves := c.moves(old.Offsets, resp)
+				if !g.remember(c, moves, resp.Refused()) {
+					c.log(g.by, g.broker.Catalog(), moves, resp.Refused())
+				}
+				c.done(resp)
+				g.resume(c.group)
+			})
 		})
 	})
 }

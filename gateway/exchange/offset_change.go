@@ -23,6 +23,7 @@ type offsetChange struct {
 type offsetMove struct {
 	partition id.Partition
 	from, to  id.Offset
+	implied   bool // from is no commit, but where a member would have started
 }
 
 // targets returns the new offsets, in the order of the request. old is the result of read.
@@ -61,12 +62,12 @@ func (c *offsetChange) moves(old []groups.Commit, resp groups.Answer) []offsetMo
 	moves := map[id.Partition]offsetMove{}
 	for i, o := range c.targets(old) {
 		if !partFailed(resp, i) {
-			moves[o.Partition] = offsetMove{o.Partition, protocol.NoOffset, o.Offset}
+			moves[o.Partition] = offsetMove{partition: o.Partition, from: protocol.NoOffset, to: o.Offset}
 		}
 	}
 	for _, o := range old {
 		if m, ok := moves[o.Partition]; ok {
-			m.from = o.Offset
+			m.from, m.implied = o.Offset, o.At == noTimestamp
 			moves[o.Partition] = m
 		}
 	}

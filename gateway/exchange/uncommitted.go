@@ -19,12 +19,22 @@ import (
 // If a partition cannot be asked, the response becomes a retriable error, because the consumer would
 // otherwise skip its records.
 func StartUncommitted(b Broker, q *groups.FetchOffsets, client string, a *groups.Fetched, done func(*groups.Fetched)) {
-	missing := uncommitted(q, a)
-	if a.Err != nil || len(missing) == 0 || b.Catalog().Level < catalog.SafeDefaults {
+	addStarts(b, q, &groups.FetchSubscriptions{Group: q.Group, Client: client}, a, done)
+}
+
+// PreviewUncommitted is StartUncommitted for a tool that saves a group's position: it adds the offsets that the
+// next member would get. A request for all offsets covers every topic to which the group subscribes.
+// Partitions that cannot be asked are listed as Unstable.
+func PreviewUncommitted(b Broker, q *groups.FetchOffsets, a *groups.Fetched, done func(*groups.Fetched)) {
+	addStarts(b, q, &groups.FetchSubscriptions{Group: q.Group, Preview: true}, a, done)
+}
+
+func addStarts(b Broker, q *groups.FetchOffsets, ask *groups.FetchSubscriptions, a *groups.Fetched, done func(*groups.Fetched)) {
+	missing, all := uncommitted(q.Partitions, a), q.All && ask.Preview
+	if a.Err != nil || len(missing) == 0 && !all || b.Catalog().Level < catalog.SafeDefaults {
 		done(a)
 		return
 	}
-	ask := &groups.FetchSubscriptions{Group: q.Group, Client: client}
 	for _, p := range missing {
 		ask.Topics = append(ask.Topics, p.Topic)
 	}
@@ -35,6 +45,9 @@ func StartUncommitted(b Broker, q *groups.FetchOffsets, client string, a *groups
 			return
 		}
 		subscriptions := answer.(*groups.Subscriptions)
+		if all {
+			missing = uncommitted(subscribedPartitions(b.Catalog(), subscriptions), a)
+		}
 		starts, errs := make([]id.Offset, len(missing)), make([]error, len(missing))
 		each(len(missing), partitionWindow, func(i int, next func()) {
 			findUnreadStart(b, missing[i], subscriptions, func(start id.Offset, err error) {
@@ -42,13 +55,15 @@ func StartUncommitted(b Broker, q *groups.FetchOffsets, client string, a *groups
 				next()
 			})
 		}, func() {
-			resp := &groups.Fetched{Offsets: slices.Clip(a.Offsets), Unstable: a.Unstable}
+			resp := &groups.Fetched{Offsets: slices.Clip(a.Offsets), Unstable: slices.Clip(a.Unstable)}
 			for i, start := range starts {
 				if start >= 0 {
 					resp.Offsets = append(resp.Offsets, groups.Commit{Partition: missing[i], Offset: start, LeaderEpoch: -1, At: noTimestamp})
+				} else if errs[i] != nil && ask.Preview {
+					resp.Unstable = append(resp.Unstable, missing[i])
 				}
 			}
-			if err := cmp.Or(errs...); err != nil {
+			if err := cmp.Or(errs...); err != nil && !ask.Preview {
 				resp = q.Refuse(err).(*groups.Fetched)
 			}
 			done(resp)
@@ -56,9 +71,20 @@ func StartUncommitted(b Broker, q *groups.FetchOffsets, client string, a *groups
 	})
 }
 
-// uncommitted returns the requested partitions that have neither a committed nor a pending offset, in order.
-func uncommitted(q *groups.FetchOffsets, a *groups.Fetched) []id.Partition {
-	if q.All || len(a.Offsets)+len(a.Unstable) == len(q.Partitions) {
+func subscribedPartitions(state *catalog.State, s *groups.Subscriptions) (all []id.Partition) {
+	for _, subscription := range s.All {
+		if t := state.Topics.At(subscription.Topic); t != nil {
+			for number := range int32(len(t.Partitions)) {
+				all = append(all, id.Partition{Topic: t.ID, Number: number})
+			}
+		}
+	}
+	return all
+}
+
+// uncommitted returns those of some partitions that have neither a committed nor a pending offset, in order.
+func uncommitted(some []id.Partition, a *groups.Fetched) []id.Partition {
+	if len(some) == 0 {
 		return nil
 	}
 	known := make(map[id.Partition]bool, len(a.Offsets)+len(a.Unstable))
@@ -68,7 +94,7 @@ func uncommitted(q *groups.FetchOffsets, a *groups.Fetched) []id.Partition {
 	for _, p := range a.Unstable {
 		known[p] = true
 	}
-	missing := slices.DeleteFunc(slices.Clone(q.Partitions), func(p id.Partition) bool { return known[p] })
+	missing := slices.DeleteFunc(slices.Clone(some), func(p id.Partition) bool { return known[p] })
 	slices.SortFunc(missing, id.Partition.Compare)
 	return slices.Compact(missing)
 }

@@ -131,7 +131,7 @@ var apis = []struct {
 	{APIGroupHeartbeat, "GroupHeartbeat", 1, func() Message { return new(GroupHeartbeatRequest) }, func() Message { return new(GroupHeartbeatResponse) }},
 	{APILeaveGroup, "LeaveGroup", 1, func() Message { return new(LeaveGroupRequest) }, func() Message { return new(LeaveGroupResponse) }},
 	{APICommitOffsets, "CommitOffsets", 2, func() Message { return new(CommitOffsetsRequest) }, func() Message { return new(CommitOffsetsResponse) }},
-	{APIGroupOffsets, "GroupOffsets", 2, func() Message { return new(GroupOffsetsRequest) }, func() Message { return new(GroupOffsetsResponse) }},
+	{APIGroupOffsets, "GroupOffsets", 3, func() Message { return new(GroupOffsetsRequest) }, func() Message { return new(GroupOffsetsResponse) }},
 	{APIDescribeGroup, "DescribeGroup", 1, func() Message { return new(DescribeGroupRequest) }, func() Message { return new(DescribeGroupResponse) }},
 	{APIListGroups, "ListGroups", 1, func() Message { return new(ListGroupsRequest) }, func() Message { return new(ListGroupsResponse) }},
 	{APIDeleteGroup, "DeleteGroup", 1, func() Message { return new(DeleteGroupRequest) }, func() Message { return new(DeleteGroupResponse) }},

@@ -107,6 +107,9 @@ type GroupOffsetsRequest struct {
 	// IgnorePending returns the committed offsets without waiting for transactions that have pending
 	// ones. A consumer must not set it: it could repeat work that is about to be committed.
 	IgnorePending bool
+	// Starts adds the offset at which a member would start in a partition without a commit, where the broker
+	// decides that. Its Time is NoTimestamp.
+	Starts bool
 }
 
 // GroupOffsetsResponse lists the requested partitions in order, or all that have a committed

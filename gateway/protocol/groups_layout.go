@@ -139,6 +139,7 @@ func (m *GroupOffsetsRequest) layout() []field {
 		textField("group", &m.Group).required(),
 		listField("partitions", &m.Partitions, MaxTopics),
 		boolField("ignore_pending", &m.IgnorePending),
+		boolField("starts", &m.Starts),
 	}
 }
 

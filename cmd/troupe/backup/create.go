@@ -245,9 +245,13 @@ func (b *creation) readGroups(ctx context.Context, configured []protocol.Exporte
 		partitions[t.ID] = len(t.Partitions)
 	}
 	return all, task.Each(ctx, pointers(all), workers, func(ctx context.Context, g *Group) error {
-		offsets, err := b.client.GroupOffsetsNoWait(ctx, g.Name)
+		offsets, err := b.client.GroupPosition(ctx, g.Name, nil)
 		for _, o := range offsets {
-			if o.Offset >= 0 && int(o.Partition) < partitions[o.TopicID] {
+			switch {
+			case int(o.Partition) >= partitions[o.TopicID]:
+			case o.Err != nil:
+				return o.Err
+			case o.Offset >= 0:
 				g.Offsets = append(g.Offsets, GroupOffset{o.Topic, o.Partition, o.Offset, []byte(o.Metadata)})
 			}
 		}

@@ -163,7 +163,7 @@ func (v *visit) deleteGroup() error {
 	err := error(&formError{"group not deleted: the name you typed does not match the group name"})
 	var undo []string
 	if v.typed(name) {
-		undo = v.undoDeletion(name)
+		undo, _ = v.readUndo(name, nil) // an ACL may deny that; the audit log has the offsets anyway
 		err = v.request(v.r.Context(), &protocol.DeleteGroupRequest{Group: name}, new(protocol.DeleteGroupResponse))
 	}
 	if err != nil {
@@ -175,16 +175,13 @@ func (v *visit) deleteGroup() error {
 	return v.show("group-deleted", &pageData{Title: name, Section: "groups", Data: undo})
 }
 
-// undoDeletion returns the commands that commit a group's present offsets. It returns none if the user
-// cannot read them; the audit log has them anyway.
-func (v *visit) undoDeletion(group string) []string {
-	req, resp := &protocol.GroupOffsetsRequest{Group: group, IgnorePending: true}, new(protocol.GroupOffsetsResponse)
-	if v.request(v.r.Context(), req, resp) != nil {
-		return nil
+// readUndo returns the commands that bring back a group's present position in some partitions, or in all.
+func (v *visit) readUndo(group string, partitions []protocol.GroupPartitions) ([]string, error) {
+	req := &protocol.GroupOffsetsRequest{Group: group, Partitions: partitions, IgnorePending: true, Starts: true}
+	resp := new(protocol.GroupOffsetsResponse)
+	if err := v.request(v.r.Context(), req, resp); err != nil {
+		return nil, err
 	}
-	var old []protocol.OffsetCommit
-	for _, o := range resp.Offsets {
-		old = append(old, protocol.OffsetCommit{Topic: o.Topic, Partition: o.Partition, Offset: o.Offset})
-	}
-	return position.UndoCommands(shell(group), v.brokerFlag(), old)
+	old, err := position.Before(resp.Offsets)
+	return position.UndoCommands(shell(group), v.brokerFlag(), old), err
 }

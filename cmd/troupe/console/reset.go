@@ -49,17 +49,21 @@ func (v *visit) resetGroup() error {
 	case shown != nil && !shown.restore(form, targets):
 		v.setFormError(errStalePreview)
 	default:
-		if err := v.commit(name, rows); err != nil {
+		var partitions []protocol.GroupPartitions
+		for _, r := range rows {
+			partitions = append(partitions, protocol.GroupPartitions{Topic: r.Topic, Partitions: []int32{r.Partition}})
+		}
+		undo, err := v.readUndo(name, partitions)
+		if err == nil {
+			err = v.commit(name, rows)
+		}
+		if err != nil {
 			return v.redisplay(err, showForm)
 		}
 		if shown == nil { // without a preview, a reload would repeat a shift
 			return v.redirect(groupPath(name) + "&done=reset")
 		}
-		var old []protocol.OffsetCommit
-		for _, r := range rows {
-			old = append(old, protocol.OffsetCommit{Topic: r.Topic, Partition: r.Partition, Offset: r.Committed})
-		}
-		return v.describeGroup(name, groupReset{Targets: rows, Undo: position.UndoCommands(shell(name), v.brokerFlag(), old)})
+		return v.describeGroup(name, groupReset{Targets: rows, Undo: undo})
 	}
 	return v.describeGroup(name, groupReset{Form: form, Targets: rows, Preview: resetPreview(form, targets)})
 }

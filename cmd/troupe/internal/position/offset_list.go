@@ -40,6 +40,18 @@ func ParseOffsets(list string) (map[string]map[int32]id.Offset, error) {
 	return all, nil
 }
 
+// Before returns the offsets that bring back a group's position, which a request with Starts has returned. It
+// fails if one is unknown.
+func Before(offsets []protocol.GroupOffset) (old []protocol.OffsetCommit, err error) {
+	for _, o := range offsets {
+		if o.Err != nil {
+			return nil, o.Err
+		}
+		old = append(old, protocol.OffsetCommit{Topic: o.Topic, Partition: o.Partition, Offset: o.Offset})
+	}
+	return old, nil
+}
+
 // UndoCommands returns the shell commands that give a group its old offsets again, which it sorts. The
 // group's name must be quoted for a shell. flags is empty or starts with a space.
 func UndoCommands(group, flags string, old []protocol.OffsetCommit) []string {

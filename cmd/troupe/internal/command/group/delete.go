@@ -57,14 +57,13 @@ members, as long as none of them subscribes to the topic.`,
 
 func deleteGroup(ctx context.Context, s *cli.Session, broker *client.Client, group string) error {
 	// The deletion does not depend on this read, which an ACL can deny.
-	committed, readErr := broker.GroupOffsetsNoWait(ctx, group)
+	old, readErr := readPosition(ctx, broker, group, nil)
 	if err := broker.DeleteGroup(ctx, group); err != nil {
 		return explainGroupInUse(err)
 	}
 	if readErr != nil {
 		fmt.Fprintf(s.Problems, "the old offsets are only in the broker's audit log: %v\n", readErr)
 	}
-	old := commitsOf(committed)
 	err := s.Resultf(map[string]any{"group": group, "deleted": true, "before": protocol.FormatOffsets(old)},
 		"deleted group %s\n", view.Printable(group))
 	printUndo(s, group, old)
@@ -81,6 +80,10 @@ func deleteGroupOffsets(ctx context.Context, s *cli.Session, broker *client.Clie
 	if err != nil {
 		return err
 	}
+	old, err := readPosition(ctx, broker, group, topics)
+	if err != nil {
+		return err
+	}
 	results, err := broker.DeleteGroupOffsets(ctx, group, partitions)
 	if err != nil {
 		return explainGroupInUse(err)
@@ -93,9 +96,7 @@ func deleteGroupOffsets(ctx context.Context, s *cli.Session, broker *client.Clie
 			err = explainGroupInUse(fmt.Errorf("cannot delete the offsets in topic %s: %w", r.Topic, r.Err))
 		}
 	}
-	old := slices.DeleteFunc(commitsOf(committed), func(o protocol.OffsetCommit) bool {
-		return !slices.Contains(deleted[o.Topic], o.Partition)
-	})
+	old = slices.DeleteFunc(old, func(o protocol.OffsetCommit) bool { return deleted[o.Topic] == nil })
 	if s.Output == "json" {
 		return errors.Join(err, s.JSON(map[string]any{
 			"group": group, "deleted": false, "deleted_offsets": deleted, "before": protocol.FormatOffsets(old),

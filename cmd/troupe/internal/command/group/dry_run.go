@@ -64,17 +64,20 @@ func previewDeletion(ctx context.Context, s *cli.Session, broker *client.Client,
 	if err := checkMembers(group, g, topics); err != nil {
 		return err
 	}
-	committed, err := broker.GroupOffsetsNoWait(ctx, group)
-	if err != nil {
-		return err
-	}
-	old, what := commitsOf(committed), "group "+view.Printable(group)
+	what := "group " + view.Printable(group)
 	if len(topics) > 0 {
-		if _, err := committedIn(group, committed, topics); err != nil {
+		committed, err := broker.GroupOffsetsNoWait(ctx, group)
+		if err == nil {
+			_, err = committedIn(group, committed, topics)
+		}
+		if err != nil {
 			return err
 		}
-		old = slices.DeleteFunc(old, func(o protocol.OffsetCommit) bool { return !slices.Contains(topics, o.Topic) })
 		what = "the offsets of " + what + " in " + view.TopicsText(topics)
+	}
+	old, err := readPosition(ctx, broker, group, topics)
+	if err != nil {
+		return err
 	}
 	before := protocol.FormatOffsets(old)
 	return s.Resultf(map[string]any{"group": group, "deleted": false, "before": before},

@@ -149,6 +149,10 @@ func resetGroup(ctx context.Context, s *cli.Session, broker *client.Client, grou
 	if err := at.CheckClamped(resolved, time.Now()); err != nil {
 		return err
 	}
+	old, err := readReplaced(ctx, broker, group, rows)
+	if err != nil {
+		return err
+	}
 	if r.dryRun {
 		err = checkUnused(ctx, broker, group, nil)
 	} else {
@@ -157,7 +161,7 @@ func resetGroup(ctx context.Context, s *cli.Session, broker *client.Client, grou
 	if err != nil {
 		return err
 	}
-	return printReset(s, group, rows, r.dryRun)
+	return printReset(s, group, rows, old, r.dryRun)
 }
 
 // setOffsets commits the offsets, and returns the errors of all partitions.
@@ -177,11 +181,7 @@ func setOffsets(ctx context.Context, broker *client.Client, group string, offset
 	return errors.Join(errs...)
 }
 
-func printReset(s *cli.Session, group string, rows []view.ResetRow, dryRun bool) error {
-	var old []protocol.OffsetCommit
-	for _, r := range rows {
-		old = append(old, protocol.OffsetCommit{Topic: r.Topic, Partition: r.Partition, Offset: r.Was})
-	}
+func printReset(s *cli.Session, group string, rows []view.ResetRow, old []protocol.OffsetCommit, dryRun bool) error {
 	if s.Output == "json" {
 		return s.JSON(map[string]any{
 			"group": group, "reset": !dryRun, "partitions": rows, "before": protocol.FormatOffsets(old),

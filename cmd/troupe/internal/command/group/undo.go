@@ -34,6 +34,10 @@ func resetToList(ctx context.Context, s *cli.Session, group string, r groupReset
 			}
 			rows = append(rows, planned...)
 		}
+		old, err := readReplaced(ctx, broker, group, rows)
+		if err != nil {
+			return err
+		}
 		if r.dryRun {
 			err = checkRows(ctx, broker, group, rows)
 		} else {
@@ -42,7 +46,7 @@ func resetToList(ctx context.Context, s *cli.Session, group string, r groupReset
 		if err != nil {
 			return err
 		}
-		return printReset(s, group, rows, r.dryRun)
+		return printReset(s, group, rows, old, r.dryRun)
 	})
 }
 
@@ -114,12 +118,31 @@ func applyRows(ctx context.Context, broker *client.Client, group string, rows []
 	return nil
 }
 
-// commitsOf returns the commits that would store offsets again.
-func commitsOf(offsets []protocol.GroupOffset) (all []protocol.OffsetCommit) {
-	for _, o := range offsets {
-		all = append(all, protocol.OffsetCommit{Topic: o.Topic, Partition: o.Partition, Offset: o.Offset})
+// readPosition returns the offsets that bring back a group's position in some topics, or in all.
+func readPosition(ctx context.Context, broker *client.Client, group string, topics []string) ([]protocol.OffsetCommit, error) {
+	offsets, err := broker.GroupPosition(ctx, group, nil)
+	if err != nil {
+		return nil, err
 	}
-	return all
+	return position.Before(slices.DeleteFunc(offsets, func(o protocol.GroupOffset) bool {
+		return len(topics) > 0 && !slices.Contains(topics, o.Topic)
+	}))
+}
+
+// readReplaced returns the offsets that undo a reset.
+func readReplaced(ctx context.Context, broker *client.Client, group string, rows []view.ResetRow) ([]protocol.OffsetCommit, error) {
+	if len(rows) == 0 {
+		return nil, nil
+	}
+	partitions := map[string][]int32{}
+	for _, r := range rows {
+		partitions[r.Topic] = append(partitions[r.Topic], r.Partition)
+	}
+	offsets, err := broker.GroupPosition(ctx, group, partitions)
+	if err != nil {
+		return nil, err
+	}
+	return position.Before(offsets)
 }
 
 // printUndo shows how to bring back a group's old offsets. It writes to stderr, because scripts parse
