@@ -1,7 +1,9 @@
 package avro
 
 import (
+	"bytes"
 	"encoding/binary"
+	"encoding/json/jsontext"
 	"errors"
 	"fmt"
 	"math"
@@ -17,6 +19,9 @@ func (s *Schema) Encode(dst, json []byte) ([]byte, error) {
 	v, err := jsontree.Parse(json)
 	if err != nil {
 		return nil, err
+	}
+	if bytes.Contains(json, []byte(`\u`)) && !jsontext.Value(json).IsValid(jsontext.AllowDuplicateNames(true)) {
+		return nil, errors.New(`a string has half of a surrogate pair, such as \ud83d, which is no character`)
 	}
 	if s.isRawBytes() {
 		b, err := parseBytes(v)

@@ -6,6 +6,7 @@ import (
 	"errors"
 	"fmt"
 	"slices"
+	"strconv"
 
 	"troupe/gateway/schema/internal/format"
 	"troupe/gateway/schema/internal/jsontree"
@@ -70,7 +71,7 @@ func (n *node) startsWithTag(json []byte) bool {
 }
 
 // union encodes a value with the first branch that accepts it. It tries the branch that a wrapper
-// names, then those of the value's shape, then the others.
+// names, then those of the value's shape, then the others. A number prefers a branch that holds it exactly.
 func (e *encoder) union(n *node, v *jsontree.Value, depth int) error {
 	start, values := len(e.out), e.values
 	var firstErr error
@@ -91,6 +92,15 @@ func (e *encoder) union(n *node, v *jsontree.Value, depth int) error {
 		}
 	}
 	e.steps += len(n.branches) / 8
+	if v.Kind == jsontree.Number && n.shapes[v.Kind] > 1 && !e.literal {
+		for _, rounding := range []kind{kindNull, kindDouble} { // first none, and then the least
+			for i, b := range n.branches {
+				if b.shape() == v.Kind && (b.kind == rounding || !b.rounds(v.Text)) && done(i, v, false) {
+					return firstErr
+				}
+			}
+		}
+	}
 	for _, sameShape := range []bool{true, false} {
 		for i, b := range n.branches {
 			if (b.shape() == v.Kind) == sameShape && done(i, v, sameShape && n.shapes[v.Kind] == 1) {
@@ -102,6 +112,19 @@ func (e *encoder) union(n *node, v *jsontree.Value, depth int) error {
 		return fmt.Errorf("%s fits no branch of %s", v.Describe(), n)
 	}
 	return firstErr
+}
+
+// rounds reports whether a type would turn a number into one that reads back differently.
+func (n *node) rounds(number string) bool {
+	if n.kind != kindFloat && n.kind != kindDouble {
+		return false // the other types refuse what they cannot hold
+	}
+	bits := 8 * int(widths[n.kind])
+	f, _ := strconv.ParseFloat(number, bits) // an infinity differs too
+	if exact, err := strconv.ParseInt(number, 10, 64); err == nil {
+		return strconv.FormatFloat(f, 'f', 0, 64) != strconv.FormatInt(exact, 10)
+	}
+	return jsontree.CanonicalNumber(strconv.FormatFloat(f, 'e', -1, bits)) != jsontree.CanonicalNumber(number)
 }
 
 // failureSteps returns the cost of building an error that may then be discarded.
