@@ -8,6 +8,7 @@ import (
 	"os"
 	"os/signal"
 	"strings"
+	_ "time/tzdata" // for containers without zone files
 
 	"github.com/spf13/cobra"
 	"github.com/spf13/pflag"

@@ -41,21 +41,29 @@ func NewReader(from io.Reader) (io.Reader, error) {
 	} else if err != nil {
 		return nil, err
 	}
+	mark, order, err := detect(head)
+	if err != nil {
+		return nil, err
+	}
+	return decoded(io.MultiReader(bytes.NewReader(head[mark:]), from), order), nil
+}
+
+// detect returns the length of a text's byte-order mark, and its byte order if it is UTF-16.
+func detect(head []byte) (mark int, order binary.ByteOrder, err error) {
 	for _, m := range marks {
-		rest, found := bytes.CutPrefix(head, []byte(m.mark))
 		switch {
-		case !found:
+		case !bytes.HasPrefix(head, []byte(m.mark)):
 			continue
 		case m.unsupported != "":
-			return nil, &Error{"the text is " + m.unsupported + ", which is not supported; save it as UTF-8"}
+			return 0, nil, &Error{"the text is " + m.unsupported + ", which is not supported; save it as UTF-8"}
 		}
-		return decoded(io.MultiReader(bytes.NewReader(rest), from), m.order), nil
+		return len(m.mark), m.order, nil
 	}
 	order, guessed := detectUTF16(head)
 	if guessed == maybeWide {
-		return nil, &Error{"ambiguous encoding: the text may be UTF-16 without a byte-order mark; save it as UTF-8"}
+		return 0, nil, &Error{"ambiguous encoding: the text may be UTF-16 without a byte-order mark; save it as UTF-8"}
 	}
-	return decoded(io.MultiReader(bytes.NewReader(head), from), order), nil
+	return 0, order, nil
 }
 
 // decoded returns a reader that decodes UTF-16 in the given byte order, or from itself if order is
@@ -68,15 +76,17 @@ func decoded(from io.Reader, order binary.ByteOrder) io.Reader {
 }
 
 // Decode returns a whole file's text as UTF-8, without its byte-order mark. Its errors are those of
-// NewReader and CheckLine.
+// NewReader and CheckLine. The result is a part of file, unless that is UTF-16.
 func Decode(file []byte) ([]byte, error) {
-	from, err := NewReader(bytes.NewReader(file))
+	mark, order, err := detect(file[:min(len(file), headBytes)])
 	if err != nil {
 		return nil, err
 	}
-	text, err := io.ReadAll(from)
-	if err != nil {
-		return nil, err
+	text := file[mark:]
+	if order != nil {
+		if text, err = io.ReadAll(newWideReader(bytes.NewReader(text), order)); err != nil {
+			return nil, err
+		}
 	}
 	number := 0
 	for line := range bytes.SplitSeq(text, []byte{'\n'}) {
@@ -86,6 +96,15 @@ func Decode(file []byte) ([]byte, error) {
 		}
 	}
 	return text, nil
+}
+
+// TrimLine returns a line without its ending, LF or CRLF. It also removes a byte-order mark, which starts a
+// later line if files were concatenated.
+func TrimLine(line []byte) []byte {
+	if rest, ended := bytes.CutSuffix(line, []byte("\n")); ended {
+		line = bytes.TrimSuffix(rest, []byte("\r"))
+	}
+	return bytes.TrimPrefix(line, []byte("\ufeff"))
 }
 
 // readHead reads until it has a complete first line in any encoding, or headBytes. If the text ends

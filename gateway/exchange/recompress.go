@@ -29,6 +29,23 @@ func (t transcoders) transcode(b []byte, to batch.Compression, limits batch.Limi
 var errNoMemoryToGrow = fmt.Errorf("not enough memory to recompress the batch: %v: %w", ErrBytesInAll,
 	partitions.ErrThrottled)
 
+// Converted returns a checked batch in the topic's compression.type, or nil if it needs no conversion.
+func (a *Admission) Converted(source []byte) ([]byte, error) {
+	if !a.topic.Recompress {
+		return nil, nil
+	}
+	if h, err := batch.ParseHeader(source); err != nil || h.Codec() == a.topic.Compression.Codec {
+		return nil, err
+	}
+	result, err := a.shared.transcoders.transcode(source, a.topic.Compression, a.Limits)
+	if err != nil {
+		return nil, err
+	} else if len(result) > a.Limits.Bytes {
+		return nil, a.TooLarge(fmt.Sprintf("batch is %d bytes after conversion to the topic's compression.type", len(result)))
+	}
+	return result, nil
+}
+
 // Recompress converts a checked batch to the topic's compression.type. As in Kafka, a batch that
 // already has that codec stays as it is, and the result must fit max.message.bytes too. If it
 // returns an error, next is unchanged.
@@ -37,20 +54,12 @@ var errNoMemoryToGrow = fmt.Errorf("not enough memory to recompress the batch: %
 // to the account of hold until next.Done. If the budget has no room for it, the result is discarded
 // and made again, by a function given to run, when the batch is the first of its pipeline.
 func (a *Admission) Recompress(next *Append, hold *Hold, run func(func())) error {
-	if !a.topic.Recompress {
-		return nil
-	}
 	source, to, limits, pool := next.Produce.Batch, a.topic.Compression, a.Limits, a.shared.transcoders
-	if h, err := batch.ParseHeader(source); err != nil || h.Codec() == to.Codec {
-		return err
-	}
-	result, err := pool.transcode(source, to, limits)
+	result, err := a.Converted(source)
 	size := len(result)
 	switch {
-	case err != nil:
+	case result == nil:
 		return err
-	case size > limits.Bytes:
-		return a.TooLarge(fmt.Sprintf("batch is %d bytes after conversion to the topic's compression.type", size))
 	case size <= len(source):
 		next.Produce.Batch = source[:copy(source, result)]
 		return nil

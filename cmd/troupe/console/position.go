@@ -15,8 +15,8 @@ func parsePosition(text string, ifEmpty position.Kind, now time.Time) (position.
 	if text == "" {
 		return position.Position{Kind: ifEmpty}, nil
 	}
-	p, ok := position.Parse(text, now.UTC())
-	if !ok {
+	p, err := position.Parse(text, now.UTC())
+	if err != nil {
 		return p, &formError{"invalid position " + strconv.Quote(oneLine(text, 40)) + ": must be start, end, " +
 			"an offset such as 42, a time such as 14:05 or 2015-05-17T10:05, or a relative time such as -1h or -7d"}
 	}

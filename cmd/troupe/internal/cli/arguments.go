@@ -1,8 +1,10 @@
 package cli
 
 import (
+	"errors"
 	"fmt"
 	"math"
+	"os"
 	"slices"
 	"strconv"
 	"strings"
@@ -129,12 +131,23 @@ const NoOffset id.Offset = -1
 // ParsePosition parses the value of a flag that holds a position. A time without a zone is in the
 // location of now.
 func ParsePosition(flag, text string, now time.Time) (position.Position, error) {
-	p, ok := position.Parse(text, now)
-	if !ok {
+	p, err := position.Parse(text, InKnownZone(now))
+	if errors.Is(err, position.ErrSyntax) {
 		return p, terminal.Usagef("invalid value %q for %s: must be start, end, an offset such as 42, "+
 			"a time such as 2015-05-17 or 2015-05-17T10:05:03Z, or a relative time such as -1h or -7d", text, flag)
+	} else if err != nil {
+		return p, terminal.Usagef("invalid value %q for %s: %v", text, flag, err)
 	}
 	return p, nil
+}
+
+// InKnownZone returns t, in position.UnknownZone if TZ names a zone that cannot be loaded. Go uses UTC then.
+func InKnownZone(t time.Time) time.Time {
+	name := strings.TrimPrefix(os.Getenv("TZ"), ":")
+	if t.Location() == time.Local && time.Local.String() == "UTC" && !slices.Contains([]string{"", "UTC", "UTC0"}, name) {
+		return t.In(position.UnknownZone)
+	}
+	return t
 }
 
 // DescribeSettings lists settings for a help text: the common ones, and then the names of the others.

@@ -1,10 +1,9 @@
 package position
 
 import (
-	"cmp"
+	"errors"
 	"fmt"
 	"math"
-	"regexp"
 	"strconv"
 	"strings"
 	"time"
@@ -32,39 +31,30 @@ type Position struct {
 	Time   time.Time // set if Kind is Time
 }
 
-// Parse parses a position and reports whether text is valid. A time without a zone is interpreted in
-// the location of now.
-func Parse(text string, now time.Time) (Position, bool) {
+// ErrSyntax is the error for text that has none of the accepted forms. Callers name those in their own words.
+var ErrSyntax = errors.New("invalid syntax")
+
+// Parse parses a position. A time without a zone is interpreted in the location of now, and must exist there
+// exactly once.
+func Parse(text string, now time.Time) (Position, error) {
 	switch text {
 	case "start":
-		return Position{Kind: Start}, true
+		return Position{Kind: Start}, nil
 	case "end":
-		return Position{Kind: End}, true
+		return Position{Kind: End}, nil
 	}
 	if n, err := strconv.ParseInt(text, 10, 64); err == nil && n >= 0 {
-		return Position{Kind: Offset, Offset: id.Offset(n)}, true
+		return Position{Kind: Offset, Offset: id.Offset(n)}, nil
 	}
-	for _, parse := range []func(string, time.Time) (time.Time, bool){ParseAgo, parseTimeOfDay, parseDate} {
-		if t, ok := parse(text, now); ok {
-			return Position{Kind: Time, Time: t}, true
-		}
+	if t, ok := ParseAgo(text, now); ok {
+		return Position{Kind: Time, Time: t}, nil
 	}
-	return Position{}, false
+	t, err := parseTime(text, now, -1)
+	return Position{Kind: Time, Time: t}, err
 }
 
-// ParseUpcoming parses a date, or a time of day, which means its next occurrence.
-func ParseUpcoming(text string, now time.Time) (time.Time, bool) {
-	clock, ok := parseTimeOfDay(text, now.UTC()) // UTC has every time of day
-	if !ok {
-		return parseDate(text, now)
-	}
-	year, month, day := now.Date()
-	hour, minute, second := clock.Clock()
-	if t := time.Date(year, month, day, hour, minute, second, 0, now.Location()); t.After(now) {
-		return t, true
-	}
-	return time.Date(year, month, day+1, hour, minute, second, 0, now.Location()), true
-}
+// ParseUpcoming parses a date as Parse does, or a time of day, which means its next occurrence.
+func ParseUpcoming(text string, now time.Time) (time.Time, error) { return parseTime(text, now, 1) }
 
 // ParseAgo parses a duration after one minus sign, which may be U+2212, as in typeset text.
 func ParseAgo(text string, now time.Time) (time.Time, bool) {
@@ -87,48 +77,6 @@ func ParseDuration(text string) (time.Duration, error) {
 		return time.Duration(n), nil
 	}
 	return 0, fmt.Errorf("invalid duration %q", text)
-}
-
-// parseTimeOfDay parses a time without a date. It means today, or yesterday if today's is still ahead.
-func parseTimeOfDay(text string, now time.Time) (time.Time, bool) {
-	for _, layout := range []string{"15:04", "15:04:05"} {
-		clock, err := time.Parse(layout, text)
-		if err != nil {
-			continue
-		}
-		year, month, day := now.Date()
-		hour, minute, second := clock.Clock()
-		t := time.Date(year, month, day, hour, minute, second, 0, now.Location())
-		if t.After(now) {
-			t = time.Date(year, month, day-1, hour, minute, second, 0, now.Location())
-		}
-		return t, true
-	}
-	return time.Time{}, false
-}
-
-// isoDate matches ISO 8601 and its common variants: a date with an optional time of day and zone.
-var isoDate = regexp.MustCompile(
-	`^(\d{4}-\d\d-\d\d)(?:(?:[Tt]| +)(\d?\d:\d\d)(:\d\d(?:[.,]\d+)?)? ?(Z|z|UTC|GMT|[+-]\d\d(?::?\d\d)?)?)?$`)
-
-// parseDate parses text that matches isoDate.
-func parseDate(text string, now time.Time) (time.Time, bool) {
-	parts := isoDate.FindStringSubmatch(text)
-	if parts == nil {
-		return time.Time{}, false
-	}
-	day, minute, second := parts[1], cmp.Or(parts[2], "00:00"), cmp.Or(parts[3], ":00")
-	zone := strings.Replace(parts[4], ":", "", 1)
-	layout, location := "2006-01-02 15:04:05", now.Location()
-	switch zone {
-	case "":
-	case "Z", "z", "UTC", "GMT":
-		location, zone = time.UTC, ""
-	default:
-		layout += "-0700"[:len(zone)]
-	}
-	t, err := time.ParseInLocation(layout, day+" "+minute+second+zone, location)
-	return t, err == nil
 }
 
 // Client returns p as a position of the client library.

@@ -36,8 +36,8 @@ func TestParseTimes(t *testing.T) {
 			"-7d":                           at(11, 12, 0, 0, 0, zone),
 			"-0.5d":                         at(18, 0, 0, 0, 0, zone),
 		} {
-			if got, ok := Parse(text, now); !ok || got.Kind != Time || !got.Time.Equal(want) {
-				t.Errorf("Parse(%q) in %v = %+v, %v; want %v", text, zone, got, ok, want)
+			if got, err := Parse(text, now); err != nil || got.Kind != Time || !got.Time.Equal(want) {
+				t.Errorf("Parse(%q) in %v = %+v, %v; want %v", text, zone, got, err, want)
 			}
 		}
 	}
@@ -48,7 +48,7 @@ func TestParseRejectsInvalidPositions(t *testing.T) {
 		"", "yesterday", "1,000", "-100", "1h", "-d", "24:00", "18.12.2026", "2026-02-30", "2026-12-18T25:00",
 		"2026-12-18T10:00:00+1", "9223372036854775808",
 	} {
-		if got, ok := Parse(text, time.Now()); ok {
+		if got, err := Parse(text, time.Now()); err != ErrSyntax {
 			t.Errorf("Parse(%q) = %+v, want an error", text, got)
 		}
 	}
@@ -68,9 +68,9 @@ func TestRequests(t *testing.T) {
 		{"-1s", client.FromTime(time.UnixMilli(4000)), protocol.OffsetAtTime, protocol.ResetQueueRequest{To: protocol.ResetTime, Time: 4000}},
 		{"-6s", client.FromTime(time.UnixMilli(-1000)), protocol.OffsetAtTime, protocol.ResetQueueRequest{To: protocol.ResetTime}},
 	} {
-		p, ok := Parse(c.text, now)
-		if !ok || p.Client() != c.client {
-			t.Errorf("%s: client position %v, %v; want %v", c.text, p.Client(), ok, c.client)
+		p, err := Parse(c.text, now)
+		if err != nil || p.Client() != c.client {
+			t.Errorf("%s: client position %v, %v; want %v", c.text, p.Client(), err, c.client)
 		}
 		want := protocol.OffsetPartition{Topic: "orders", Partition: 3, At: c.at, Time: c.queue.Time}
 		if got := p.Lookup("orders", 3); got != want {
@@ -109,8 +109,8 @@ func TestParseUpcoming(t *testing.T) {
 	for text, want := range map[string]time.Duration{
 		"10:30": 30 * time.Minute, "09:00": 23 * time.Hour, "2030-05-18 10:00": 24 * time.Hour, "2030-05-17T10:00Z": 2 * time.Hour,
 	} {
-		if got, ok := ParseUpcoming(text, now); !ok || got.Sub(now) != want {
-			t.Errorf("%s is in %v (valid: %v), want %v", text, got.Sub(now), ok, want)
+		if got, err := ParseUpcoming(text, now); err != nil || got.Sub(now) != want {
+			t.Errorf("%s is in %v (%v), want %v", text, got.Sub(now), err, want)
 		}
 	}
 }

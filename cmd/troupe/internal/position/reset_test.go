@@ -28,7 +28,7 @@ func TestOffsetsThatWereNotMeantAreRefused(t *testing.T) {
 
 func TestMistypedRelativeTimesAreRefused(t *testing.T) {
 	for _, text := range []string{"--1h", "-+1h", "--7d", "−-1h", "-NaNd", "-Infd", "-1e9d", "-6M", "-"} {
-		if got, ok := Parse(text, time.Unix(1_800_000_000, 0)); ok {
+		if got, err := Parse(text, time.Unix(1_800_000_000, 0)); err == nil {
 			t.Errorf("Parse(%q) = %+v", text, got)
 		}
 	}

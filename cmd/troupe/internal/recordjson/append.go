@@ -2,27 +2,16 @@ package recordjson
 
 import (
 	"bytes"
+	"encoding/base64"
 	"encoding/json"
+	"encoding/json/jsontext"
+	"slices"
+	"strconv"
+	"unicode/utf8"
 
 	"troupe/cmd/troupe/terminal"
 	"troupe/gateway/client"
 )
-
-// line is a record as it is printed. Bytes that are not valid UTF-8 go in the base64 field instead.
-// A missing key or value is null.
-type line struct {
-	Topic       string   `json:"topic"`
-	Partition   int32    `json:"partition"`
-	Offset      int64    `json:"offset"`
-	Time        string   `json:"time"`
-	Key         any      `json:"key"`
-	KeyBase64   string   `json:"key_base64,omitempty"`
-	KeySchema   *Decoded `json:"key_schema,omitempty"`
-	Value       any      `json:"value"`
-	ValueBase64 string   `json:"value_base64,omitempty"`
-	ValueSchema *Decoded `json:"value_schema,omitempty"`
-	Headers     []Header `json:"headers,omitempty"`
-}
 
 // Decoded is a key or value that was converted to JSON with its schema.
 type Decoded struct {
@@ -51,31 +40,133 @@ func Headers(headers []client.Header) []Header {
 	return all
 }
 
-// Time formats a record's timestamp to the millisecond, in UTC.
-func Time(r *client.Record) string { return r.Timestamp.UTC().Format("2006-01-02T15:04:05.000Z") }
+const timeLayout = "2006-01-02T15:04:05.000Z"
 
-// Append appends a record as one line, with its line feed.
+// Time formats a record's timestamp to the millisecond, in UTC.
+func Time(r *client.Record) string { return r.Timestamp.UTC().Format(timeLayout) }
+
+// Append appends a record as one line, with its line feed. Bytes that are not valid UTF-8 go in a base64
+// field instead. A missing key or value is null.
 func Append(dst []byte, r *client.Record) []byte { return AppendDecoded(dst, r, nil, nil) }
 
 // AppendDecoded is like Append, but embeds the JSON of a key or value that is not nil, and names its
 // schema.
 func AppendDecoded(dst []byte, r *client.Record, key, value *Decoded) []byte {
-	l := line{Topic: r.Topic, Partition: r.Partition, Offset: int64(r.Offset), Time: Time(r), Headers: Headers(r.Headers)}
-	l.Key, l.KeyBase64, l.KeySchema = field(r.Key, key)
-	l.Value, l.ValueBase64, l.ValueSchema = field(r.Value, value)
-	out := bytes.NewBuffer(dst)
-	encoder := json.NewEncoder(out)
-	encoder.SetEscapeHTML(false)
-	if err := encoder.Encode(l); err != nil { // only embedded JSON can fail: it may be nested too deeply
-		return Append(dst, r)
-	}
-	return out.Bytes()
+	p := printer{out: dst}
+	p.record(r, key, value)
+	return p.out
 }
 
-func field(data []byte, decoded *Decoded) (value any, coded string, schema *Decoded) {
-	if decoded != nil {
-		return json.RawMessage(decoded.JSON), "", decoded
+// AppendInPieces is like Append, but needs little memory for a large record. Between its pieces it calls
+// drain, which may write the buffer, and returns the one to go on with.
+func AppendInPieces(dst []byte, r *client.Record, drain func([]byte) []byte) []byte {
+	p := printer{out: dst, drain: drain}
+	p.record(r, nil, nil)
+	return p.out
+}
+
+// pieceBytes is how much of a key or value is converted at a time. It is a multiple of 3, for base64.
+const pieceBytes = 3 << 11
+
+type printer struct {
+	out   []byte
+	drain func([]byte) []byte // may be nil
+}
+
+func (p *printer) add(text string) { p.out = append(p.out, text...) }
+
+func (p *printer) endPiece() {
+	if p.drain != nil {
+		p.out = p.drain(p.out)
 	}
-	text, coded := terminal.JSONText(data)
-	return text, coded, nil
+}
+
+func (p *printer) record(r *client.Record, key, value *Decoded) {
+	p.add(`{"topic":`)
+	p.text([]byte(r.Topic))
+	p.out = strconv.AppendInt(append(p.out, `,"partition":`...), int64(r.Partition), 10)
+	p.out = strconv.AppendInt(append(p.out, `,"offset":`...), int64(r.Offset), 10)
+	p.out = r.Timestamp.UTC().AppendFormat(append(p.out, `,"time":"`...), timeLayout)
+	p.add(`"`)
+	p.part("key", r.Key, key)
+	p.part("value", r.Value, value)
+	separator := `,"headers":[`
+	for _, h := range r.Headers {
+		p.out, separator = append(append(p.out, separator...), `{"key":`...), ","
+		if p.text([]byte(h.Key)); !utf8.ValidString(h.Key) {
+			p.base64("key", []byte(h.Key))
+		}
+		p.part("value", h.Value, nil)
+		p.add("}")
+		p.endPiece()
+	}
+	if len(r.Headers) > 0 {
+		p.add("]")
+	}
+	p.add("}\n")
+}
+
+// name starts a member other than an object's first.
+func (p *printer) name(name, suffix string) {
+	p.out = append(append(append(append(p.out, `,"`...), name...), suffix...), `":`...)
+}
+
+// part adds a key or value.
+func (p *printer) part(name string, data []byte, decoded *Decoded) {
+	p.name(name, "")
+	if decoded != nil {
+		if out := bytes.NewBuffer(p.out); json.Compact(out, decoded.JSON) == nil { // it may be nested too deeply
+			p.out = out.Bytes()
+			p.name(name, "_schema")
+			schema, _ := json.Marshal(decoded) // cannot fail
+			p.out = append(p.out, schema...)
+			return
+		}
+	}
+	switch {
+	case data == nil:
+		p.add("null")
+	case utf8.Valid(data):
+		p.text(data)
+	default:
+		p.add("null")
+		p.base64(name, data)
+	}
+}
+
+func (p *printer) base64(name string, data []byte) {
+	p.name(name, "_base64")
+	p.add(`"`)
+	for piece := range slices.Chunk(data, pieceBytes) {
+		p.out = base64.StdEncoding.AppendEncode(p.out, piece)
+		p.endPiece()
+	}
+	p.add(`"`)
+}
+
+// lineBreaks has the characters that JSON allows in a string, but at which some readers end a line.
+var lineBreaks = []struct{ char, escape []byte }{
+	{[]byte("\u0085"), []byte(`\u0085`)}, {[]byte("\u2028"), []byte(`\u2028`)}, {[]byte("\u2029"), []byte(`\u2029`)},
+}
+
+// text adds a string. Invalid bytes become U+FFFD.
+func (p *printer) text(data []byte) {
+	p.add(`"`)
+	for len(data) > 0 {
+		n := min(len(data), pieceBytes)
+		for n < len(data) && n < pieceBytes+utf8.UTFMax && !utf8.RuneStart(data[n]) {
+			n++
+		}
+		start := len(p.out)
+		p.out, _ = jsontext.AppendQuote(p.out, data[:n])
+		escaped := p.out[start+1 : len(p.out)-1]
+		for _, b := range lineBreaks {
+			if bytes.Contains(escaped, b.char) {
+				escaped = bytes.ReplaceAll(escaped, b.char, b.escape)
+			}
+		}
+		p.out, data = append(p.out[:start], escaped...), data[n:]
+		p.endPiece()
+	}
+	p.add(`"`)
 }

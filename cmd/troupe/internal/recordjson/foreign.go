@@ -2,63 +2,46 @@ package recordjson
 
 import (
 	"bytes"
-	"encoding/json"
 	"errors"
-	"slices"
 )
 
-// origin has the fields that kcat and rpk always print. They tell an export from an application's own
-// JSON that happens to have a payload or a timestamp.
-type origin struct {
-	Topic     *string `json:"topic"`
-	Partition *int32  `json:"partition"`
-	Offset    *int64  `json:"offset"`
+const (
+	// originFields are those that kcat and rpk always print. They tell an export from an application's own
+	// JSON that happens to have a payload or a timestamp.
+	originFields fieldSet = 1<<fieldTopic | 1<<fieldPartition | 1<<fieldOffset
+	// kcatFields lacks the fields of decoded Avro, so that such lines are refused.
+	kcatFields = originFields | 1<<fieldKey | 1<<fieldHeaders | 1<<fieldPayload | 1<<fieldTS | 1<<fieldTSType | 1<<fieldBroker
+	rpkFields  = originFields | 1<<fieldKey | 1<<fieldHeaders | 1<<fieldValue | 1<<fieldTimestamp
+)
+
+// isKcat reports whether o is a line of kcat -J.
+func (o *object) isKcat() bool { return o.isExport(fieldPayload, kcatFields) }
+
+// isRpk reports whether o is a line of rpk topic consume. A missing value stays an error: depending on rpk's
+// version, it is a tombstone or may also be an empty value.
+func (o *object) isRpk() bool { return o.isExport(fieldTimestamp, rpkFields) }
+
+func (o *object) isExport(typical field, allowed fieldSet) bool {
+	required := originFields | 1<<typical
+	return o.has&required == required && o.hasOnly(allowed)
 }
 
-func (o origin) complete() bool { return o.Topic != nil && o.Partition != nil && o.Offset != nil }
-
-// kcatLine is a line of kcat -J. It lacks the fields of decoded Avro, so that such lines are refused.
-type kcatLine struct {
-	origin
-	TimeType string            `json:"tstype"` // ignored
-	Broker   int32             `json:"broker"` // ignored
-	Time     json.RawMessage   `json:"ts"`
-	Headers  []json.RawMessage `json:"headers"` // names and values in turn
-	Key      json.RawMessage   `json:"key"`
-	Payload  json.RawMessage   `json:"payload"`
+// scanPair reads the name and value of a header in kcat's array.
+func (s *scanner) scanPair(o *object) (err error) {
+	if o.values[fieldKey], err = s.value(); err == nil {
+		o.values[fieldValue], err = s.value()
+	}
+	if err != nil {
+		return errors.New(`kcat's "headers" must have names and values in turn, such as ["k","v"]`)
+	}
+	return nil
 }
 
-// rpkLine is a line of rpk topic consume. A missing value stays an error: depending on rpk's version,
-// it is a tombstone or may also be an empty value.
-type rpkLine struct {
-	origin
-	Time    json.RawMessage `json:"timestamp"`
-	Headers []inputHeader   `json:"headers"`
-	Key     json.RawMessage `json:"key"`
-	Value   json.RawMessage `json:"value"`
-}
+var errReplacement = errors.New("the record has U+FFFD, with which rpk replaces binary data; if the character " +
+	`is intended, rename "timestamp" to "time"`)
 
-// decodeForeign decodes a line that kcat or rpk has printed. For any other, it returns otherwise.
-func decodeForeign(line []byte, otherwise error) (input, error) {
-	if k := new(kcatLine); decodeLine(line, k, "") == nil && k.complete() && k.Payload != nil {
-		j := input{Partition: *k.Partition, Time: k.Time, Key: k.Key, Value: k.Payload}
-		for pair := range slices.Chunk(k.Headers, 2) {
-			var name *string
-			if len(pair) != 2 || json.Unmarshal(pair[0], &name) != nil {
-				return j, errors.New(`kcat's "headers" must have names and values in turn, such as ["k","v"]`)
-			}
-			j.Headers = append(j.Headers, inputHeader{Key: name, Value: pair[1]})
-		}
-		return j, nil
-	}
-	r := new(rpkLine)
-	if decodeLine(line, r, "") != nil || !r.complete() {
-		return input{}, otherwise
-	}
-	// rpk prints this escape for an invalid byte, and jq turns it into the character.
-	if bytes.Contains(bytes.ReplaceAll(line, []byte(`\\`), nil), []byte(`\ufffd`)) || bytes.ContainsRune(line, '\ufffd') {
-		return input{}, errors.New("the record has U+FFFD, with which rpk replaces binary data; if the character " +
-			`is intended, rename "timestamp" to "time"`)
-	}
-	return input{Partition: *r.Partition, Time: r.Time, Key: r.Key, Value: r.Value, Headers: r.Headers}, nil
+// hasReplacement reports whether a line has the escape that rpk prints for an invalid byte, or the character
+// that jq turns it into.
+func hasReplacement(line []byte) bool {
+	return bytes.Contains(bytes.ReplaceAll(line, []byte(`\\`), nil), []byte(`\ufffd`)) || bytes.ContainsRune(line, '\ufffd')
 }

@@ -4,13 +4,12 @@ import (
 	"bytes"
 	"encoding/base64"
 	"encoding/json"
+	"encoding/json/jsontext"
 	"errors"
 	"fmt"
-	"io"
 	"strconv"
 	"strings"
 	"time"
-	"unicode/utf8"
 
 	"troupe/gateway/client"
 	"troupe/gateway/schema"
@@ -28,7 +27,7 @@ type Parsed struct {
 }
 
 // CheckTime returns an error if Time is a number that falls in 1970, as seconds do.
-func (p Parsed) CheckTime() error {
+func (p *Parsed) CheckTime() error {
 	if utc := p.Time.UTC(); p.TimeIsNumber && utc.Year() == 1970 {
 		return fmt.Errorf(`"time" is in milliseconds, so %d is in 1970; multiply seconds by 1000, omit it for `+
 			`the current time, or write %q if you mean that`, utc.UnixMilli(), utc.Format(time.RFC3339Nano))
@@ -36,154 +35,150 @@ func (p Parsed) CheckTime() error {
 	return nil
 }
 
-// input accepts every line that Append prints.
-type input struct {
-	Topic       json.RawMessage `json:"topic"`  // ignored
-	Offset      json.RawMessage `json:"offset"` // ignored
-	Partition   int32           `json:"partition"`
-	Time        json.RawMessage `json:"time"`
-	Key         json.RawMessage `json:"key"`
-	KeyBase64   *string         `json:"key_base64"`
-	KeySchema   *Decoded        `json:"key_schema"`
-	Value       json.RawMessage `json:"value"`
-	ValueBase64 *string         `json:"value_base64"`
-	ValueSchema *Decoded        `json:"value_schema"`
-	Headers     []inputHeader   `json:"headers"`
+// Parser parses lines. It accepts every line that Append prints. It is not safe for concurrent use.
+type Parser struct {
+	// Advice says how to send each line as a value. It ends the error for a line that is not meant as a record.
+	Advice string
+	// MaxHeaders limits a record's headers, if it is positive.
+	MaxHeaders int
+
+	scanner
 }
 
-type inputHeader struct {
-	Key         *string         `json:"key"`
-	KeyBase64   *string         `json:"key_base64"`
-	Value       json.RawMessage `json:"value"`
-	ValueBase64 *string         `json:"value_base64"`
-}
-
-// Parse parses one line. The result does not refer to it.
-func Parse(line []byte) (p Parsed, err error) { return ParseWithAdvice(line, "omit --format json") }
-
-// ParseWithAdvice is like Parse. If the line is not meant as a record, the error ends with advice, which
-// says how to send each line as a value.
-func ParseWithAdvice(line []byte, advice string) (p Parsed, err error) {
-	j := input{Partition: -1}
-	if err := decodeLine(line, &j, advice); err != nil {
-		if j, err = decodeForeign(line, err); err != nil {
-			return p, err
-		}
-	}
-	if j.Value == nil && j.ValueBase64 == nil {
-		return p, errors.New(`the record has no "value"; for a tombstone, use "value": null`)
-	}
-	p = Parsed{Partition: j.Partition, Key: j.Key, KeySchema: j.KeySchema, Value: j.Value, ValueSchema: j.ValueSchema}
-	if j.KeySchema == nil || j.KeyBase64 != nil {
-		if p.Key, err = fieldBytes("key", j.Key, j.KeyBase64); err != nil {
-			return p, err
-		}
-	}
-	if j.ValueSchema == nil || j.ValueBase64 != nil {
-		if p.Value, err = fieldBytes("value", j.Value, j.ValueBase64); err != nil {
-			return p, err
-		}
-	}
-	if p.Time, err = parseTime(j.Time); err != nil {
+// Parse parses one line. The result's key and value may refer to it.
+func (r *Parser) Parse(line []byte) (p Parsed, err error) {
+	var o object
+	if err := r.scanLine(line, &o, r.Advice); err != nil {
 		return p, err
 	}
-	p.TimeIsNumber = !isNull(j.Time) && j.Time[0] != '"'
-	p.Headers, err = j.headers()
+	kcat := o.isKcat()
+	switch {
+	case kcat:
+		o.values[fieldValue], o.values[fieldTime] = o.values[fieldPayload], o.values[fieldTS]
+	case o.isRpk():
+		if o.values[fieldTime] = o.values[fieldTimestamp]; hasReplacement(line) {
+			return p, errReplacement
+		}
+	case !o.hasOnly(recordFields):
+		return p, fmt.Errorf("unknown field %.64q; a record has key, value, headers and time. To send each line as "+
+			"a value, %s", o.firstOutside(recordFields), r.Advice)
+	}
+	if o.values[fieldValue] == nil && isNull(o.values[fieldValueBase64]) {
+		return p, errors.New(`the record has no "value"; for a tombstone, use "value": null`)
+	}
+	if p.Partition, err = parsePartition(o.values[fieldPartition]); err != nil {
+		return p, err
+	}
+	if p.Key, p.KeySchema, err = o.part(fieldKey, fieldKeyBase64, fieldKeySchema); err != nil {
+		return p, err
+	}
+	if p.Value, p.ValueSchema, err = o.part(fieldValue, fieldValueBase64, fieldValueSchema); err != nil {
+		return p, err
+	}
+	if when := o.values[fieldTime]; !isNull(when) {
+		p.TimeIsNumber = when[0] != '"'
+		if p.Time, err = parseTime(when); err != nil {
+			return p, err
+		}
+	}
+	if headers := o.values[fieldHeaders]; !isNull(headers) {
+		p.Headers, err = r.parseHeaders(headers, kcat)
+	}
 	return p, err
 }
 
-func decodeLine(line []byte, j any, advice string) error {
-	if !utf8.Valid(line) { // encoding/json would replace the bytes
-		return errors.New("the line is not valid UTF-8; convert the file, or put binary data in value_base64")
+func isNull(raw []byte) bool { return raw == nil || string(raw) == "null" }
+
+// wrongType returns the error for a field's value.
+func wrongType(f field, raw []byte) error {
+	name := map[byte]string{'"': "string", '{': "object", '[': "array", 't': "bool", 'f': "bool"}[raw[0]]
+	if name == "" {
+		name = fmt.Sprintf("number %.40s", raw)
 	}
-	decoder := json.NewDecoder(bytes.NewReader(line))
-	decoder.DisallowUnknownFields()
-	err := decoder.Decode(j)
-	var mismatch *json.UnmarshalTypeError
-	switch text := bytes.TrimSpace(line); {
-	case bytes.HasPrefix(text, []byte("[")):
-		return errors.New("expected one JSON object per line, got an array; convert it with `jq -c '.[]'`")
-	case !bytes.HasPrefix(text, []byte("{")):
-		return errors.New(`expected a JSON object such as {"key":"k","value":"v"}; for plain lines, ` + advice)
-	case errors.Is(err, io.ErrUnexpectedEOF):
-		return errors.New("the JSON object is incomplete; if objects span several lines, convert them with `jq -c .`")
-	case errors.As(err, &mismatch) && strings.HasPrefix(mismatch.Field, "headers"):
-		return errors.New(`"headers" must be an array such as [{"key":"k","value":"v"}]`)
-	case errors.As(err, &mismatch):
-		return fmt.Errorf("%q cannot be a JSON %s", mismatch.Field, mismatch.Value)
-	case err != nil && strings.HasPrefix(err.Error(), "json: unknown field"):
-		return fmt.Errorf("%s; a record has key, value, headers and time. To send each line as a value, %s",
-			strings.TrimPrefix(err.Error(), "json: "), advice)
-	case err != nil:
-		return fmt.Errorf("invalid JSON: %w", err)
-	case len(bytes.TrimSpace(line[decoder.InputOffset():])) > 0:
-		return errors.New("unexpected text after the JSON object; each line must have one object")
-	}
-	return nil
+	return fmt.Errorf("%q cannot be a JSON %s", fieldNames[f], name)
 }
 
-func (j *input) headers() (all []client.Header, err error) {
-	for n, h := range j.Headers {
-		var header client.Header
-		switch {
-		case h.KeyBase64 != nil: // it takes precedence, because the key is then only an approximation
-			var key []byte
-			key, err = fieldBytes("key", nil, h.KeyBase64)
-			header.Key = string(key)
-		case h.Key != nil:
-			header.Key = *h.Key
-		default:
-			err = errors.New(`it has no "key"`)
-		}
-		if err == nil {
-			header.Value, err = fieldBytes("value", h.Value, h.ValueBase64)
-		}
-		if err != nil {
-			return nil, fmt.Errorf("header %d: %w", n+1, err)
-		}
-		all = append(all, header)
-	}
-	return all, nil
-}
-
-func isNull(raw json.RawMessage) bool { return raw == nil || string(raw) == "null" }
-
-// fieldBytes returns the bytes of a field and its base64 counterpart. A string is its text, null is
-// nil, and any other JSON value is kept as written.
-func fieldBytes(name string, raw json.RawMessage, coded *string) ([]byte, error) {
-	switch {
-	case coded != nil && !isNull(raw):
-		return nil, fmt.Errorf("%[1]s and %[1]s_base64 cannot both be set", name)
-	case coded != nil:
-		b, err := base64.StdEncoding.DecodeString(*coded)
-		if err != nil {
-			return nil, fmt.Errorf("%s_base64: %w", name, err)
-		}
-		return b, nil
-	case isNull(raw):
-		return nil, nil
-	case raw[0] != '"':
-		return raw, nil
-	}
-	var text string
-	err := json.Unmarshal(raw, &text)
-	return []byte(text), err
-}
-
-// parseTime parses a time with a zone, as in RFC 3339 or SQL, or milliseconds since 1970. It returns
-// the zero time for null.
-func parseTime(raw json.RawMessage) (time.Time, error) {
+func parsePartition(raw []byte) (int32, error) {
 	if isNull(raw) {
-		return time.Time{}, nil
+		return -1, nil
 	}
-	if millis, err := strconv.ParseInt(string(raw), 10, 64); err == nil && millis >= -1 {
-		return time.UnixMilli(millis), nil
+	n, err := strconv.ParseInt(string(raw), 10, 32)
+	if err != nil {
+		return 0, wrongType(fieldPartition, raw)
 	}
-	var text string
-	_ = json.Unmarshal(raw, &text) // other types fail below
+	return int32(n), nil
+}
+
+// part returns a key or value. If it was decoded with a schema, it stays JSON.
+func (o *object) part(plain, coded, decodedWith field) (data []byte, d *Decoded, err error) {
+	if raw := o.values[decodedWith]; !isNull(raw) {
+		d = new(Decoded)
+		decoder := json.NewDecoder(bytes.NewReader(raw))
+		if decoder.DisallowUnknownFields(); decoder.Decode(d) != nil {
+			return nil, nil, fmt.Errorf(`%q must be an object such as {"id":1,"type":"AVRO"}`, fieldNames[decodedWith])
+		} else if isNull(o.values[coded]) {
+			return o.values[plain], d, nil
+		}
+	}
+	data, err = o.bytes(plain, coded)
+	return data, d, err
+}
+
+// bytes returns the bytes of a field and its base64 counterpart. A string is its text, null is nil, and any
+// other JSON value is kept as written.
+func (o *object) bytes(plain, coded field) ([]byte, error) {
+	raw, inBase64 := o.values[plain], o.values[coded]
+	switch {
+	case isNull(inBase64) && isNull(raw):
+		return nil, nil
+	case isNull(inBase64) && raw[0] != '"':
+		return raw, nil
+	case isNull(inBase64):
+		return unquote(plain, raw)
+	case !isNull(raw):
+		return nil, fmt.Errorf("%s and %s cannot both be set", fieldNames[plain], fieldNames[coded])
+	}
+	text, err := unquote(coded, inBase64)
+	if err != nil {
+		return nil, err
+	}
+	data, err := base64.StdEncoding.AppendDecode([]byte{}, text)
+	if err != nil {
+		return nil, fmt.Errorf("%s: %w", fieldNames[coded], err)
+	}
+	return data, nil
+}
+
+// unquote returns the text of a field that must be a string.
+func unquote(f field, raw []byte) ([]byte, error) {
+	if raw[0] != '"' {
+		return nil, wrongType(f, raw)
+	} else if bytes.IndexByte(raw, '\\') < 0 {
+		return raw[1 : len(raw)-1 : len(raw)-1], nil
+	}
+	text, err := jsontext.AppendUnquote(make([]byte, 0, len(raw)), raw)
+	if err != nil { // the line is valid otherwise
+		return nil, fmt.Errorf(`%q has half of a surrogate pair, such as \ud83d, which is no character; the text `+
+			"was probably cut inside an emoji", fieldNames[f])
+	}
+	return text, nil
+}
+
+// parseTime parses a time with a zone, as in RFC 3339 or SQL, or milliseconds since 1970.
+func parseTime(raw []byte) (time.Time, error) {
+	if raw[0] != '"' {
+		if millis, err := strconv.ParseInt(string(raw), 10, 64); err == nil && millis >= -1 {
+			return time.UnixMilli(millis), nil
+		}
+	}
+	text, _ := unquote(fieldTime, raw) // other types fail below
+	var t time.Time
+	if t.UnmarshalText(text) == nil && t.UnixMilli() >= -1 {
+		return t, nil
+	}
 	// A producer that sends microseconds yields years beyond 9999, which time.Parse rejects. The
 	// calendar repeats every 400 years.
-	digits, rest, _ := strings.Cut(text, "-")
+	digits, rest, _ := strings.Cut(string(text), "-")
 	if year, err := strconv.Atoi(digits); err == nil && len(digits) >= 4 && len(digits) <= 9 {
 		near := 2000 + year%400
 		t, err := time.Parse(time.RFC3339, schema.StandardTimestamp(fmt.Sprintf("%d-%s", near, rest)))
@@ -193,4 +188,55 @@ func parseTime(raw json.RawMessage) (time.Time, error) {
 	}
 	return time.Time{}, fmt.Errorf(`invalid "time" %.40s: must be a time from 1970 on with a zone, `+
 		`such as "2015-05-17T10:05:03Z", or milliseconds since 1970`, raw)
+}
+
+var errHeadersShape = errors.New(`"headers" must be an array such as [{"key":"k","value":"v"}]`)
+
+// parseHeaders parses an array of objects, or kcat's array of names and values in turn.
+func (r *Parser) parseHeaders(array []byte, kcat bool) (all []client.Header, err error) {
+	if r.open(array) != '[' {
+		return nil, errHeadersShape
+	}
+	for r.decoder.PeekKind() != ']' {
+		var o object
+		switch {
+		case len(all) == r.MaxHeaders && r.MaxHeaders > 0:
+			return nil, fmt.Errorf("a record can have at most %d headers", r.MaxHeaders)
+		case kcat:
+			err = r.scanPair(&o)
+		case r.token() != '{':
+			err = errHeadersShape
+		default:
+			if err = r.scanMembers(&o); err == nil && !o.hasOnly(headerFields) {
+				err = fmt.Errorf("unknown field %.64q; a header has key and value", o.firstOutside(headerFields))
+			}
+		}
+		var h client.Header
+		if err == nil {
+			h, err = o.header()
+		}
+		if err != nil {
+			return nil, fmt.Errorf("header %d: %w", len(all)+1, err)
+		}
+		all = append(all, h)
+	}
+	return all, nil
+}
+
+func (o *object) header() (h client.Header, err error) {
+	var key []byte
+	switch {
+	case !isNull(o.values[fieldKeyBase64]): // it takes precedence, because the key is then only an approximation
+		o.values[fieldKey] = nil
+		key, err = o.bytes(fieldKey, fieldKeyBase64)
+	case !isNull(o.values[fieldKey]):
+		key, err = unquote(fieldKey, o.values[fieldKey])
+	default:
+		err = errors.New(`it has no "key"`)
+	}
+	if h.Key = string(key); err == nil {
+		h.Value, err = o.bytes(fieldValue, fieldValueBase64)
+	}
+	h.Value = bytes.Clone(h.Value)
+	return h, err
 }

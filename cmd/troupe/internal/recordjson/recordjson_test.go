@@ -1,6 +1,7 @@
 package recordjson
 
 import (
+	"bytes"
 	"math"
 	"math/rand/v2"
 	"strings"
@@ -11,6 +12,46 @@ import (
 
 	"troupe/gateway/client"
 )
+
+func Parse(line []byte) (Parsed, error) {
+	return (&Parser{Advice: "omit --format json", MaxHeaders: 2}).Parse(line)
+}
+
+func TestLargeRecordIsPrintedInPieces(t *testing.T) {
+	r := client.Record{
+		Key: bytes.Repeat([]byte{0xff}, 100_000), Value: bytes.Repeat([]byte("\x00é\u0085😀"), 30_000), Timestamp: time.UnixMilli(1),
+	}
+	var line []byte
+	rest := AppendInPieces(nil, &r, func(piece []byte) []byte {
+		if len(piece) > 7*pieceBytes {
+			t.Fatalf("a piece has %d bytes", len(piece))
+		}
+		line = append(line, piece...)
+		return piece[:0]
+	})
+	got, err := Parse(append(line, rest...))
+	if err != nil || !bytes.Equal(got.Key, r.Key) || !bytes.Equal(got.Value, r.Value) || bytes.ContainsRune(line, '\u0085') {
+		t.Errorf("the record has changed, or has a raw line break: %v", err)
+	}
+}
+
+func TestCommonLineNeedsNoAllocation(t *testing.T) {
+	var parser Parser
+	line := []byte(`{"key":"k","value":{"a":[1]},"time":"2015-05-17T10:05:03.000Z","partition":1}`)
+	if n := testing.AllocsPerRun(10, func() { _, _ = parser.Parse(line) }); n > 0 {
+		t.Errorf("%v allocations", n)
+	}
+}
+
+func BenchmarkParse(b *testing.B) {
+	var parser Parser
+	line := []byte(`{"key":"k12345","value":"` + strings.Repeat("0", 100) + `"}`)
+	for b.Loop() {
+		if _, err := parser.Parse(line); err != nil {
+			b.Fatal(err)
+		}
+	}
+}
 
 func TestRoundTrip(t *testing.T) {
 	random := rand.New(rand.NewPCG(1, 2))
@@ -43,7 +84,7 @@ func TestDecodedRoundTrip(t *testing.T) {
 }
 
 func TestParseAcceptsHandwrittenLines(t *testing.T) {
-	got, err := Parse([]byte(` {"key": 17, "value": {"a": [1]}, "time": "2015-05-17T12:05:03+02:00"} `))
+	got, err := Parse([]byte(` {"Key": 17, "value": {"a": [1]}, "time": "2015-05-17T12:05:03+02:00"} `))
 	want := Parsed{Key: []byte("17"), Value: []byte(`{"a": [1]}`), Time: time.Unix(1431857103, 0), Partition: -1}
 	if diff := cmp.Diff(want, got); err != nil || diff != "" {
 		t.Errorf("%v (-want +got):\n%s", err, diff)
@@ -68,6 +109,12 @@ var invalidLines = map[string]string{
 	`{"value":"a","time":"yesterday"}`:      `invalid "time"`,
 	`{"value":"a","time":-2}`:               `invalid "time"`,
 
+	`{"key":"tag-\ud83d","value":"a"}`:                              "half of a surrogate pair",
+	`{"value":"a","headers":[{"key":"\udc00"}]}`:                    "half of a surrogate pair",
+	`{"value":"a","Value":"b"}`:                                     "given twice",
+	`{"value":"a","headers":[{"key":"a"},{"key":"b"},{"key":"c"}]}`: "at most 2 headers",
+	`{"value":"a","headers":[{"key":"a","name":"b"}]}`:              `unknown field "name"`,
+	`{"value":"a",}`: "invalid JSON",
 	`{"value":"a","time":"1960-01-01T00:00:00Z"}`: `invalid "time"`,
 }
 

@@ -151,7 +151,7 @@ func (c *call) deliver(deliveries []protocol.Delivery) (err error) {
 	return err
 }
 
-// add appends a delivery's records, until the response has maxBodyBytes.
+// add appends a delivery's records, until the response has maxAcquireBytes.
 func (h *handout) add(inflate *batch.Decompressor, d *protocol.Delivery, maxDecompressed int) (err error) {
 	deliveries := map[id.Offset]int32{}
 	for _, a := range d.Acquired {
@@ -163,12 +163,12 @@ func (h *handout) add(inflate *batch.Decompressor, d *protocol.Delivery, maxDeco
 		Topic: d.Topic, Partition: d.Partition, QueueID: d.QueueID, Lock: d.Lock, Count: 1, Type: protocol.AckReturn,
 	}
 	visit := func(r *batch.Record) bool {
-		if count, ok := deliveries[r.Offset]; ok && len(h.out) < maxBodyBytes {
+		if count, ok := deliveries[r.Offset]; ok && len(h.out) < maxAcquireBytes {
 			delete(deliveries, r.Offset)
 			ack.Offset = r.Offset
 			h.append(d, ack, count, r)
 		}
-		return len(deliveries) > 0 && len(h.out) < maxBodyBytes
+		return len(deliveries) > 0 && len(h.out) < maxAcquireBytes
 	}
 	for _, b := range d.Batches {
 		if err = inflate.Walk(b, maxDecompressed, protocol.MaxHeaders, visit); err != nil {

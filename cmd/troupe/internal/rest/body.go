@@ -82,12 +82,10 @@ func readFailure(err error) *failure {
 
 // decodeText returns a body as UTF-8 without a byte-order mark.
 func decodeText(body []byte) ([]byte, error) {
-	const gzipMagic = "\x1f\x8b"
-	switch {
-	case len(body) > 1 && string(body[:2]) == gzipMagic:
+	if format, _ := charset.Archive(body); format == "gzip" {
 		return nil, invalidf("the body is compressed; add the header Content-Encoding: gzip")
-	case len(body) > 1 && body[0] == '{' && body[1] != 0:
-		return body, nil // the usual case needs no copy
+	} else if format != "" {
+		return nil, invalidf("the body is compressed with %s; unpack it first", format)
 	}
 	text, err := charset.Decode(body)
 	if err != nil {

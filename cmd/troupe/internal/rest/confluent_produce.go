@@ -5,6 +5,7 @@ import (
 	"encoding/base64"
 	"encoding/json"
 	"errors"
+	"fmt"
 	"net/http"
 	"strings"
 
@@ -109,16 +110,14 @@ func (c *call) refuseIgnoredPromises() error {
 	return nil
 }
 
-// v2Format reports whether a content type means base64 or JSON. As in Confluent's API, one that names no
-// format means base64.
+// v2Format reports whether a content type means base64 or JSON. One that names neither is refused,
+// because short texts such as "shipped" are valid base64.
 func v2Format(mediaType string) (binary bool, err error) {
 	format, vendor := strings.CutPrefix(mediaType, v2Prefix)
 	format, isJSON := strings.CutSuffix(format, "+json")
 	switch format = strings.TrimSuffix(strings.TrimSuffix(format, ".v2"), ".v1"); {
-	case mediaType == jsonType || mediaType == "application/octet-stream":
-		return true, nil
 	case !vendor || !isJSON:
-	case format == "" || format == ".binary" || format == ".json":
+	case format == ".binary" || format == ".json":
 		return format != ".json", nil
 	case format == ".avro" || format == ".protobuf" || format == ".jsonschema":
 		return false, unsupportedf("this route has only the formats json and binary; to encode with a schema, use " +
@@ -158,12 +157,17 @@ func parseV2(body []byte, binary bool, partition int32, now id.Timestamp) ([]rec
 			return nil, invalidf("record %d: the binary format needs base64 strings as key and value; for JSON, use "+
 				"the Content-Type %s.json.v2+json", i+1, v2Prefix)
 		}
+		if !binary && r.key != nil {
+			if r.key, keyErr = normalizeKey(r.key); keyErr != nil {
+				return nil, invalidRecord(fmt.Sprintf("record %d", i+1), keyErr)
+			}
+		}
 	}
 	return records, nil
 }
 
-// v2Bytes returns the stored form of a key or value. JSON is stored without white space, so that equal keys
-// have one partition, and a string keeps its quotes.
+// v2Bytes returns the stored form of a key or value. JSON is stored without white space, and a string keeps
+// its quotes.
 func v2Bytes(raw json.RawMessage, binary bool) ([]byte, error) {
 	if raw == nil || string(raw) == "null" {
 		return nil, nil

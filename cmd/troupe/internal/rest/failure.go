@@ -18,6 +18,7 @@ import (
 type failure struct {
 	status     int
 	retryAfter time.Duration
+	permanent  bool // a retry would fail too, whatever the status
 
 	Code    int    `json:"error_code"` // Confluent's code if there is one, and otherwise the status
 	Name    string `json:"error"`
@@ -74,7 +75,7 @@ func (b *budget) exceeded() *failure {
 func (f *failure) Error() string { return f.Message }
 
 func (f *failure) retriable() bool {
-	return f.status == http.StatusTooManyRequests || f.status == http.StatusServiceUnavailable
+	return !f.permanent && (f.status == http.StatusTooManyRequests || f.status == http.StatusServiceUnavailable)
 }
 
 // statuses has the status of each error that the client causes. Any other is 503.

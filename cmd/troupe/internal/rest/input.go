@@ -3,6 +3,7 @@ package rest
 import (
 	"bytes"
 	"encoding/json"
+	"encoding/json/jsontext"
 	"errors"
 	"fmt"
 	"net/http"
@@ -10,6 +11,7 @@ import (
 	"strings"
 
 	"troupe/cmd/troupe/internal/recordjson"
+	"troupe/gateway/charset"
 	"troupe/gateway/protocol"
 	"troupe/partitions/batch"
 	"troupe/partitions/id"
@@ -32,7 +34,7 @@ var jsonLinesTypes = []string{
 
 // maxRecordsBytes bounds the records of a request, which the key and headers in its query, or a schema's
 // defaults, can make larger than its body.
-const maxRecordsBytes = 2 * maxBodyBytes
+const maxRecordsBytes = 16 << 20
 
 // input converts a body of Troupe's own route to records.
 type input struct {
@@ -40,6 +42,7 @@ type input struct {
 	common     record // what the parameters give every record
 	due        bool   // common.time replaces the time of a line
 	key, value partSchema
+	parser     recordjson.Parser
 
 	bytes int // of the records so far
 }
@@ -60,6 +63,9 @@ func (in *input) format(body []byte) (string, error) {
 		return "", unsupportedf("the body has curl's default content type, and may be meant as several records or " +
 			"as one value; add format=json (a record per line), format=lines (a value per line) or format=raw (one " +
 			"value), and send files with --data-binary, because -d removes their line breaks")
+	case (mediaType == jsonType || strings.HasSuffix(mediaType, "+json")) && severalDocuments(body):
+		return "", unsupportedf("the body has several JSON documents, but its content type means one; add format=json " +
+			"(a record per line), format=lines (a value per line) or format=raw (one value)")
 	}
 	return formatRaw, nil
 }
@@ -75,6 +81,17 @@ func ambiguous(body []byte) bool {
 		Base64         json.RawMessage `json:"value_base64"`
 	}
 	return json.Unmarshal(text, &fields) == nil && (fields.Value != nil || fields.Records != nil || fields.Base64 != nil)
+}
+
+// severalDocuments reports whether a body starts with two JSON values.
+func severalDocuments(body []byte) bool {
+	text, _ := charset.Decode(body)
+	d := jsontext.NewDecoder(bytes.NewBuffer(text), jsontext.AllowDuplicateNames(true), jsontext.AllowInvalidUTF8(true))
+	if d.SkipValue() != nil {
+		return false
+	}
+	rest := bytes.TrimPrefix(bytes.TrimSpace(text[d.InputOffset():]), []byte("\ufeff"))
+	return len(rest) > 0 && jsontext.NewDecoder(bytes.NewBuffer(rest)).PeekKind() != 0
 }
 
 // records returns the body's records, of which there is at least one.
@@ -103,7 +120,7 @@ func (in *input) records(body []byte) (records []record, err error) {
 	number := 0
 	for line := range bytes.Lines(body) {
 		number++
-		if line = bytes.TrimSuffix(bytes.TrimSuffix(line, []byte("\n")), []byte("\r")); len(bytes.TrimSpace(line)) == 0 {
+		if line = charset.TrimLine(line); len(bytes.TrimSpace(line)) == 0 {
 			continue
 		}
 		if len(records) == maxWriteRecords {
@@ -135,13 +152,7 @@ func (in *input) parseLine(line []byte, format string) (r record, err error) {
 		r.value = line
 		return r, in.finish(&r, parsed)
 	}
-	if len(line) > smallBytes {
-		var probe struct{ Headers headerCount }
-		if err := json.Unmarshal(line, &probe); errors.Is(err, errTooManyHeaders) {
-			return r, err
-		}
-	}
-	if parsed, err = recordjson.ParseWithAdvice(line, "add the parameter format=lines"); err != nil {
+	if parsed, err = in.parser.Parse(line); err != nil {
 		return r, err
 	}
 	r.key, r.value, r.headers = parsed.Key, parsed.Value, nil
@@ -157,23 +168,10 @@ func (in *input) parseLine(line []byte, format string) (r record, err error) {
 	return r, in.finish(&r, parsed)
 }
 
-var errTooManyHeaders = fmt.Errorf("a record can have at most %d headers", protocol.MaxHeaders)
-
-// headerCount refuses a long list of headers before memory is allocated for them.
-type headerCount struct{}
-
-// UnmarshalJSON implements json.Unmarshaler.
-func (*headerCount) UnmarshalJSON(array []byte) error {
-	if arrayLength(array) > 2*protocol.MaxHeaders { // kcat's lists have two elements for each
-		return errTooManyHeaders
-	}
-	return nil
-}
-
 // finish applies the schemas to a record, and counts its size.
 func (in *input) finish(r *record, from recordjson.Parsed) error {
 	if len(r.headers) > protocol.MaxHeaders {
-		return errTooManyHeaders
+		return fmt.Errorf("a record can have at most %d headers", protocol.MaxHeaders)
 	}
 	if err := in.key.encode(r, &r.key, from.KeySchema); err != nil {
 		return err

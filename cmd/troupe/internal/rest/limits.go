@@ -7,11 +7,12 @@ import (
 
 // The bounds, as listed in docs/reference/REST.md.
 const (
-	maxBodyBytes        = 8 << 20 // of a request, also after decompression
-	maxWriteRecords     = 250_000 // Fluent Bit cannot split its chunks of 2 MB, which may hold 100,000
+	maxBodyBytes        = 12 << 20 // of a request, also after decompression; Vector sends 10 MB and its framing
+	maxWriteRecords     = 250_000  // Fluent Bit cannot split its chunks of 2 MB, which may hold 100,000
 	maxPageRecords      = 10_000
 	maxAcks             = 10_000
 	maxAcquireRecords   = 1000
+	maxAcquireBytes     = 8 << 20 // of the records in a response, plus one
 	maxCursorPartitions = 256
 	maxConnections      = 4096
 	// maxRejecting bounds the connections beyond maxConnections that get a response before they are closed.

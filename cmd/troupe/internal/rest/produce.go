@@ -30,6 +30,7 @@ func (c *call) produce() error {
 		return err
 	}
 	w, in := &write{call: c, topic: topic}, &input{call: c}
+	in.parser.Advice, in.parser.MaxHeaders = "add the parameter format=lines", protocol.MaxHeaders
 	if err := in.parseParameters(w); err != nil {
 		return err
 	}

@@ -34,7 +34,8 @@ type eventStream struct {
 func (p *port) stream(query string, headers ...string) *eventStream {
 	p.Helper()
 	resp := p.open(get+"?"+query, "", append(headers, events)...)
-	if resp.StatusCode != 200 || resp.Header.Get("Content-Type") != eventsType {
+	if resp.StatusCode != 200 || resp.Header.Get("Content-Type") != eventsType+"; charset=utf-8" ||
+		!strings.Contains(resp.Header.Get("Cache-Control"), "no-transform") {
 		p.Fatalf("got %s with %v", resp.Status, resp.Header)
 	}
 	return &eventStream{T: p.T, from: bufio.NewReader(resp.Body)}

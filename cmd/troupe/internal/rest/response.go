@@ -11,7 +11,12 @@ import (
 
 // start writes the response's header.
 func (c *call) start(status int) {
-	c.w.Header()["Content-Type"], c.started = []string{c.contentType}, true
+	header := c.w.Header()
+	if header["Content-Type"], c.started = []string{c.contentType}, true; c.contentType == eventsType {
+		header.Set("Content-Type", eventsType+"; charset=utf-8") // some clients take text for Latin-1
+		header.Set("Cache-Control", "no-store, no-transform")    // a proxy that compresses holds events back
+		header.Set("X-Accel-Buffering", "no")                    // so does nginx
+	}
 	c.w.WriteHeader(status)
 }
 

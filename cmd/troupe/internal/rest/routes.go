@@ -39,7 +39,7 @@ var routes = []route{
 		"schema", "message", "key_schema", "key_message",
 	}},
 	{method: "GET", path: "/v1/topics/{topic}/records", serve: (*call).read, quotas: reads,
-		parameters: []string{"from", "partition", "limit", "wait"}},
+		parameters: []string{"from", "partition", "limit", "wait", "lastEventId"}},
 	{method: "POST", path: "/v1/queues/{queue}/acquire", serve: (*call).acquire, quotas: reads,
 		parameters: []string{"topic", "limit", "wait"}},
 	{method: "POST", path: "/v1/queues/{queue}/acknowledge", serve: (*call).acknowledge, parameters: []string{},

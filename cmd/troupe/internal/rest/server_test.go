@@ -255,6 +255,7 @@ func TestConnectionLimit(t *testing.T) {
 		t.Errorf("the error event has the ID %q, want %q", refused.lastID, first.lastID)
 	}
 	p.want(200, "event: error", get+"?from="+first.lastID, "", events)
+	p.want(200, "id: "+first.lastID, get+"?from=end&lastEventId="+first.lastID, "", events)
 
 	// After a 200, EventSource would report these as open, and look their position up again later.
 	for _, query := range []string{"", "?from=start", "?from=end", "?from=-15m", "?from=2030-05-17T09:00:00Z", "?from=0:0"} {
@@ -291,7 +292,7 @@ func TestSlowAndLargeBodies(t *testing.T) {
 			t.Errorf("a large body: %s", resp.Status)
 		}
 	}
-	p.want(413, "8 MiB", post, zipped(strings.Repeat("x", maxBodyBytes+1)), "Content-Encoding: gzip")
+	p.want(413, "12 MiB", post, zipped(strings.Repeat("x", maxBodyBytes+1)), "Content-Encoding: gzip")
 	p.want(400, "unexpected EOF", post+"?format=lines", zipped("first\nsecond\n")[:20], "Content-Encoding: gzip")
 
 	h.bodies.used.Add(maxBytesInAll)

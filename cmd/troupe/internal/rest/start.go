@@ -25,7 +25,7 @@ func (c *call) startCursor() (at cursor, err error) {
 		}
 		at.selected, at.offsets = true, make([]id.Offset, len(at.partitions))
 	}
-	last := c.r.Header.Get("Last-Event-ID")
+	last := c.lastEventID()
 	from := cmp.Or(last, c.query.Get("from"))
 	if given, ok := parseCursor(from); ok {
 		if at.selected && !slices.Equal(at.partitions, given.partitions) {
@@ -33,7 +33,7 @@ func (c *call) startCursor() (at cursor, err error) {
 		}
 		return given, c.checkCursor(&given)
 	} else if last != "" {
-		return at, invalidf("the header Last-Event-ID is not a cursor: %.64q", last)
+		return at, invalidf("the last event ID is not a cursor: %.64q", last)
 	} else if !c.query.Has("from") {
 		from = "start"
 	}
@@ -72,9 +72,15 @@ func (c *call) startCursor() (at cursor, err error) {
 	return at, err
 }
 
+// lastEventID returns the ID after which a stream reconnects, or "". Polyfills of EventSource cannot always set
+// headers, and add it to their first URL instead.
+func (c *call) lastEventID() string {
+	return cmp.Or(c.r.Header.Get("Last-Event-ID"), c.query.Get("lastEventId"))
+}
+
 // hasCursor reports whether a read begins at a cursor. Any other position depends on when it is looked up.
 func (c *call) hasCursor() bool {
-	_, ok := parseCursor(cmp.Or(c.r.Header.Get("Last-Event-ID"), c.query.Get("from")))
+	_, ok := parseCursor(cmp.Or(c.lastEventID(), c.query.Get("from")))
 	return ok
 }
 

@@ -25,7 +25,6 @@ func (r *reader) stream() error {
 	if err != nil {
 		return err
 	}
-	r.w.Header().Set("X-Accel-Buffering", "no") // for nginx
 	r.start(http.StatusOK)
 	r.out = append(r.out, retryField...)
 	r.appendCursor()
@@ -115,9 +114,9 @@ func (c *call) failStream(f *failure) {
 	if !c.started {
 		c.start(http.StatusOK)
 		// Some clients take a first event without an ID for an empty ID, and would reconnect at another
-		// position. A header's value has no line breaks.
-		if last := c.r.Header.Get("Last-Event-ID"); last != "" {
-			event += "id: " + last + "\n"
+		// position.
+		if last, ok := parseCursor(c.lastEventID()); ok {
+			event += "id: " + last.String() + "\n"
 		}
 	}
 	data, _ := json.Marshal(f)                                    // cannot fail

@@ -167,7 +167,7 @@ func (w *write) keylessPartition() int32 {
 	return int32(first)
 }
 
-// build returns a checked batch with as many of the records as fit.
+// build returns a checked batch in the topic's compression, with as many of the records as fit.
 func (w *write) build(admission *exchange.Admission, records []*record) (next pendingBatch, err error) {
 	builder, headers := batch.NewBuilder(batch.None), 0
 	for _, r := range records {
@@ -187,6 +187,15 @@ func (w *write) build(admission *exchange.Admission, records []*record) (next pe
 	}
 	if err != nil {
 		return next, w.invalidBatch(next.records, err)
+	}
+	converted, err := admission.Converted(next.data)
+	switch n := len(next.records); {
+	case errors.Is(err, batch.ErrTooLarge) && n > 1: // compression makes random data larger
+		return w.build(admission, records[:n-max(n/4, 1)])
+	case err != nil:
+		return next, w.invalidBatch(next.records, err)
+	case converted != nil:
+		next.data = converted
 	}
 	return next, nil
 }
@@ -362,8 +371,10 @@ func (w *write) failure(first *protocol.Error) *failure {
 		return failf(http.StatusServiceUnavailable, "OUTCOME_UNKNOWN", "of %d records, %d were written and %d may "+
 			"have been, so a retry may repeat them: %s", len(w.records), n.written, n.unknown, first.Message)
 	case n.written > 0:
-		return failf(http.StatusServiceUnavailable, "PARTLY_WRITTEN", "only %d of %d records were written: %s",
+		f := failf(http.StatusServiceUnavailable, "PARTLY_WRITTEN", "only %d of %d records were written: %s",
 			n.written, len(w.records), first.Message)
+		f.permanent = !failureOf(first).retriable()
+		return f
 	case first.Code == protocol.CodeTopicRecreated:
 		return failf(http.StatusServiceUnavailable, first.Name, "%s", first.Message) // a retry finds the new topic
 	}

@@ -1,8 +1,10 @@
 package rest
 
 import (
+	"encoding/base64"
 	"errors"
 	"fmt"
+	"math/rand/v2"
 	"net/http"
 	"net/http/httptest"
 	"strconv"
@@ -20,6 +22,22 @@ import (
 	"troupe/partitions/batch"
 	"troupe/partitions/id"
 )
+
+const plainJSON = "Content-Type: application/json"
+
+// Compression makes a full batch of random data larger than the topic allows.
+func TestCompressedTopicStoresAllOrNothing(t *testing.T) {
+	p, native := start(t, 1)
+	check(t, second(native.AlterTopic(t.Context(), "t", map[string]string{"compression.type": "gzip"}, nil)))
+	line := func(size int) string {
+		value := make([]byte, size)
+		check(t, second(rand.NewChaCha8([32]byte{}).Read(value)))
+		return `{"value_base64":"` + base64.StdEncoding.EncodeToString(value) + "\"}\n"
+	}
+	text := strings.Repeat(`{"value":"`+strings.Repeat("x", 65520)+"\"}\n", 16)
+	p.want(413, "after conversion", post, text+line(1<<20-100), jsonLines)
+	p.want(200, `"offset":47}]`, post, text+strings.Repeat(line(65520), 32), jsonLines)
+}
 
 func TestBodies(t *testing.T) {
 	p, native := start(t, 1)
@@ -41,7 +59,10 @@ func TestBodies(t *testing.T) {
 		{post, zipped(`{"value":"z"}`), []string{jsonLines, "Content-Encoding: gzip"}, []string{"<null>=z"}},
 		{"POST /topics/t", "\ufeff" + `{"records":[{"key":"k","value":{ "a" : 1.10 }},{"key":1,"value":null}],"value_schema":null}` + "\r\n",
 			[]string{v2JSON}, []string{`"k"={"a":1.10}`, "1=<null>"}},
-		{"POST /topics/t", `{"records":[{"value":"Zm9v"}]}`, []string{"Content-Type: application/json"}, []string{"<null>=foo"}},
+		{post + "?format=lines", "\ufeffa\r\n\ufeffb\r\n", nil, []string{"<null>=a", "<null>=b"}},
+		{post, "{\n \"a\": 1\n}\n", []string{plainJSON}, []string{"<null>={\n \"a\": 1\n}\n"}},
+		{"POST /topics/t", `{"records":[{"key":{"caf\u00e9\/": [1.50, 1e2, 12e6, -0, 0.0001, "😀\u001f\u000a", null]},"value":1.50}]}`,
+			[]string{v2JSON}, []string{`{"café/":[1.5,100.0,1.2E7,0,1.0E-4,"\uD83D\uDE00\u001F\n",null]}=1.50`}},
 		{"POST /topics/t/partitions/0", `{"records":[{"key":"","value":"Zm9vCg=="},{"value":"Zm8"}]}`, []string{v2Binary},
 			[]string{"=foo\n", "<null>=fo"}},
 	} {
@@ -69,6 +90,12 @@ func TestRefusedRequestsWriteNothing(t *testing.T) {
 		{415, "POST /topics/TOPIC", post, v2Good + "{}]}", v2JSON},
 		{400, "its list twice", "POST /topics/t", `{"records":[{"value":1}],"records":[{"value":2}]}`, v2JSON},
 		{400, "but the path has 0", "POST /topics/t/partitions/0", `{"records":[{"value":1,"partition":1}]}`, v2JSON},
+		{415, "several JSON documents", post, good + good, plainJSON},
+		{415, "binary.v2+json for base64", "POST /topics/t", `{"records":[{"value":"shipped"}]}`, plainJSON},
+		{415, "binary.v2+json for base64", "POST /topics/t", `{"records":[{"value":"shipped"}]}`, "Content-Type: " + v2Type},
+		{422, "record 2: invalid key", "POST /topics/t", v2Good + `{"key":"\ud83d"}]}`, v2JSON},
+		{422, "half of a surrogate pair", post, good + `{"key":"\ud83d","value":1}`, jsonLines},
+		{400, "compressed with zstd", post, "\x28\xb5\x2f\xfd" + good, jsonLines},
 		{415, "use gzip", post, good, "Content-Encoding: br"},
 		{400, "Content-Encoding: gzip", post, zipped(good), jsonLines},
 		{400, "format=raw", post, "", curl},
@@ -78,7 +105,7 @@ func TestRefusedRequestsWriteNothing(t *testing.T) {
 		{422, "format=lines", post, good + "text", jsonLines},
 		{422, "line 2: the line is not valid UTF-8", post, good + "{\"value\":\"\xe9\"}", jsonLines},
 		{422, "max depth", post, good + `{"value":` + deep + "}", jsonLines},
-		{422, "at most 1024 headers", post, good + `{"value":1,"headers":[{}` + strings.Repeat(",{}", 50_000) + "]}", jsonLines},
+		{422, "at most 1024 headers", post, good + `{"value":1,"headers":[{"key":""}` + strings.Repeat(`,{"key":""}`, 50_000) + "]}", jsonLines},
 		{422, "line 2: its time 2200-01-01", post, good + `{"key":"b","value":1,"time":"2200-01-01T00:00:00Z"}`, jsonLines},
 		{422, "0 is in 1970", post, good + `{"value":1,"time":0}`, jsonLines},
 		{422, "times are in milliseconds", post, good + `{"value":1,"time":1799161200000000}`, jsonLines},

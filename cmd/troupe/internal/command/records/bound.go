@@ -2,8 +2,10 @@ package records
 
 import (
 	"context"
+	"errors"
 	"time"
 
+	"troupe/cmd/troupe/internal/cli"
 	"troupe/cmd/troupe/internal/position"
 	"troupe/cmd/troupe/terminal"
 	"troupe/gateway/client"
@@ -25,10 +27,12 @@ func parseBound(text string, noWait bool, now time.Time) (Bound, error) {
 	if text == "" {
 		return Bound{never: !noWait, End: noWait}, nil
 	}
-	p, ok := position.Parse(text, now)
-	if !ok || p.Kind == position.Start {
+	p, err := position.Parse(text, cli.InKnownZone(now))
+	if errors.Is(err, position.ErrSyntax) || p.Kind == position.Start {
 		return Bound{}, terminal.Usagef("invalid value %q for --until: must be end or an offset, "+
 			"a time such as 2015-05-17T10:05:03Z, or a relative time such as -1h", text)
+	} else if err != nil {
+		return Bound{}, terminal.Usagef("invalid value %q for --until: %v", text, err)
 	}
 	if p.Time.After(now) && !noWait {
 		return Bound{}, terminal.Usagef("--until %s is in the future; add --no-wait to read the records "+

@@ -32,6 +32,8 @@ type input struct {
 
 	// With json, a line describes a whole record. keepPartition makes its partition count.
 	json, keepPartition bool
+	parser              recordjson.Parser
+	guessesLines        bool // the user has not said that the input is lines
 	// These apply to every record. partition is nil if the client chooses it.
 	topic                    string
 	headers                  []client.Header
@@ -102,6 +104,10 @@ func (i *input) eachOf(name string, f func(*client.Record) error) error {
 		if err != nil {
 			return readError(fmt.Sprintf("%s, line %d", name, number), err)
 		}
+		if number == 1 && i.guessesLines && opensDocument(line) {
+			return fmt.Errorf("%s looks like indented JSON, which would be cut into a record per line; convert it with "+
+				"`jq -c .` (or `jq -c '.[]'` for an array), or add --format lines to send its lines as they are", name)
+		}
 		if err := i.passLine(linePosition{name, number}, line, f); err != nil {
 			return err
 		}
@@ -161,7 +167,7 @@ func (i *input) passLine(at linePosition, line []byte, f func(*client.Record) er
 }
 
 func (i *input) parseJSONRecord(line []byte, r *client.Record) (recordjson.Parsed, error) {
-	p, err := recordjson.Parse(line)
+	p, err := i.parser.Parse(line)
 	switch {
 	case err != nil:
 		return p, err
@@ -204,25 +210,12 @@ func splitLines() bufio.SplitFunc {
 	}
 }
 
-// byteOrderMark can also start a later line, if files were concatenated.
-const byteOrderMark = "\ufeff"
-
-// trimLine removes the line ending and a byte-order mark. In raw mode it removes only the line
-// feed. line must not be empty.
+// trimLine removes the line ending and a byte-order mark. In raw mode it removes only the line feed.
 func (i *input) trimLine(line []byte) ([]byte, error) {
-	ended := line[len(line)-1] == '\n'
-	if ended {
-		line = line[:len(line)-1]
+	if i.raw {
+		return bytes.TrimSuffix(line, []byte("\n")), nil
 	}
-	if i.raw || len(line) == 0 {
-		return line, nil
-	}
-	if ended && line[len(line)-1] == '\r' {
-		line = line[:len(line)-1]
-	}
-	if len(line) >= len(byteOrderMark) && string(line[:len(byteOrderMark)]) == byteOrderMark {
-		line = line[len(byteOrderMark):]
-	}
+	line = charset.TrimLine(line)
 	return line, charset.CheckLine(line)
 }
 

@@ -9,6 +9,7 @@ import (
 	"unicode/utf8"
 
 	"troupe/cmd/troupe/terminal"
+	"troupe/gateway/charset"
 	"troupe/gateway/protocol"
 )
 
@@ -117,32 +118,26 @@ func (c *inputCheck) explain(err error, topic string) error {
 	return err
 }
 
-// archiveFormats lists the compressed formats that logs and exports come in, by their first bytes.
-var archiveFormats = []struct{ magic, name, command string }{
-	{"\x1f\x8b\x08", "gzip", "gzip -dc"},
-	{"\x28\xb5\x2f\xfd", "zstd", "zstd -dc"},
-	{"\xfd7zXZ\x00", "xz", "xz -dc"},
-	{"\x04\x22\x4d\x18", "lz4", "lz4 -dc"},
-	{"BZh91AY&SY", "bzip2", "bzip2 -dc"},
-	{"PK\x03\x04", "zip", "unzip -p"},
-}
-
-// uncompressedReader fails if its input is in one of archiveFormats. It checks the first bytes as they are
-// read, because peeking at them would block on a terminal. No magic has a line feed, so no line gets through.
+// uncompressedReader fails if its input is compressed. It checks the first bytes as they are read, because
+// peeking at them would block on a terminal. No magic has a line feed, so no line gets through.
 type uncompressedReader struct {
 	io.Reader
-	head [10]byte
+	head [charset.ArchiveBytes]byte
 	size int
 }
 
 func (r *uncompressedReader) Read(b []byte) (int, error) {
 	n, err := r.Reader.Read(b)
 	r.size += copy(r.head[r.size:], b[:n])
-	for _, f := range archiveFormats {
-		if bytes.HasPrefix(r.head[:r.size], []byte(f.magic)) {
-			return 0, fmt.Errorf("the input is compressed with %s; to send its lines, run `%s FILE | troupe produce ...`, "+
-				"or use --raw to send the bytes unchanged", f.name, f.command)
-		}
+	if format, command := charset.Archive(r.head[:r.size]); format != "" {
+		return 0, fmt.Errorf("the input is compressed with %s; to send its lines, run `%s FILE | troupe produce ...`, "+
+			"or use --raw to send the bytes unchanged", format, command)
 	}
 	return n, err
+}
+
+// opensDocument reports whether a file's first line is that of indented JSON, which has only brackets.
+func opensDocument(line []byte) bool {
+	text := bytes.TrimSpace(line)
+	return len(text) > 0 && len(bytes.Trim(text, "{[ ")) == 0
 }

@@ -14,6 +14,7 @@ import (
 
 	"troupe/cmd/troupe/internal/cli"
 	"troupe/cmd/troupe/internal/partitioner"
+	"troupe/cmd/troupe/internal/recordjson"
 	"troupe/cmd/troupe/internal/schemaclient"
 	"troupe/cmd/troupe/terminal"
 	"troupe/gateway/client"
@@ -27,6 +28,7 @@ type produceFlags struct {
 	keyDelimiter, keyRegex string
 	headers                []string
 	format                 string
+	formatGiven            bool
 	raw, keepPartition     bool
 	null                   []byte // the text that means a null value; nil if there is none
 	compression, acks      string
@@ -48,8 +50,9 @@ Clients map keys to partitions in different ways. If another client writes the s
 
 Lines end with LF or CRLF. UTF-16 input is converted to UTF-8, and byte-order marks are removed. Text in any other
 encoding is sent unchanged. For binary data, use --raw: it converts nothing and splits records only at LF.
-Without --raw, a compressed file is refused. White space is never trimmed, but the command warns about keys with
-white space around them, and about values that differ from --null-value only by white space.
+Without --raw, a compressed file is refused. So is indented JSON, without --format lines. White space is never trimmed,
+but the command warns about keys with white space around them, and about values that differ from --null-value only by
+white space.
 
 With --format json, each line is an object as "troupe consume --format json" prints it. Only "value" is required:
 
@@ -97,6 +100,11 @@ func ProduceCommand(s *cli.Session) *cobra.Command {
 		RunE: func(c *cobra.Command, arguments []string) error {
 			if c.Flags().Changed("null-value") { // the empty string is a valid choice
 				flags.null = []byte(nullValue)
+			}
+			flags.formatGiven = c.Flags().Changed("format")
+			if c.Flags().Changed("expect-end") && flags.expectEnd < 0 {
+				return terminal.Usagef("invalid value %d for --expect-end: must be 0 or more; omit it to write without "+
+					"a condition", flags.expectEnd)
 			}
 			if c.Flags().Changed("transaction") && flags.transaction == "" {
 				return terminal.Usagef("invalid value \"\" for --transaction: must not be empty")
@@ -155,6 +163,7 @@ func newInput(s *cli.Session, topic string, files []string, flags produceFlags) 
 		files: files, in: s.In, raw: flags.raw, null: flags.null, topic: topic,
 		json: strings.EqualFold(flags.format, "json"), keepPartition: flags.keepPartition,
 		keyEncoder: flags.key, valueEncoder: flags.value, due: flags.due,
+		parser: recordjson.Parser{Advice: "omit --format json"}, guessesLines: !flags.formatGiven && !flags.raw,
 	}
 	if flags.partition >= 0 {
 		i.partition = &flags.partition

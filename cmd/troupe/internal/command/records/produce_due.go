@@ -2,6 +2,7 @@ package records
 
 import (
 	"context"
+	"errors"
 	"fmt"
 	"time"
 
@@ -42,11 +43,12 @@ func (d *dueTime) parse(c *cobra.Command, now time.Time) (err error) {
 			return terminal.Usagef("invalid value %q for --in: must be a duration up to 366d, such as 90s, 2h or 3d", d.inText)
 		}
 	case at:
-		var ok bool
-		switch d.at, ok = position.ParseUpcoming(d.atText, now); {
-		case !ok:
+		switch d.at, err = position.ParseUpcoming(d.atText, cli.InKnownZone(now)); {
+		case errors.Is(err, position.ErrSyntax):
 			return terminal.Usagef("invalid value %q for --at: must be a time such as 09:00, \"2030-05-17 09:00\" or "+
 				"2030-05-17T09:00:00Z", d.atText)
+		case err != nil:
+			return terminal.Usagef("invalid value %q for --at: %v", d.atText, err)
 		case now.Sub(d.at) > time.Minute:
 			return terminal.Usagef("invalid value %q for --at: that was %s ago; check the date and the time zone",
 				d.atText, view.ShortDuration(now.Sub(d.at)))
