@@ -175,14 +175,18 @@ func (s *Session) groupOffsets(c call, r *protocol.GroupOffsetsRequest, seen exc
 	if r.IgnorePending {
 		q.Pending = groups.IgnorePending
 	}
-	var asked []protocol.GroupOffset
-	asked, q.Partitions = s.resolveGroupPartitions(r.Partitions, seen)
+	var requested []protocol.GroupOffset
+	requested, q.Partitions = s.resolveGroupPartitions(r.Partitions, seen)
 	reply := func(a *groups.Fetched) {
 		if a.Err != nil {
 			c.reject(s.clientError("group "+quote(r.Group), a.Err))
 			return
 		}
-		c.reply(&protocol.GroupOffsetsResponse{Offsets: s.fetchedOffsets(q, a, asked, seen)})
+		offsets := s.fetchedOffsets(q, a, requested, seen)
+		if !r.Starts {
+			offsets = slices.DeleteFunc(offsets, func(o protocol.GroupOffset) bool { return o.Deleted })
+		}
+		c.reply(&protocol.GroupOffsetsResponse{Offsets: offsets})
 	}
 	coordinate(s, c, r.Group, q, func(a *groups.Fetched) {
 		if !r.Starts {
@@ -193,7 +197,7 @@ func (s *Session) groupOffsets(c call, r *protocol.GroupOffsetsRequest, seen exc
 	})
 }
 
-// fetchedOffsets fills in the results for the partitions that were asked for, or lists all that are known.
+// fetchedOffsets fills in the results for the partitions in the request, or lists all that are known.
 func (s *Session) fetchedOffsets(q *groups.FetchOffsets, a *groups.Fetched, results []protocol.GroupOffset,
 	seen exchange.CatalogView) []protocol.GroupOffset {
 	known, unavailable := make(map[id.Partition]groups.Commit, len(a.Offsets)), map[id.Partition]bool{}
@@ -208,9 +212,12 @@ func (s *Session) fetchedOffsets(q *groups.FetchOffsets, a *groups.Fetched, resu
 	if q.All {
 		all := slices.AppendSeq(slices.Clone(a.Unstable), maps.Keys(known))
 		slices.SortFunc(all, id.Partition.Compare)
+		state := s.broker.Catalog()
 		for _, p := range all {
-			if t := s.broker.Catalog().Topics.At(p.Topic); t != nil && seen.Lists(string(t.Name)) {
-				results = append(results, s.groupOffset(string(t.Name), t.ID, p.Number, nil))
+			if t := state.StoredTopic(p.Topic); t != nil && seen.Lists(string(t.Name)) {
+				result := s.groupOffset(string(t.Name), t.ID, p.Number, nil)
+				result.Deleted = state.Topics.At(t.ID) == nil
+				results = append(results, result)
 			}
 		}
 	}

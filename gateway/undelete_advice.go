@@ -41,8 +41,10 @@ func (u *undeletion) advise(resp *protocol.UndeleteTopicResponse, searchErr erro
 			}
 			a.Rewind = u.resets(a, append(missed, u.consumers.Groups()...), u.offsets.Commits)
 			u.offsets.CommitEmpty(b, func() {
-				a.Uncommitted = u.resets(a, u.offsets.Uncommitted(), u.offsets.Ends)
-				reply(nil)
+				u.offsets.FindStarts(b, func() {
+					a.Uncommitted = u.resets(a, u.offsets.Uncommitted(), u.offsets.Ends)
+					reply(nil)
+				})
 			})
 		})
 		return

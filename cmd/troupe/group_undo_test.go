@@ -79,6 +79,16 @@ func TestUndoAndBackupKeepStartsWithoutACommit(t *testing.T) {
 		{"group delete billing", cli.ExitOK, "refunds:0=0 "},
 		{"restore " + dir + " --group billing", cli.ExitOK, ""},
 		position,
+		// A list that lacks a partition does not hide it, and a deletion affects only its own partition.
+		{"group delete billing", cli.ExitOK, ""},
+		{"group reset billing --offsets orders:1=0,refunds:0=1", cli.ExitOK, ""},
+		billingIsAt("orders:0=0,1=0,refunds:0=1"),
+		{"group reset billing --offsets orders:1=none,refunds:0=none", cli.ExitOK, ""},
+		{"group reset billing --topic orders --to end --dry-run --output json", cli.ExitOK, `"before": "orders:0=0,1=0"`},
+		{"group reset billing --topic refunds --to end --output json", cli.ExitOK, `"before": "refunds:0=none"`},
+		{"cluster settings --set deleted.topic.retention.ms=1d", cli.ExitOK, ""},
+		{"topic delete refunds", cli.ExitOK, ""},
+		{"group delete billing", cli.ExitOK, "#   troupe group reset billing --offsets refunds:0=2 "},
 	})
 }
 

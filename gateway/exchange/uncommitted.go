@@ -103,18 +103,24 @@ func uncommitted(some []id.Partition, a *groups.Fetched) []id.Partition {
 // topic, or if the partition has older records.
 func findUnreadStart(b Broker, p id.Partition, s *groups.Subscriptions, done func(id.Offset, error)) {
 	i, found := groups.FindSubscription(s.All, p.Topic)
-	added := found && p.Number >= s.All[i].Partitions
-	find := partitions.ListOffsets{At: partitions.OffsetAppended}
-	switch {
-	case added && s.Joined != 0:
-		find.Time = s.Joined
-	case added: // all its records are new, whatever the clocks say
-		find.At = partitions.OffsetEarliest
-	case found && s.Joined == 0:
-		find.Time = s.All[i].Since
-	default:
+	if !found {
 		done(-1, nil)
 		return
+	}
+	subscription, find := &s.All[i], partitions.ListOffsets{At: partitions.OffsetAppended}
+	i, deleted := subscription.FindDeletion(p.Number)
+	switch added := p.Number >= subscription.Partitions; {
+	case s.Joined != 0 && !added:
+		done(-1, nil)
+		return
+	case s.Joined != 0:
+		find.Time = s.Joined
+	case deleted:
+		find.Time = subscription.Deletions[i].At
+	case added: // all its records are new, whatever the clocks say
+		find.At = partitions.OffsetEarliest
+	default:
+		find.Time = subscription.Since
 	}
 	b.ListOffsets(p, find, func(a partitions.OffsetAnswer) {
 		switch {

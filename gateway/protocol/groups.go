@@ -94,6 +94,7 @@ type GroupOffset struct {
 	Offset    id.Offset // next record to read, or NoOffset if none is committed
 	Metadata  string
 	Time      id.Timestamp // time of the commit, or NoTimestamp
+	Deleted   bool         // the topic is deleted, but can be undeleted; only with GroupOffsetsRequest.Starts
 }
 
 // CommitOffsetsResponse has the results in the order of the request.
@@ -108,7 +109,7 @@ type GroupOffsetsRequest struct {
 	// ones. A consumer must not set it: it could repeat work that is about to be committed.
 	IgnorePending bool
 	// Starts adds the offset at which a member would start in a partition without a commit, where the broker
-	// decides that. Its Time is NoTimestamp.
+	// decides that. Its Time is NoTimestamp. A request for all partitions also gets the commits in deleted topics.
 	Starts bool
 }
 

@@ -21,6 +21,7 @@ func (o *GroupOffset) layout() []field {
 	return []field{
 		textField("topic", &o.Topic), topicIDField(&o.TopicID), intField("partition", &o.Partition, 0), errorField(&o.Err),
 		offsetField("offset", &o.Offset), textField("metadata", &o.Metadata), timeField("time", &o.Time),
+		boolField("deleted", &o.Deleted),
 	}
 }
 

@@ -194,10 +194,10 @@ func (c *commitAny) apply(f *StateMachine, at id.Timestamp) error {
 
 func (c *commit) store(f *StateMachine, at id.Timestamp) {
 	g := f.create(c.Group)
-	for i, o := range c.Offsets {
-		if i == 0 || o.Partition.Topic != c.Offsets[i-1].Partition.Topic {
-			f.beforeCommit(g, o.Partition.Topic)
-		}
+	if len(c.Offsets) > 0 {
+		f.beforeCommit(g)
+	}
+	for _, o := range c.Offsets {
 		o.At = at
 		f.putCommit(g, o)
 		f.pending.supersede(offsetKey{c.Group, o.Partition}, math.MaxInt)
@@ -216,7 +216,7 @@ func (c *remove) apply(f *StateMachine, _ id.Timestamp) error {
 	return nil
 }
 
-func (c *removeOffsets) apply(f *StateMachine, _ id.Timestamp) error {
+func (c *removeOffsets) apply(f *StateMachine, at id.Timestamp) error {
 	g := f.groups[c.Group]
 	switch {
 	case g == nil:
@@ -230,7 +230,7 @@ func (c *removeOffsets) apply(f *StateMachine, _ id.Timestamp) error {
 		if i, found := g.committed(p); found {
 			f.keepHorizon(g, 0)
 			f.deleteCommits(g, i, i+1)
-			f.unsubscribeIfForgotten(g, p.Topic)
+			f.noteDeletion(c.Group, p, at)
 		}
 		f.dropPending(offsetKey{c.Group, p})
 	}

@@ -146,7 +146,7 @@ func (c *Coordinator) commitOffsets(req *pendingRequest, q *CommitOffsets) {
 			err = fmt.Errorf("%w: %w", err, ErrUnknownGroup)
 		}
 		if err == nil {
-			c.subscribeToCommitted(q.Group, k.Offsets)
+			c.subscribeToCommitted(q.Group, k.Offsets, k.Member == "")
 		}
 		c.respond(req, &Committed{Outcome{err}, errs})
 	})
@@ -266,9 +266,5 @@ func (c *Coordinator) deleteOffsets(req *pendingRequest, q *DeleteOffsets) {
 	if len(k.Partitions) == len(errs) {
 		errs = nil
 	}
-	before := slices.Clone(c.machine.subscriptions[q.Group])
-	c.propose(k, func(err error) {
-		c.renewSubscriptions(q.Group, before)
-		c.respond(req, &Committed{Outcome{err}, errs})
-	})
+	c.propose(k, func(err error) { c.respond(req, &Committed{Outcome{err}, errs}) })
 }

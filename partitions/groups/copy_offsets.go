@@ -184,7 +184,7 @@ func (c *Coordinator) copyOffsets(req *pendingRequest, q *CopyOffsets) {
 	}
 	c.propose(k, func(err error) {
 		if err == nil {
-			c.subscribeToCommitted(q.Group, valid)
+			c.subscribeToCommitted(q.Group, valid, true)
 		}
 		respond(err)
 	})

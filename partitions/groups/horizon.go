@@ -38,7 +38,9 @@ func horizonOfCommits(g *Group) (horizon id.Timestamp) {
 }
 
 // resumes reports whether a group is known to commit its offsets.
-func (f *StateMachine) resumes(g *Group) bool { return len(g.Commits) > 0 || f.horizons[g.Name].resumes }
+func (f *StateMachine) resumes(g *Group) bool {
+	return len(g.Commits) > 0 || f.horizons[g.Name].resumes
+}
 
 // keepHorizon stores a group's horizon before its commits change, or when it starts to run. began is the start of
 // its run, or 0. A group without subscriptions gets none, because the cluster may be below feature level
@@ -56,18 +58,12 @@ func (f *StateMachine) keepHorizon(g *Group, began id.Timestamp) {
 	f.horizons[g.Name] = kept
 }
 
-// beforeCommit prepares a group's horizon and subscription for a commit. One without a member, such as a reset,
-// must change neither.
-func (f *StateMachine) beforeCommit(g *Group, topic id.TopicID) {
+// beforeCommit prepares a group's horizon for a commit. One without a member, such as a reset, must not move it.
+func (f *StateMachine) beforeCommit(g *Group) {
 	if len(g.Members) == 0 {
 		f.keepHorizon(g, 0)
-		return
-	}
-	if kept, found := f.horizons[g.Name]; found && !kept.committed {
+	} else if kept, found := f.horizons[g.Name]; found && !kept.committed {
 		f.horizons[g.Name] = keptHorizon{time: kept.time, committed: true, resumes: true}
-	}
-	if i, found := FindSubscription(f.subscriptions[g.Name], topic); found {
-		f.subscriptions[g.Name][i].Read = true
 	}
 }
 

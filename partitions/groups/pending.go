@@ -152,7 +152,7 @@ func (f *StateMachine) endTransaction(t *transaction, commit bool, at id.Timesta
 		f.pending.supersede(k, earlier)
 		g := f.groups[k.group]
 		if len(g.Members) > 0 {
-			f.beforeCommit(g, o.Partition.Topic)
+			f.beforeCommit(g)
 		}
 		f.putCommit(g, o.Commit)
 		if len(g.Members) == 0 {

@@ -16,6 +16,9 @@ func (f *StateMachine) Redate(at id.Timestamp) {
 	for _, all := range f.subscriptions { // any order: independent
 		for i := range all {
 			all[i].Since = min(all[i].Since, at)
+			for n, d := range all[i].Deletions {
+				all[i].Deletions[n].At = min(d.At, at)
+			}
 		}
 	}
 	for name, horizon := range f.horizons { // any order: independent

@@ -33,7 +33,11 @@ func (g *Group) size() int {
 
 // sizeOf is the size of a stored group with its subscriptions.
 func (f *StateMachine) sizeOf(g *Group) int {
-	return g.size() + subscriptionBytes*len(f.subscriptions[g.Name])
+	n := g.size()
+	for _, s := range f.subscriptions[g.Name] {
+		n += subscriptionBytes * (1 + len(s.Deletions))
+	}
+	return n
 }
 
 func (m *Member) size() int {

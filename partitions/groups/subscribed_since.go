@@ -16,26 +16,47 @@ import (
 // catalog.SafeDefaults on, a group remembers since when it reads each topic: since a member first asked where
 // to start in it, or since it was first seen to have a commit there. A topic that is still being restored
 // or mirrored does not count yet, because its old records get new append times. A topic counts from its
-// creation if the group could not have read it earlier: see readsFromCreation.
+// creation if the group could not have read it earlier (readsFromCreation), or if a tool has set its first
+// offsets (subscribeToCommitted). A subscription ends only with its group or its topic.
 
 // Subscription says since when a group reads a topic.
 type Subscription struct {
 	Topic      id.TopicID
 	Since      id.Timestamp
 	Partitions int32 // that the topic had then; 0 if it counts from its creation
-	// Read is set if the group may have read some records since then: a member has committed in the topic, or
-	// the subscription began with a commit. Only then does deleting the topic's offsets start it anew.
-	Read bool
+	// Deletions has the partitions whose offset was ever deleted, in order. Each counts from that time instead,
+	// so that the group does not read it again.
+	Deletions []Deletion
 }
 
-// subscriptionBytes is the size of a Subscription: see size.go.
+// Deletion says when a group's offset in a partition was last deleted.
+type Deletion struct {
+	Partition int32
+	At        id.Timestamp
+}
+
+// subscriptionBytes is the size of a Subscription, and of each of its Deletions: see size.go.
 const subscriptionBytes = 16
 
 func (s *Subscription) code(c *codec.Coder) {
 	codec.Uint(c, &s.Topic)
 	codec.Int(c, &s.Since)
 	codec.Int(c, &s.Partitions)
-	c.Bool(&s.Read)
+	codec.List(c, &s.Deletions, func(d *Deletion) { codec.Int(c, &d.Partition); codec.Int(c, &d.At) })
+}
+
+// FindDeletion returns the position of a partition in Deletions.
+func (s *Subscription) FindDeletion(partition int32) (int, bool) {
+	return slices.BinarySearchFunc(s.Deletions, partition, func(d Deletion, p int32) int { return cmp.Compare(d.Partition, p) })
+}
+
+// copySubscriptions returns a group's subscriptions for a response.
+func (f *StateMachine) copySubscriptions(group string) []Subscription {
+	all := slices.Clone(f.subscriptions[group])
+	for i := range all {
+		all[i].Deletions = slices.Clone(all[i].Deletions)
+	}
+	return all
 }
 
 // FindSubscription returns the position of a topic in a list that is ordered by topic.
@@ -122,18 +143,24 @@ func (f *StateMachine) unsubscribe(group string, topic id.TopicID) {
 	}
 }
 
-// unsubscribeIfForgotten ends the subscription to a topic that a group has read, once it has no commit there.
-// Otherwise its consumers would read the topic again instead of following auto.offset.reset.
-func (f *StateMachine) unsubscribeIfForgotten(g *Group, topic id.TopicID) {
-	i, found := FindSubscription(f.subscriptions[g.Name], topic)
-	if from, until := g.commitsIn(topic); found && from == until && f.subscriptions[g.Name][i].Read {
-		f.unsubscribe(g.Name, topic)
+// noteDeletion records that a group's offset in a partition was deleted.
+func (f *StateMachine) noteDeletion(group string, p id.Partition, at id.Timestamp) {
+	i, found := FindSubscription(f.subscriptions[group], p.Topic)
+	if !found {
+		return
+	}
+	s := &f.subscriptions[group][i]
+	if i, found := s.FindDeletion(p.Number); found {
+		s.Deletions[i].At = at
+	} else {
+		s.Deletions = slices.Insert(s.Deletions, i, Deletion{p.Number, at})
 	}
 }
 
 // codeSubscriptions codes the last part of a snapshot, for each group in order:
 //
-//	count uvarint | count × { topic uvarint | since varint | partitions varint | read u8 } | the bytes of codeHorizon
+//	count uvarint | count × subscription | the bytes of codeHorizon
+//	subscription: topic uvarint | since varint | partitions varint | count uvarint | count × { partition varint | at varint }
 func (f *StateMachine) codeSubscriptions(c *codec.Coder, all []*Group) {
 	for _, g := range all {
 		if g == nil { // in a truncated list
@@ -173,23 +200,17 @@ func (c *Coordinator) fetchSubscriptions(req *pendingRequest, q *FetchSubscripti
 	respond := func(err error) {
 		a := &Subscriptions{Outcome: Outcome{err}}
 		if g := c.machine.Group(q.Group); err == nil && g != nil {
-			a.All = slices.Clone(c.machine.subscriptions[q.Group])
+			a.All = c.machine.copySubscriptions(q.Group)
 			if !c.machine.resumes(g) {
 				a.Joined = max(1, asker.began)
 			}
 		}
 		c.respond(req, a)
 	}
-	k := &subscribe{Group: q.Group}
+	k, oldest := &subscribe{Group: q.Group}, c.oldestSession(g, func(*Member) bool { return true })
 	for _, topic := range q.Topics {
-		if c.subscribed(g, topic) {
-			c.addSubscription(k, topic)
-		}
-	}
-	oldest := c.oldestSession(g, func(*Member) bool { return true })
-	for i, s := range k.Topics {
-		if readsFromCreation(c.machine.horizon(g), oldest.nextTopic, c.topics.Topics.At(s.Topic)) {
-			k.Topics[i].Partitions = 0
+		if t := c.topics.Topics.At(topic); t != nil && c.subscribed(g, topic) {
+			c.addSubscription(k, topic, readsFromCreation(c.machine.horizon(g), oldest.nextTopic, t))
 		}
 	}
 	// A group that has no room for them has none for commits either, and must still be able to read.
@@ -209,7 +230,7 @@ func (c *Coordinator) previewSubscriptions(g *Group, topics []id.TopicID) *Subsc
 	case c.topics == nil:
 		return &Subscriptions{Outcome: Outcome{errTopicUnknown}}
 	}
-	all := slices.Clone(c.machine.subscriptions[g.Name])
+	all := c.machine.copySubscriptions(g.Name)
 	for _, topic := range topics {
 		t := c.topics.Topics.At(topic)
 		if i, found := FindSubscription(all, topic); !found && t != nil && readsFromCreation(c.machine.horizon(g), 0, t) {
@@ -242,12 +263,14 @@ func readsFromCreation(horizon id.Timestamp, nextTopic id.TopicID, t *catalog.To
 }
 
 // addSubscription adds a topic to a command, unless the group has the subscription or cannot have it yet.
-func (c *Coordinator) addSubscription(k *subscribe, topic id.TopicID) {
+func (c *Coordinator) addSubscription(k *subscribe, topic id.TopicID, fromCreation bool) {
 	if _, found := FindSubscription(c.machine.subscriptions[k.Group], topic); found {
 		return
 	}
 	switch i, found := FindSubscription(k.Topics, topic); {
 	case found, c.topics.Topics.At(topic) == nil:
+	case fromCreation:
+		k.Topics = slices.Insert(k.Topics, i, Subscription{Topic: topic})
 	case c.isLoading(topic):
 		c.sweep.loading[topic] = true
 	default:
@@ -263,39 +286,21 @@ func (c *Coordinator) isLoading(topic id.TopicID) bool {
 
 // subscribeToCommitted proposes the subscriptions that a group lacks for the topics of some commits. If
 // that fails, the next sweep repeats it.
-func (c *Coordinator) subscribeToCommitted(group string, commits []Commit) {
+//
+// byTool is set if no member has made the commits. A tool may be bringing back a position of which it knows
+// only the commits, from an undo list or from another cluster, so such a topic counts from its creation.
+func (c *Coordinator) subscribeToCommitted(group string, commits []Commit, byTool bool) {
 	if c.term == 0 || !c.atLevel(catalog.SafeDefaults) {
 		return
 	}
 	k := subscribe{Group: group}
 	for i := range commits {
 		if i == 0 || commits[i].Partition.Topic != commits[i-1].Partition.Topic {
-			c.addSubscription(&k, commits[i].Partition.Topic)
+			c.addSubscription(&k, commits[i].Partition.Topic, byTool)
 		}
-	}
-	// A reset must not hide the other partitions of a topic that is new to the group.
-	for i, s := range k.Topics {
-		if readsFromCreation(c.machine.horizons[group].time, 0, c.topics.Topics.At(s.Topic)) {
-			k.Topics[i].Partitions = 0
-		}
-		k.Topics[i].Read = k.Topics[i].Partitions > 0
 	}
 	if len(k.Topics) > 0 {
 		c.propose(&subscribe{group, k.Topics}, func(error) {})
-	}
-}
-
-// renewSubscriptions starts those subscriptions anew that a deletion of offsets has ended.
-func (c *Coordinator) renewSubscriptions(group string, before []Subscription) {
-	if c.term == 0 || !c.atLevel(catalog.SafeDefaults) || c.machine.Group(group) == nil {
-		return
-	}
-	k := &subscribe{Group: group}
-	for _, s := range before {
-		c.addSubscription(k, s.Topic)
-	}
-	if len(k.Topics) > 0 {
-		c.propose(k, func(error) {})
 	}
 }
 
@@ -308,7 +313,7 @@ func (c *Coordinator) subscribeAll() {
 	clear(c.sweep.loading)
 	purged := map[id.TopicID]bool{}
 	for _, name := range c.machine.names() {
-		c.subscribeToCommitted(name, c.machine.groups[name].Commits)
+		c.subscribeToCommitted(name, c.machine.groups[name].Commits, false)
 		for _, s := range c.machine.subscriptions[name] {
 			if c.isPurged(s.Topic) && c.machine.topics[s.Topic] == 0 { // otherwise forgetTopics does it
 				purged[s.Topic] = true

@@ -35,7 +35,7 @@ func TestMemberLearnsSinceWhenItsGroupReads(t *testing.T) {
 		}
 		return a
 	}
-	want := []Subscription{{first.Topic, h.now.Time, 2, true}}
+	want := []Subscription{{first.Topic, h.now.Time, 2, nil}}
 	if got := fetch("app"); got.Joined != joined {
 		t.Errorf("a member of a group without commits joined at %d, want %d", got.Joined, joined)
 	}
@@ -197,7 +197,7 @@ func TestRunOutlastsItsCoordinator(t *testing.T) {
 	}
 }
 
-func TestCommittedTopicsCountFromUpgradeAndCutOverUntilDeletion(t *testing.T) {
+func TestCommittedTopicsCountFromUpgradeAndCopiesFromCreation(t *testing.T) {
 	h := newHost(t, Limits{})
 	know := func(level id.Level, phase catalog.RestorePhase) {
 		h.pass(time.Second)
@@ -214,20 +214,21 @@ func TestCommittedTopicsCountFromUpgradeAndCutOverUntilDeletion(t *testing.T) {
 	h.pass(2 * sweepInterval)
 	h.expectSubscriptions("old")
 	know(catalog.SafeDefaults, catalog.RestoreConfirmed)
-	upgraded := Subscription{first.Topic, h.now.Time, 2, true}
+	upgraded := Subscription{first.Topic, h.now.Time, 2, nil}
 	h.expectSubscriptions("old", upgraded)
 
 	know(catalog.SafeDefaults, catalog.RestoreLoading)
 	ask[*OffsetsCopied](h, &CopyOffsets{Group: "copied", Offsets: both})
-	h.expectSubscriptions("copied")
+	copied := Subscription{Topic: first.Topic, Since: h.now.Time}
 	know(catalog.SafeDefaults, catalog.RestoreLoaded)
-	h.expectSubscriptions("copied", Subscription{first.Topic, h.now.Time, 2, true})
+	h.expectSubscriptions("copied", copied)
 
-	h.pass(time.Second)
-	ask[*Committed](h, &DeleteOffsets{Group: "old", Partitions: []id.Partition{first}})
-	h.expectSubscriptions("old", upgraded)
-	ask[*Committed](h, &DeleteOffsets{Group: "old", Partitions: []id.Partition{both[1].Partition}})
-	h.expectSubscriptions("old", Subscription{first.Topic, h.now.Time, 2, false})
+	for _, o := range slices.Backward(both) {
+		h.pass(time.Second)
+		ask[*Committed](h, &DeleteOffsets{Group: "old", Partitions: []id.Partition{o.Partition}})
+		upgraded.Deletions = slices.Insert(upgraded.Deletions, 0, Deletion{o.Partition.Number, h.now.Time})
+		h.expectSubscriptions("old", upgraded)
+	}
 }
 
 func TestSubscriptionEndsWithItsTopic(t *testing.T) {
@@ -236,7 +237,7 @@ func TestSubscriptionEndsWithItsTopic(t *testing.T) {
 	h.c.Know(state)
 	ask[*Beaten](h, joinBeat("a"))
 	ask[*Subscriptions](h, &FetchSubscriptions{Group: "g", Topics: []id.TopicID{first.Topic}})
-	h.expectSubscriptions("g", Subscription{first.Topic, h.now.Time, 2, false})
+	h.expectSubscriptions("g", Subscription{first.Topic, h.now.Time, 2, nil})
 	purged := *state
 	purged.Topics = state.Topics.Without(first.Topic)
 	h.c.Know(&purged)
@@ -248,7 +249,7 @@ func TestSubscriptionEndsWithItsTopic(t *testing.T) {
 
 func TestSnapshotWithSubscriptionsKeepsItsBytes(t *testing.T) {
 	f := everything()
-	if err := (&subscribe{"tool", []Subscription{{Topic: 17, Partitions: 1}, {Topic: 16, Partitions: 3, Read: true}}}).apply(f, 9); err != nil {
+	if err := (&subscribe{"tool", []Subscription{{Topic: 17, Partitions: 1}, {Topic: 16, Partitions: 3, Deletions: []Deletion{{1, 8}}}}}).apply(f, 9); err != nil {
 		t.Fatal(err)
 	}
 	f.horizons["tool"] = keptHorizon{time: 7, committed: true}

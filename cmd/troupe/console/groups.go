@@ -182,6 +182,6 @@ func (v *visit) readUndo(group string, partitions []protocol.GroupPartitions) ([
 	if err := v.request(v.r.Context(), req, resp); err != nil {
 		return nil, err
 	}
-	old, err := position.Before(resp.Offsets)
-	return position.UndoCommands(shell(group), v.brokerFlag(), old), err
+	old, err := position.Save(resp.Offsets)
+	return old.Undo(shell(group), v.brokerFlag()), err
 }

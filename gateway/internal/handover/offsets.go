@@ -158,6 +158,36 @@ func (o *Offsets) Ends(group string) (all []protocol.OffsetCommit) {
 	return all
 }
 
+// FindStarts takes the offsets at which the broker starts the groups of Uncommitted for their commits. The ends
+// of those partitions would make them skip records. The topic must be back.
+func (o *Offsets) FindStarts(b exchange.Broker, done func()) {
+	lanes := make([][]*groups.FetchOffsets, groups.Partitions)
+	for _, group := range o.Uncommitted() {
+		q := &groups.FetchOffsets{Group: group}
+		for _, end := range o.Ends(group) {
+			q.Partitions = append(q.Partitions, id.Partition{Topic: o.topic, Number: end.Partition})
+		}
+		lanes[q.At().Number] = append(lanes[q.At().Number], q)
+	}
+	f := &fanout.Batch[*groups.FetchOffsets, *groups.Fetched]{
+		Window: groupsInFlight,
+		Send: func(q *groups.FetchOffsets, done func(*groups.Fetched)) {
+			exchange.PreviewUncommitted(b, q, &groups.Fetched{}, done)
+		},
+		Collect: func(q *groups.FetchOffsets, a *groups.Fetched) {
+			for _, p := range a.Unstable {
+				o.groups[q.Group].commits[p.Number] = 0 // no advice is better than one that skips records
+				o.err = cmp.Or(o.err, fmt.Errorf("partition %d is unavailable", p.Number))
+			}
+			for _, c := range a.Offsets {
+				o.groups[q.Group].commits[c.Partition.Number] = c.Offset
+			}
+			o.err = cmp.Or(o.err, a.Err)
+		},
+	}
+	f.Run(b, lanes, queryTimeout, o.then("group", done))
+}
+
 // CommitEmpty gives the groups of Uncommitted a commit in the partitions that were empty. There, every
 // auto.offset.reset had led to the same offset. The coordinators must know that the topic is back. They
 // refuse groups with members, which stay in Uncommitted.

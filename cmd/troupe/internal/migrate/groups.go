@@ -29,6 +29,7 @@ const (
 // groupCopier copies the committed offsets of consumer groups.
 type groupCopier struct {
 	*Migration
+	starts    groupStarts
 	warnings  *warner
 	ends      func() map[TopicPartition]copiedEnd // the partitions to copy
 	final     bool                                // a cut-over follows, so groups that still run are reported
@@ -121,6 +122,7 @@ func (g *groupCopier) carry(ctx context.Context, dryRun bool) (sum mirror.Omissi
 	groups, err := g.selectedGroups(ctx, false)
 	var hidden []string
 	g.forget(groups, err == nil)
+	g.readStarts(ctx, groups)
 	var copies sync.WaitGroup
 	errs := make([]error, (len(groups)+groupsPerFetch-1)/groupsPerFetch)
 	for i := range errs {
@@ -129,6 +131,9 @@ func (g *groupCopier) carry(ctx context.Context, dryRun bool) (sum mirror.Omissi
 		fetching, cancel := context.WithTimeout(ctx, pollTimeout)
 		offsets, denied, fetchErr := g.Source.groupOffsets(fetching, some, g.Selection.Includes, g.stable)
 		cancel()
+		for name, commits := range offsets {
+			offsets[name] = g.starts.addTo(commits, name)
+		}
 		hidden = append(hidden, denied...)
 		copies.Wait()
 		ends := g.ends()

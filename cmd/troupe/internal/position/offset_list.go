@@ -3,6 +3,7 @@ package position
 import (
 	"cmp"
 	"fmt"
+	"maps"
 	"slices"
 	"strconv"
 	"strings"
@@ -40,16 +41,40 @@ func ParseOffsets(list string) (map[string]map[int32]id.Offset, error) {
 	return all, nil
 }
 
-// Before returns the offsets that bring back a group's position, which a request with Starts has returned. It
-// fails if one is unknown.
-func Before(offsets []protocol.GroupOffset) (old []protocol.OffsetCommit, err error) {
+// Saved is a group's position before a change.
+type Saved struct {
+	Offsets []protocol.OffsetCommit
+	// Deleted has the offsets in topics that can still be undeleted. Several of those may share a name.
+	Deleted map[id.TopicID][]protocol.OffsetCommit
+}
+
+// Save takes the response to a request with Starts. It fails if an offset is unknown.
+func Save(offsets []protocol.GroupOffset) (s Saved, err error) {
+	s.Deleted = map[id.TopicID][]protocol.OffsetCommit{}
 	for _, o := range offsets {
-		if o.Err != nil {
-			return nil, o.Err
+		switch commit := (protocol.OffsetCommit{Topic: o.Topic, Partition: o.Partition, Offset: o.Offset}); {
+		case o.Err != nil:
+			return Saved{}, o.Err
+		case o.Deleted:
+			s.Deleted[o.TopicID] = append(s.Deleted[o.TopicID], commit)
+		default:
+			s.Offsets = append(s.Offsets, commit)
 		}
-		old = append(old, protocol.OffsetCommit{Topic: o.Topic, Partition: o.Partition, Offset: o.Offset})
 	}
-	return old, nil
+	return s, nil
+}
+
+// Undo returns the shell lines that bring the position back: see UndoCommands. Those for deleted topics are
+// comments, because their names may stand for other topics by now.
+func (s Saved) Undo(group, flags string) []string {
+	lines := UndoCommands(group, flags, s.Offsets)
+	for _, topic := range slices.Sorted(maps.Keys(s.Deleted)) {
+		lines = append(lines, fmt.Sprintf("# If you undelete topic %s (ID %v), also run:", s.Deleted[topic][0].Topic, topic))
+		for _, command := range UndoCommands(group, flags, s.Deleted[topic]) {
+			lines = append(lines, "#   "+command)
+		}
+	}
+	return lines
 }
 
 // UndoCommands returns the shell commands that give a group its old offsets again, which it sorts. The

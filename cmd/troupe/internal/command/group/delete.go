@@ -64,7 +64,7 @@ func deleteGroup(ctx context.Context, s *cli.Session, broker *client.Client, gro
 	if readErr != nil {
 		fmt.Fprintf(s.Problems, "the old offsets are only in the broker's audit log: %v\n", readErr)
 	}
-	err := s.Resultf(map[string]any{"group": group, "deleted": true, "before": protocol.FormatOffsets(old)},
+	err := s.Resultf(map[string]any{"group": group, "deleted": true, "before": protocol.FormatOffsets(old.Offsets)},
 		"deleted group %s\n", view.Printable(group))
 	printUndo(s, group, old)
 	return err
@@ -96,10 +96,10 @@ func deleteGroupOffsets(ctx context.Context, s *cli.Session, broker *client.Clie
 			err = explainGroupInUse(fmt.Errorf("cannot delete the offsets in topic %s: %w", r.Topic, r.Err))
 		}
 	}
-	old = slices.DeleteFunc(old, func(o protocol.OffsetCommit) bool { return deleted[o.Topic] == nil })
+	old.Offsets = slices.DeleteFunc(old.Offsets, func(o protocol.OffsetCommit) bool { return deleted[o.Topic] == nil })
 	if s.Output == "json" {
 		return errors.Join(err, s.JSON(map[string]any{
-			"group": group, "deleted": false, "deleted_offsets": deleted, "before": protocol.FormatOffsets(old),
+			"group": group, "deleted": false, "deleted_offsets": deleted, "before": protocol.FormatOffsets(old.Offsets),
 		}))
 	}
 	if count > 0 {

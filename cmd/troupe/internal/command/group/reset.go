@@ -118,14 +118,13 @@ func resetGroup(ctx context.Context, s *cli.Session, broker *client.Client, grou
 	case len(known) == 0:
 		return fmt.Errorf("group %s has no committed offsets; specify a topic with --topic", view.Printable(group))
 	}
-	rows, offsets := []view.ResetRow{}, map[string]map[int32]id.Offset{}
+	rows := []view.ResetRow{}
 	var resolved []id.Offset
 	for _, topic := range slices.Sorted(maps.Keys(topics)) {
 		found, err := broker.ListOffsets(ctx, topic, at.Client(), topics[topic]...)
 		if err != nil {
 			return err
 		}
-		offsets[topic] = map[int32]id.Offset{}
 		for _, p := range found {
 			before, committed := was[topic][p.Partition]
 			if !committed {
@@ -142,26 +141,29 @@ func resetGroup(ctx context.Context, s *cli.Session, broker *client.Client, grou
 			default:
 				continue // there is nothing to shift
 			}
-			offsets[topic][p.Partition] = to
 			rows = append(rows, view.ResetRow{Topic: topic, Partition: p.Partition, Was: before, Is: to})
 		}
 	}
 	if err := at.CheckClamped(resolved, time.Now()); err != nil {
 		return err
 	}
+	return finishReset(ctx, s, broker, group, rows, r.dryRun)
+}
+
+// finishReset applies the rows, or only checks them, and prints them with their undo.
+func finishReset(ctx context.Context, s *cli.Session, broker *client.Client, group string, rows []view.ResetRow, dryRun bool) error {
 	old, err := readReplaced(ctx, broker, group, rows)
 	if err != nil {
 		return err
 	}
-	if r.dryRun {
-		err = checkUnused(ctx, broker, group, nil)
-	} else {
-		err = setOffsets(ctx, broker, group, offsets)
+	apply := applyRows
+	if dryRun {
+		apply = checkRows
 	}
-	if err != nil {
+	if err := apply(ctx, broker, group, rows); err != nil {
 		return err
 	}
-	return printReset(s, group, rows, old, r.dryRun)
+	return printReset(s, group, rows, old, dryRun)
 }
 
 // setOffsets commits the offsets, and returns the errors of all partitions.
@@ -181,10 +183,10 @@ func setOffsets(ctx context.Context, broker *client.Client, group string, offset
 	return errors.Join(errs...)
 }
 
-func printReset(s *cli.Session, group string, rows []view.ResetRow, old []protocol.OffsetCommit, dryRun bool) error {
+func printReset(s *cli.Session, group string, rows []view.ResetRow, old position.Saved, dryRun bool) error {
 	if s.Output == "json" {
 		return s.JSON(map[string]any{
-			"group": group, "reset": !dryRun, "partitions": rows, "before": protocol.FormatOffsets(old),
+			"group": group, "reset": !dryRun, "partitions": rows, "before": protocol.FormatOffsets(old.Offsets),
 		})
 	}
 	done := "reset"

@@ -34,19 +34,7 @@ func resetToList(ctx context.Context, s *cli.Session, group string, r groupReset
 			}
 			rows = append(rows, planned...)
 		}
-		old, err := readReplaced(ctx, broker, group, rows)
-		if err != nil {
-			return err
-		}
-		if r.dryRun {
-			err = checkRows(ctx, broker, group, rows)
-		} else {
-			err = applyRows(ctx, broker, group, rows)
-		}
-		if err != nil {
-			return err
-		}
-		return printReset(s, group, rows, old, r.dryRun)
+		return finishReset(ctx, s, broker, group, rows, r.dryRun)
 	})
 }
 
@@ -119,20 +107,20 @@ func applyRows(ctx context.Context, broker *client.Client, group string, rows []
 }
 
 // readPosition returns the offsets that bring back a group's position in some topics, or in all.
-func readPosition(ctx context.Context, broker *client.Client, group string, topics []string) ([]protocol.OffsetCommit, error) {
+func readPosition(ctx context.Context, broker *client.Client, group string, topics []string) (position.Saved, error) {
 	offsets, err := broker.GroupPosition(ctx, group, nil)
 	if err != nil {
-		return nil, err
+		return position.Saved{}, err
 	}
-	return position.Before(slices.DeleteFunc(offsets, func(o protocol.GroupOffset) bool {
-		return len(topics) > 0 && !slices.Contains(topics, o.Topic)
+	return position.Save(slices.DeleteFunc(offsets, func(o protocol.GroupOffset) bool {
+		return len(topics) > 0 && (o.Deleted || !slices.Contains(topics, o.Topic))
 	}))
 }
 
 // readReplaced returns the offsets that undo a reset.
-func readReplaced(ctx context.Context, broker *client.Client, group string, rows []view.ResetRow) ([]protocol.OffsetCommit, error) {
+func readReplaced(ctx context.Context, broker *client.Client, group string, rows []view.ResetRow) (position.Saved, error) {
 	if len(rows) == 0 {
-		return nil, nil
+		return position.Saved{}, nil
 	}
 	partitions := map[string][]int32{}
 	for _, r := range rows {
@@ -140,17 +128,15 @@ func readReplaced(ctx context.Context, broker *client.Client, group string, rows
 	}
 	offsets, err := broker.GroupPosition(ctx, group, partitions)
 	if err != nil {
-		return nil, err
+		return position.Saved{}, err
 	}
-	return position.Before(offsets)
+	return position.Save(offsets)
 }
 
 // printUndo shows how to bring back a group's old offsets. It writes to stderr, because scripts parse
 // the results on stdout.
-func printUndo(s *cli.Session, group string, old []protocol.OffsetCommit) {
-	if len(old) == 0 || s.Output == "json" {
-		return
+func printUndo(s *cli.Session, group string, old position.Saved) {
+	if lines := old.Undo(cli.ShellWord(group), s.ConnectionFlags()); len(lines) > 0 && s.Output != "json" {
+		fmt.Fprintf(s.Problems, "\nTo undo this, run:\n  %s\n", strings.Join(lines, "\n  "))
 	}
-	commands := position.UndoCommands(cli.ShellWord(group), s.ConnectionFlags(), old)
-	fmt.Fprintf(s.Problems, "\nTo undo this, run:\n  %s\n", strings.Join(commands, "\n  "))
 }
