@@ -99,7 +99,7 @@ func (q *queue) lookAhead() {
 				ReadCommitted: q.config.ReadCommitted, Until: rest.Next, queue: q.Queue, spans: []Span{rest},
 				maxBytes: largeReadBytes,
 			}
-			l.output.Reads = append(l.output.Reads, a.reading)
+			l.readInTurn(a.reading)
 		}
 		return
 	}

@@ -105,12 +105,13 @@ type Leader struct {
 
 	due    bool          // Serve has something to do
 	wakeAt time.Duration // when Serve has something to do at the latest
-	// As of the last Serve, releaseAt is the earliest schedule.releaseAt, and caches counts the queues with
-	// upcoming records.
+	// As of the last Serve, releaseAt is the earliest schedule.releaseAt, and caches counts the queues that
+	// have upcoming records or are loading some.
 	releaseAt time.Duration
 	caches    int
 	buffer    []byte // for encoding updates
 	output    Output
+	paced     pacedReads
 }
 
 // call is a pending request.
@@ -263,7 +264,7 @@ func (l *Leader) Resign(notDone, unknown error) {
 		l.reply(c)
 	}
 	l.committing, l.queues = nil, nil
-	l.output.Reads, l.output.DeadLetters = nil, nil
+	l.output.Reads, l.output.DeadLetters, l.paced = nil, nil, pacedReads{}
 }
 
 // Tick makes Serve due if a timer has run out.
@@ -310,7 +311,7 @@ func (l *Leader) Serve(view View) {
 	}
 	l.caches = 0
 	for _, q := range l.queues {
-		if q.schedule != nil && q.schedule.bytes > 0 {
+		if s := q.schedule; s != nil && (s.bytes > 0 || s.local.loading != nil || s.tiered.loading != nil) {
 			l.caches++
 		}
 	}

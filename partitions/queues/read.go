@@ -51,6 +51,7 @@ type Read struct {
 	timed   bool
 	horizon id.Timestamp
 	load    *zoneLoad // replaces all of the above, if set
+	begin   func()    // called if the read has waited for its turn; may be nil
 }
 
 // Run does the read. fetch returns batches from an offset on and below Until, as a fetch does. lend
@@ -208,7 +209,11 @@ func (q *queue) startRead(spans []Span, maxBytes int) {
 	if spans[0].Next == q.end() {
 		q.reading.cached, _ = l.host.Cached(spans[0].First, q.end(), maxBytes, c.ReadCommitted)
 	}
-	l.output.Reads = append(l.output.Reads, q.reading)
+	if q.reading.timed {
+		l.readInTurn(q.reading)
+	} else {
+		l.output.Reads = append(l.output.Reads, q.reading)
+	}
 }
 
 // readAhead reads the next new records before they are needed, so that a busy consumer's
@@ -230,6 +235,7 @@ func (r *Read) From() id.Offset { return r.spans[0].First }
 // ReadDone takes the outcome of a Read. An error goes to the waiting requests, unless the log start
 // has passed the read or it was a read-ahead. Serve then starts the read that they need.
 func (l *Leader) ReadDone(r *Read, err error, logStart id.Offset) {
+	l.endTurnOf(r)
 	i, ok := l.find(r.queue)
 	if ok && l.queues[i].ahead.reading == r {
 		l.queues[i].ahead.readDone(err, l.view.Now)

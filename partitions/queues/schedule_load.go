@@ -4,6 +4,7 @@ import (
 	"cmp"
 	"fmt"
 	"math"
+	"slices"
 	"time"
 
 	"troupe/partitions/batch"
@@ -14,12 +15,12 @@ import (
 type zoneLoad struct {
 	// These belong to the leader.
 	zone     *zone
-	expected int64         // how many records the zone's Count stands for
-	logStart id.Offset     // when the load began
-	arrived  []timedRecord // admitted meanwhile, at or above from
+	expected int64     // how many records the zone's Count stands for
+	logStart id.Offset // when the load began
+	arrived  upcoming  // admitted meanwhile, at or above from
 	done     bool
 
-	// These do not change.
+	// These do not change once the read is with the host.
 	span   Span
 	from   Cursor
 	budget budget
@@ -83,11 +84,7 @@ func (l *zoneLoad) scan(d *batch.Decompressor, b []byte, t *timedRecords) error 
 
 // arrive notes records that were added to the zone behind the load's span.
 func (l *zoneLoad) arrive(records []timedRecord) {
-	for _, r := range records {
-		if !r.less(l.from) {
-			l.arrived = append(l.arrived, r)
-		}
-	}
+	l.arrived.add(slices.DeleteFunc(slices.Clone(records), func(r timedRecord) bool { return r.less(l.from) }), l.budget)
 }
 
 // limit returns how many bytes of upcoming records the queue may keep.
@@ -174,19 +171,29 @@ func (s *schedule) startLoad(z *zone) {
 	if z.Next > q.end() { // the isolation level was changed; the end of the transaction calls Serve
 		return
 	}
-	span, b := Span{max(z.First, l.view.LogStart), z.Next}, s.budget(0)
-	if b.minRecords = 1; s.busy {
-		b.dueBytes = min(max(s.limit()/2, minLoadBytes), maxLoadBytes)
-	}
+	span := Span{max(z.First, l.view.LogStart), z.Next}
 	load := &zoneLoad{
-		zone: z, expected: z.Count - int64(len(z.records)), logStart: l.view.LogStart,
-		span: span, from: z.rest, budget: b, next: span.First, result: newUpcoming(lastCursor), first: span.Next - 1,
+		zone: z, expected: z.Count - int64(len(z.records)), logStart: l.view.LogStart, arrived: newUpcoming(lastCursor),
+		span: span, from: z.rest, budget: s.loadBudget(), next: span.First, result: newUpcoming(lastCursor), first: span.Next - 1,
 	}
 	s.loaderOf(z).loading = load
 	s.place(z)
-	l.output.Reads = append(l.output.Reads, &Read{
+	l.readInTurn(&Read{
 		ReadCommitted: q.config.ReadCommitted, Until: q.end(), queue: q.Queue, spans: []Span{span}, load: load,
+		begin: func() {
+			if len(s.zones) > 0 { // the queue's share may have shrunk during the wait
+				load.budget = s.loadBudget()
+			}
+		},
 	})
+}
+
+func (s *schedule) loadBudget() budget {
+	b := s.budget(0)
+	if b.minRecords = 1; s.busy {
+		b.dueBytes = min(max(s.limit()/2, minLoadBytes), maxLoadBytes)
+	}
+	return b
 }
 
 // awaitsLoad reports whether a due record is about to be in memory.
@@ -239,7 +246,8 @@ func (s *schedule) finishLoad(from *loader) error {
 	if z.First < l.logStart {
 		z.First = l.first
 	}
-	l.result.add(l.arrived, l.budget)
+	l.result.rest, l.result.refillBelow = minCursor(l.result.rest, l.arrived.rest), min(l.result.refillBelow, l.arrived.refillBelow)
+	l.result.add(l.arrived.records, l.budget)
 	z.records, z.bytes = append(z.records, l.result.records...), z.bytes+l.result.bytes
 	z.rest, z.refillBelow = l.result.rest, l.result.refillBelow
 	if z.Count += l.found - l.expected; z.first() == z.Cursor && z.Zone == s.queue.Zones[s.queue.searchZones(z.First)] {

@@ -291,6 +291,24 @@ func TestCompactedRecordsCountAsLost(t *testing.T) {
 	}
 }
 
+func TestBackgroundReadsTakeTurns(t *testing.T) {
+	l := &Leader{view: View{Tiered: 10}}
+	var reads []*Read
+	for _, from := range []id.Offset{10, 11, 5, 12} {
+		reads = append(reads, &Read{spans: []Span{{from, 20}}})
+		l.readInTurn(reads[len(reads)-1])
+	}
+	for _, step := range []struct {
+		started []*Read
+		done    int
+	}{{[]*Read{reads[0], reads[2]}, 2}, {nil, 0}, {reads[1:2], 1}, {reads[3:], 3}} {
+		if got := l.Output().Reads; !slices.Equal(got, step.started) {
+			t.Fatalf("before read %d is done, %d have started, want %d", step.done, len(got), len(step.started))
+		}
+		l.ReadDone(reads[step.done], nil, 0)
+	}
+}
+
 func TestUnreadableZoneHoldsBackNoOther(t *testing.T) {
 	r := newRig(t, scheduled)
 	for range 2 {
