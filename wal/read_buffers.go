@@ -14,7 +14,7 @@ import (
 // Buffer sizes are 2^k times 1, 1.25, 1.5 or 1.75, so less than a fifth of a buffer is unused.
 const (
 	minBufferBits = 12 // 4 KiB
-	maxBufferBits = 23 // 8 MiB; larger reads are not pooled
+	maxBufferBits = 27 // 128 MiB, which holds the largest batch
 )
 
 var bufferPools [4*(maxBufferBits-minBufferBits) + 1]sync.Pool

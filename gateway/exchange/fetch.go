@@ -63,6 +63,7 @@ type Fetch struct {
 	passes        int   // that were begun after the first
 	total         int   // bytes of batches so far
 	responseBytes int   // estimated size of the next response with batches; 0 if unknown
+	lacked        int   // see largeBatches
 	rejection     error
 	outstanding   int    // reads that have not completed
 	launching     bool   // a goroutine is in advance; completions leave the next step to it
@@ -403,6 +404,8 @@ func (f *Fetch) onResponse(part int, a partitions.FetchAnswer) {
 	}
 	if a.Lease != nil && a.Batches != nil {
 		f.Hold.leases = append(f.Hold.leases, a.Lease)
+	} else if a.Lease != nil {
+		a.Lease.Release() // large batches that many consumers read in vain would outrun the garbage collector
 	}
 	if added := p.take(a); added > 0 {
 		f.total += added
@@ -433,6 +436,9 @@ func (f *Fetch) reserveFor(a partitions.FetchAnswer) bool {
 	}
 	if f.total == 0 {
 		f.rejection = ErrBytesInAll
+		if size := len(a.Batches[0]); size > ordinaryBatchBytes {
+			f.lacked = size
+		}
 	}
 	return false
 }

@@ -93,6 +93,26 @@ func TestLargeBatchesAreReadOneAtATime(t *testing.T) {
 	}
 }
 
+func TestLargeBatchIsNotReadAgainWithoutMemory(t *testing.T) {
+	large := batchOf(t, batch.None, make([]byte, 20<<20), 1)
+	b, parking := &endlessBroker{state: &catalog.State{}, batches: [][]byte{large}}, newTestParking()
+	budget := parking.shared.Bytes
+	others := budget.Account("others").Hold()
+	others.Try(budget.limit - 10<<20)
+	for range 3 {
+		r := FetchRequest{MaxBytes: 1 << 20, Hold: budget.Hold(), Parts: []FetchPart{{MostBytes: 1 << 20}}}
+		Start(b, parking, r, func(_ *Fetch, err error) {
+			if err != ErrBytesInAll || b.read != len(large) {
+				t.Errorf("got %v after reading %d bytes", err, b.read)
+			}
+		})
+	}
+	others.Release()
+	if served := b.fetchAll(t, parking, 1); len(served) != 1 {
+		t.Error("the batch is not served once there is memory")
+	}
+}
+
 // The first fetch of a topic that allows large batches reads no more than a window of ordinary ones.
 func TestWindowFollowsMaxMessageBytes(t *testing.T) {
 	fold := catalog.NewStateMachine()

@@ -70,6 +70,8 @@ func NewRecordsWriter() *RecordsWriter {
 // Append adds a record; its bytes are copied.
 func (b *RecordsWriter) Append(rec Record) {
 	w := b.w
+	const framing = 64 // so that the bytes after a large value do not double the buffer
+	w.buf.Grow(len(rec.Key) + len(rec.Value) + framing)
 	w.array(5)
 	w.copied(rec.Key)
 	w.copied(rec.Value)

@@ -47,6 +47,8 @@ const (
 const (
 	minConnections = 4096
 	maxConnections = 1 << 18
+	// readBytes is the memory for each concurrent read. A read returns a whole batch, before a budget has counted it.
+	readBytes = 112 << 20
 	// actorsPerThread exceeds 1, because an actor occasionally waits for a lock.
 	actorsPerThread = 4
 )
@@ -68,12 +70,12 @@ func For(m Machine) Sizes {
 		ClientBytes:    min(units*256<<20, memory/4),
 		Decompressions: max(4, int(units)*unitCores),
 
-		Reads:       8 * transfers,
+		Reads:       max(2, min(8*transfers, int(memory/readBytes))),
 		Compactions: transfers,
 		Uploads:     2 * transfers,
 		Downloads:   16 * transfers,
 
-		TailCacheBytes:  units * 64 << 20,
+		TailCacheBytes:  min(units*64<<20, memory/8),
 		IndexCacheBytes: units * 16 << 20,
 		TierCacheBytes:  int64(transfers) * 80 << 20,
 		CatchUpBytes:    int64(transfers) * 32 << 20,
