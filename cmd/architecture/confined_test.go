@@ -43,7 +43,7 @@ var confined = []struct {
 		"actors/remote/outbound.go", "cmd/interop/clients/golang/franz.go", "cmd/troupe/main.go",
 		"cmd/troupe/internal/clientconfig/encrypted_key.go",
 		"cmd/troupe/internal/clientconfig/explain.go", "cmd/troupe/internal/clientconfig/keystore.go",
-		"cmd/troupe/internal/objectstore/errors.go", "cmd/troupe/internal/recordjson/parse.go",
+		"cmd/troupe/internal/objectstore/errors.go",
 		"gateway/schema/internal/protobuf/load.go", "gateway/tls_handshake.go", "membership/serf_log.go",
 		// The error arrives as text, from another process, a log or a report.
 		"cmd/peers/internal/rehearsal/records.go", "cmd/troupe/internal/command/queue/redrive.go",

@@ -19,6 +19,7 @@ type Conn struct {
 	session *gateway.Session
 	last    uint64              // the last correlation ID
 	replies chan exchange.Reply // capacity 1, as there is one request at a time
+	held    func()              // frees the last reply, or is nil
 	broken  error               // why a request has closed the connection, or nil
 
 	mu     sync.Mutex
@@ -52,7 +53,21 @@ func (c *Conn) deliver(r exchange.Reply) {
 // Request sends req and decodes the response into resp. An error from the broker is a
 // *protocol.Error. After any other error, such as a canceled context, the connection is unusable.
 func (c *Conn) Request(ctx context.Context, req, resp protocol.Message) error {
-	if c.broken != nil {
+	defer c.Release()
+	return c.RequestAndHold(ctx, req, resp)
+}
+
+// Release returns the memory of the last response to the broker's budget.
+func (c *Conn) Release() {
+	if c.held != nil {
+		c.held()
+		c.held = nil
+	}
+}
+
+// RequestAndHold is Request, but the response counts against the broker's budget until Release or the next request.
+func (c *Conn) RequestAndHold(ctx context.Context, req, resp protocol.Message) error {
+	if c.Release(); c.broken != nil {
 		return c.broken
 	}
 	c.last++
@@ -71,7 +86,7 @@ func (c *Conn) Request(ctx context.Context, req, resp protocol.Message) error {
 	}
 	select {
 	case r := <-c.replies:
-		defer r.Done()
+		c.held = r.Done
 		frame, codes := r.Encode()
 		answered.Bytes, answered.Errors = frame.Len(), codes
 		header, body, err := protocol.ParseResponse(frame.Payload())

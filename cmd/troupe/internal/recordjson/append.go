@@ -52,15 +52,16 @@ func Append(dst []byte, r *client.Record) []byte { return AppendDecoded(dst, r, 
 // AppendDecoded is like Append, but embeds the JSON of a key or value that is not nil, and names its
 // schema.
 func AppendDecoded(dst []byte, r *client.Record, key, value *Decoded) []byte {
-	p := printer{out: dst}
+	p := printer{out: append(dst, '{')}
 	p.record(r, key, value)
-	return p.out
+	return append(p.out, '\n')
 }
 
-// AppendInPieces is like Append, but needs little memory for a large record. Between its pieces it calls
-// drain, which may write the buffer, and returns the one to go on with.
-func AppendInPieces(dst []byte, r *client.Record, drain func([]byte) []byte) []byte {
-	p := printer{out: dst, drain: drain}
+// AppendInPieces is like Append without the line feed, but needs little memory for a large record. Between its
+// pieces it calls drain, which may write the buffer, and returns the one to go on with. The object starts with
+// members, which is empty or ends with a comma.
+func AppendInPieces(dst []byte, members string, r *client.Record, drain func([]byte) []byte) []byte {
+	p := printer{out: append(append(dst, '{'), members...), drain: drain}
 	p.record(r, nil, nil)
 	return p.out
 }
@@ -81,8 +82,9 @@ func (p *printer) endPiece() {
 	}
 }
 
+// record adds the members of a record, and ends its object.
 func (p *printer) record(r *client.Record, key, value *Decoded) {
-	p.add(`{"topic":`)
+	p.add(`"topic":`)
 	p.text([]byte(r.Topic))
 	p.out = strconv.AppendInt(append(p.out, `,"partition":`...), int64(r.Partition), 10)
 	p.out = strconv.AppendInt(append(p.out, `,"offset":`...), int64(r.Offset), 10)
@@ -103,7 +105,7 @@ func (p *printer) record(r *client.Record, key, value *Decoded) {
 	if len(r.Headers) > 0 {
 		p.add("]")
 	}
-	p.add("}\n")
+	p.add("}")
 }
 
 // name starts a member other than an object's first.

@@ -22,7 +22,7 @@ func TestLargeRecordIsPrintedInPieces(t *testing.T) {
 		Key: bytes.Repeat([]byte{0xff}, 100_000), Value: bytes.Repeat([]byte("\x00é\u0085😀"), 30_000), Timestamp: time.UnixMilli(1),
 	}
 	var line []byte
-	rest := AppendInPieces(nil, &r, func(piece []byte) []byte {
+	rest := AppendInPieces(nil, "", &r, func(piece []byte) []byte {
 		if len(piece) > 7*pieceBytes {
 			t.Fatalf("a piece has %d bytes", len(piece))
 		}

@@ -95,10 +95,18 @@ func (s *scanner) value() ([]byte, error) {
 	if errors.Is(err, io.ErrUnexpectedEOF) {
 		return nil, errors.New("the JSON object is incomplete; if objects span several lines, convert them with `jq -c .`")
 	} else if err != nil {
-		return nil, fmt.Errorf("invalid JSON: %s", strings.TrimPrefix(err.Error(), "jsontext: "))
+		return nil, fmt.Errorf("invalid JSON: %w", Cause(err))
 	}
 	end := int(s.decoder.InputOffset())
 	return s.text[end-len(v) : end : end], nil
+}
+
+// Cause returns the reason and position of a JSON decoder's error, without the name of its package.
+func Cause(err error) error {
+	if e, ok := errors.AsType[*jsontext.SyntacticError](err); ok {
+		return fmt.Errorf("%w, at byte %d", e.Err, e.ByteOffset+1)
+	}
+	return err
 }
 
 // scanLine reads a line that must be one object.

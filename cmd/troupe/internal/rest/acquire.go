@@ -9,10 +9,10 @@ import (
 	"maps"
 	"net/http"
 	"slices"
+	"strings"
 	"time"
 
 	"troupe/cmd/troupe/internal/inprocess"
-	"troupe/cmd/troupe/internal/recordjson"
 	"troupe/gateway/access"
 	"troupe/gateway/client"
 	"troupe/gateway/protocol"
@@ -115,40 +115,62 @@ func returns(d *protocol.Delivery) (acks []protocol.Ack) {
 	return acks
 }
 
-// handout builds the response to an acquire.
+// handout collects the records for the response to an acquire.
 type handout struct {
 	cluster id.Cluster
-	out     []byte
-	// sent and left are the records in out and the others, as acknowledgements that return them.
+	records []handedRecord
+	bytes   int // of records
+	// sent and left are those in records and the others, as acknowledgements that return them.
 	sent, left []protocol.Ack
+}
+
+type handedRecord struct {
+	client.Record
+	members string // of its JSON object, other than the record's own
 }
 
 // deliver responds with the records, and returns those to the queue that the client does not get.
 func (c *call) deliver(deliveries []protocol.Delivery) (err error) {
-	h := handout{cluster: c.Broker.Catalog().Cluster, out: []byte(`{"records":[`)}
+	h := handout{cluster: c.Broker.Catalog().Cluster}
 	for i := range deliveries {
 		c.session.config.Shared.Inflate.With(func(d *batch.Decompressor) {
 			err = cmp.Or(h.add(d, &deliveries[i], c.session.config.Limits.DecompressedBytes), err)
 		})
+		deliveries[i].Batches = nil
 	}
 	switch expired := c.checkSession(); {
 	case expired != nil:
 		err = expired
 	case len(h.sent) == 0 && err != nil:
-	case !c.response.resize(len(h.out)):
+	case !c.response.resize(h.bytes):
 		err = c.responses.exceeded()
 	case c.r.Context().Err() != nil:
 		err = c.r.Context().Err()
 	default:
 		c.giveBack(h.left) // first, because the client may ask for them at once
-		if h.left, err = nil, c.send(http.StatusOK, append(h.out, "\n]}\n"...)); err == nil {
-			err = http.NewResponseController(c.w).Flush()
-		}
+		h.left, err = nil, c.sendHandout(h.records)
 	}
 	if err != nil {
 		c.giveBack(append(h.left, h.sent...))
 	}
 	return err
+}
+
+func (c *call) sendHandout(records []handedRecord) (err error) {
+	c.out = append(c.out, `{"records":[`...)
+	separator := "\n"
+	for i := range records {
+		c.out, separator = append(c.out, separator...), ",\n"
+		if err := c.appendRecord(records[i].members, &records[i].Record); err != nil {
+			return err
+		}
+	}
+	if c.out = append(c.out, "\n]}\n"...); c.started {
+		err = c.spill(0)
+	} else {
+		err = c.send(http.StatusOK, c.out)
+	}
+	return cmp.Or(err, http.NewResponseController(c.w).Flush())
 }
 
 // add appends a delivery's records, until the response has maxAcquireBytes.
@@ -163,12 +185,12 @@ func (h *handout) add(inflate *batch.Decompressor, d *protocol.Delivery, maxDeco
 		Topic: d.Topic, Partition: d.Partition, QueueID: d.QueueID, Lock: d.Lock, Count: 1, Type: protocol.AckReturn,
 	}
 	visit := func(r *batch.Record) bool {
-		if count, ok := deliveries[r.Offset]; ok && len(h.out) < maxAcquireBytes {
+		if count, ok := deliveries[r.Offset]; ok && h.bytes < maxAcquireBytes {
 			delete(deliveries, r.Offset)
 			ack.Offset = r.Offset
 			h.append(d, ack, count, r)
 		}
-		return len(deliveries) > 0 && len(h.out) < maxAcquireBytes
+		return len(deliveries) > 0 && h.bytes < maxAcquireBytes
 	}
 	for _, b := range d.Batches {
 		if err = inflate.Walk(b, maxDecompressed, protocol.MaxHeaders, visit); err != nil {
@@ -183,23 +205,19 @@ func (h *handout) add(inflate *batch.Decompressor, d *protocol.Delivery, maxDeco
 	return err
 }
 
+// append copies a record, which may be in the decompressor's memory.
 func (h *handout) append(d *protocol.Delivery, ack protocol.Ack, deliveries int32, r *batch.Record) {
-	if len(h.sent) > 0 {
-		h.out = append(h.out, ',')
-	}
-	h.sent = append(h.sent, ack)
-	h.out = fmt.Appendf(h.out, "\n{\"receipt\":%q,\"deliveries\":%d,\"lock_ms\":%d,\"suspect\":%t", receipt{ack, h.cluster},
-		deliveries, d.LockMillis, d.Suspect)
 	rec := client.Record{
 		Topic: d.Topic, Partition: d.Partition, Offset: r.Offset, Timestamp: time.UnixMilli(int64(r.Timestamp)),
-		Key: r.Key, Value: r.Value,
+		Key: bytes.Clone(r.Key), Value: bytes.Clone(r.Value),
 	}
 	for _, header := range r.Headers {
-		rec.Headers = append(rec.Headers, client.Header(header))
+		rec.Headers = append(rec.Headers, client.Header{Key: strings.Clone(header.Key), Value: bytes.Clone(header.Value)})
 	}
-	brace := len(h.out)
-	h.out = recordjson.Append(h.out, &rec)
-	h.out[brace], h.out = ',', h.out[:len(h.out)-1] // the record's fields join those above
+	members := fmt.Sprintf(`"receipt":%q,"deliveries":%d,"lock_ms":%d,"suspect":%t,`, receipt{ack, h.cluster}, deliveries,
+		d.LockMillis, d.Suspect)
+	h.records, h.sent = append(h.records, handedRecord{rec, members}), append(h.sent, ack)
+	h.bytes += len(members) + batch.RecordBound(r.Key, r.Value, r.Headers)
 }
 
 // giveBack returns records to the queue without counting their delivery. If that fails, their locks expire.

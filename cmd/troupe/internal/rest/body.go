@@ -3,14 +3,15 @@ package rest
 import (
 	"bytes"
 	"compress/gzip"
+	"encoding/binary"
 	"encoding/json"
 	"errors"
 	"fmt"
 	"io"
 	"net/http"
 	"os"
-	"slices"
 	"strings"
+	"time"
 	"unicode/utf8"
 
 	"troupe/gateway/charset"
@@ -29,49 +30,88 @@ func (c *call) mediaType() string {
 // readBody returns the whole body, decompressed. It takes memory as the bytes arrive, so that merely
 // announcing a large body takes none from other clients.
 func (c *call) readBody() ([]byte, error) {
-	if c.r.ContentLength > maxBodyBytes {
+	encoding := strings.ToLower(c.r.Header.Get("Content-Encoding"))
+	packed := encoding == "gzip" || encoding == "x-gzip"
+	size := int(c.r.ContentLength)
+	switch {
+	case c.r.ContentLength > maxBodyBytes:
 		return nil, errBodyTooLarge()
-	}
-	from, size := io.Reader(http.MaxBytesReader(c.w, c.r.Body, maxBodyBytes)), int(c.r.ContentLength)
-	switch encoding := strings.ToLower(c.r.Header.Get("Content-Encoding")); encoding {
-	case "", "identity":
-	case "gzip", "x-gzip":
-		unpacked, err := gzip.NewReader(from)
-		if err != nil {
-			return nil, readFailure(fmt.Errorf("it is not in the gzip format: %w", err))
-		}
-		from, size = unpacked, -1
-	default:
+	case !packed && encoding != "" && encoding != "identity":
 		return nil, unsupportedf("unsupported Content-Encoding %.64q: use gzip, or none", encoding)
-	}
-	if size < 0 {
+	case size < 0:
 		size = maxBodyBytes
 	}
-	var body []byte
-	for {
-		if len(body) == cap(body) {
-			next := min(max(2*len(body), 4<<10), size+1) // one more, to see the end
-			if !c.body.resize(next) {
-				return nil, c.bodies.exceeded()
-			}
-			body = slices.Grow(body, next-len(body))
-		}
-		n, err := from.Read(body[len(body):cap(body)])
-		switch body = body[:len(body)+n]; {
-		case len(body) > maxBodyBytes:
-			return nil, errBodyTooLarge()
-		case err == io.EOF:
-			c.bodyEnded = true
-			return body, nil
-		case err != nil:
-			c.bodyEnded = errors.Is(err, os.ErrDeadlineExceeded)
-			return nil, readFailure(err)
-		}
+	body, err := c.readAll(http.MaxBytesReader(c.w, c.r.Body, maxBodyBytes), 0, min(size, 4<<10), size)
+	if c.bodyEnded = err == nil || errors.Is(err, os.ErrDeadlineExceeded); err == nil && packed {
+		body, err = c.unpack(body)
 	}
+	if err != nil {
+		return nil, readFailure(err)
+	}
+	return body, nil
 }
 
-func readFailure(err error) *failure {
+// unpack decompresses a body. Its last four bytes say how much memory to take first, unless it has several members.
+func (c *call) unpack(packed []byte) (body []byte, err error) {
+	const maxRatio = 1032 // of the deflate format
+	size, held := 0, c.body.bytes
+	if len(packed) >= 4 {
+		size = min(int(binary.LittleEndian.Uint32(packed[len(packed)-4:])), maxRatio*len(packed), maxBodyBytes)
+	}
+	if err := c.reserve(held + size + 1); err != nil {
+		return nil, err
+	}
+	err = c.parse(true, func() error {
+		from, err := gzip.NewReader(bytes.NewReader(packed))
+		if err != nil {
+			return fmt.Errorf("it is not in the gzip format: %w", err)
+		}
+		body, err = c.readAll(from, held, size, maxBodyBytes)
+		return err
+	})
+	return body, err
+}
+
+// reserve waits until the request holds n bytes for its body, or its time for that is over.
+func (c *call) reserve(n int) error {
+	for b := (backoff{}); !c.body.resize(n); {
+		if b.deadline.IsZero() {
+			b.deadline = time.Now().Add(c.bodies.timeout)
+		}
+		if !c.sleep(&b) {
+			return c.bodies.exceeded()
+		}
+	}
+	return nil
+}
+
+// readAll reads up to limit bytes into a buffer that starts with room for first. It takes the memory for the buffer
+// before it allocates it, in addition to held.
+func (c *call) readAll(from io.Reader, held, first, limit int) (body []byte, err error) {
+	for err == nil {
+		if len(body) == cap(body) {
+			next := min(max(2*len(body), first), limit) + 1 // one more, to see the end
+			if err := c.reserve(held + next); err != nil {
+				return nil, err
+			}
+			body = append(make([]byte, 0, next), body...)
+		}
+		var n int
+		n, err = from.Read(body[len(body):cap(body)])
+		if body = body[:len(body)+n]; len(body) > limit {
+			return nil, errBodyTooLarge()
+		}
+	}
+	if err != io.EOF {
+		return nil, err
+	}
+	return body, nil
+}
+
+func readFailure(err error) error {
 	switch {
+	case errors.As(err, new(*failure)):
+		return err
 	case errors.As(err, new(*http.MaxBytesError)):
 		return errBodyTooLarge()
 	case errors.Is(err, os.ErrDeadlineExceeded):
@@ -167,7 +207,7 @@ func errTooMany(limit int) *failure {
 }
 
 // parse calls f, which converts a body to records. If that is expensive, it waits for its turn, which
-// bounds the memory and leaves processors for other clients.
+// leaves processors for other clients.
 func (c *call) parse(expensive bool, f func() error) error {
 	if expensive {
 		select {

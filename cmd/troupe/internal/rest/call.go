@@ -31,9 +31,10 @@ type call struct {
 
 	body, response hold
 	contentType    string
-	started        bool // the response's header has been written
-	bodyEnded      bool // the request's body has been read, or cannot be
-	reads          bool // see endWaitsOnStop
+	out            []byte // the part of the response that is not written yet
+	started        bool   // the response's header has been written
+	bodyEnded      bool   // the request's body has been read, or cannot be
+	reads          bool   // see endWaitsOnStop
 }
 
 func (c *call) serve() error {
@@ -62,7 +63,10 @@ func (c *call) serve() error {
 func (c *call) finish() {
 	c.body.resize(0)
 	c.response.resize(0)
-	if c.session != nil && c.session.Ended() {
+	if c.session == nil {
+		return
+	}
+	if c.session.Release(); c.session.Ended() {
 		c.conn.endSession()
 	}
 }

@@ -9,6 +9,8 @@ import (
 	"strconv"
 	"strings"
 	"unicode/utf16"
+
+	"troupe/cmd/troupe/internal/recordjson"
 )
 
 // normalizeKey spells a compact JSON key as Confluent's REST Proxy does, which parses it and writes it again with
@@ -21,7 +23,7 @@ func normalizeKey(key []byte) ([]byte, error) {
 		if err == io.EOF {
 			return out, nil
 		} else if err != nil {
-			return nil, fmt.Errorf("invalid key: %s", strings.TrimPrefix(err.Error(), "jsontext: "))
+			return nil, fmt.Errorf("invalid key: %w", recordjson.Cause(err))
 		}
 		if rest[0] == ',' || rest[0] == ':' {
 			out = append(out, rest[0])

@@ -45,6 +45,7 @@ type input struct {
 	parser     recordjson.Parser
 
 	bytes int // of the records so far
+	paid  int // the bytes of records for which the request holds memory
 }
 
 // format returns the body's format.
@@ -94,12 +95,10 @@ func severalDocuments(body []byte) bool {
 	return len(rest) > 0 && jsontext.NewDecoder(bytes.NewBuffer(rest)).PeekKind() != 0
 }
 
-// records returns the body's records, of which there is at least one.
-func (in *input) records(body []byte) (records []record, err error) {
-	format, err := in.format(body)
+// records returns the body's records, of which there is at least one. The request holds the memory for count.
+func (in *input) records(body []byte, format string, count int) (records []record, err error) {
+	in.paid = len(body)
 	switch {
-	case err != nil:
-		return nil, err
 	case format == formatJSON && in.common.key != nil:
 		return nil, invalidf(`the parameter key cannot be used with JSON lines; give each line a "key"`)
 	case format == formatRaw && len(body) == 0 && !in.query.Has("format"):
@@ -117,6 +116,7 @@ func (in *input) records(body []byte) (records []record, err error) {
 	if body, err = decodeText(body); err != nil {
 		return nil, err
 	}
+	records = make([]record, 0, count)
 	number := 0
 	for line := range bytes.Lines(body) {
 		number++
@@ -183,8 +183,10 @@ func (in *input) finish(r *record, from recordjson.Parsed) error {
 	if in.bytes += batch.RecordBound(r.key, r.value, r.headers) + headerBytes*len(r.headers); in.bytes > maxRecordsBytes {
 		return tooLargef("the records exceed the limit of %d MiB; send fewer at a time", maxRecordsBytes>>20)
 	}
-	if !in.body.resize(max(in.body.bytes, in.bytes)) {
-		return in.bodies.exceeded()
+	if more := in.bytes - in.paid; more > smallBytes {
+		if in.paid = in.bytes; !in.body.resize(in.body.bytes + more) {
+			return in.bodies.exceeded()
+		}
 	}
 	return nil
 }

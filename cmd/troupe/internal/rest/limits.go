@@ -37,17 +37,21 @@ const (
 	// After an early error, the rest of a request is discarded within these bounds.
 	maxDiscardBytes = 64 << 20
 	discardTimeout  = 10 * time.Second
+	// maxMemoryWait is how long a request waits for the memory of its body, at each step.
+	maxMemoryWait = 5 * time.Second
 	// maxQuotaPause is the longest that a request is delayed for a quota. Beyond it, it gets a 429.
 	maxQuotaPause = time.Second
 )
 
-// budget counts the bytes that requests hold, up to a limit. A single request may exceed that, or it could
-// never be served.
+// budget counts the bytes that requests hold, up to a limit. One request at a time may exceed that. Otherwise a
+// large one could never be served, and requests that each hold a part of what they need would all fail.
 type budget struct {
-	of       string // for messages
-	limit    int64
-	used     atomic.Int64
-	refusals atomic.Int64
+	of        string // for messages
+	limit     int64
+	timeout   time.Duration // how long a request waits for memory
+	used      atomic.Int64
+	overdrawn atomic.Pointer[hold] // the one that may exceed the limit, until it is empty
+	refusals  atomic.Int64
 }
 
 // hold is one request's part of a budget.
@@ -62,12 +66,17 @@ func (h *hold) resize(n int) bool {
 	if n <= smallBytes {
 		n = 0
 	}
-	more := int64(n - h.bytes)
-	if more != 0 && h.of.used.Add(more) > max(h.of.limit, int64(n)) && more > 0 {
-		h.of.used.Add(-more)
-		h.of.refusals.Add(1)
+	b, more := h.of, int64(n-h.bytes)
+	if more == 0 {
+		return true
+	}
+	if b.used.Add(more) > b.limit && more > 0 && b.overdrawn.Load() != h && !b.overdrawn.CompareAndSwap(nil, h) {
+		b.used.Add(-more)
+		b.refusals.Add(1)
 		return false
 	}
-	h.bytes = n
+	if h.bytes = n; n == 0 {
+		b.overdrawn.CompareAndSwap(h, nil)
+	}
 	return true
 }

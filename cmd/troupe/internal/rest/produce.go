@@ -1,6 +1,7 @@
 package rest
 
 import (
+	"bytes"
 	"cmp"
 	"math"
 	"net/http"
@@ -44,7 +45,15 @@ func (c *call) produce() error {
 	if err := in.loadSchemas(); err != nil {
 		return err
 	}
-	err = w.load(len(body) > smallBytes || in.hasSchema(), func() ([]record, error) { return in.records(body) })
+	format, err := in.format(body)
+	if err != nil {
+		return err
+	}
+	count := 1
+	if format != formatRaw {
+		count = min(count+bytes.Count(body, []byte("\n")), maxWriteRecords)
+	}
+	err = w.load(body, count, in.hasSchema(), func() ([]record, error) { return in.records(body, format, count) })
 	if err == nil {
 		err = w.prepare()
 	}

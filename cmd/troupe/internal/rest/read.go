@@ -8,7 +8,6 @@ import (
 	"slices"
 	"time"
 
-	"troupe/cmd/troupe/internal/recordjson"
 	"troupe/gateway/client"
 	"troupe/gateway/protocol"
 	"troupe/partitions/id"
@@ -28,7 +27,6 @@ type reader struct {
 	maxBytes int32
 	// needed is the memory that the last fetch lacked. The next one takes it first, so as not to read in vain.
 	needed int
-	out    []byte // the part of the response that is not written yet
 }
 
 // group is the result of one fetch.
@@ -91,9 +89,8 @@ func (r *reader) sendPage(g group, limit int) error {
 	r.out = append(r.out, `{"records":[`...)
 	separator := "\n"
 	err := r.each(g, limit, func(rec *client.Record) error {
-		r.out = recordjson.Append(append(r.out, separator...), rec)
-		r.out, separator = r.out[:len(r.out)-1], ",\n"
-		return r.spill(smallBytes)
+		r.out, separator = append(r.out, separator...), ",\n"
+		return r.appendRecord("", rec)
 	})
 	if err != nil {
 		return err
@@ -118,18 +115,6 @@ func (r *reader) atEnd(g group) bool {
 func (r *reader) grown() bool {
 	t := r.Broker.Catalog().Topics.At(r.at.topic)
 	return t != nil && !r.at.selected && len(t.Partitions) > len(r.at.partitions)
-}
-
-// spill writes the buffered part of the response, if it exceeds n bytes.
-func (r *reader) spill(n int) error {
-	if len(r.out) <= n {
-		return nil
-	}
-	err := r.write(r.out)
-	if r.out = r.out[:0]; cap(r.out) > 2*n+idleBufferBytes {
-		r.out = nil
-	}
-	return err
 }
 
 func (r *reader) offset(partition int32) *id.Offset {
@@ -177,7 +162,15 @@ func (r *reader) advance(g group) (moved bool) {
 }
 
 // fetch reads from all partitions, and waits if none has records. It does not move the cursor.
+//
+// A large record stays in the broker's budget until it is sent, so that other readers are refused before they copy it.
 func (r *reader) fetch(wait time.Duration) (g group, err error) {
+	r.session.Release()
+	defer func() {
+		if g.records == 0 || r.response.bytes <= 2*pageBytes {
+			r.session.Release()
+		}
+	}()
 	if !r.response.resize(r.needed) {
 		return group{stalled: r.responses.exceeded()}, nil
 	}
@@ -203,7 +196,13 @@ func (r *reader) fetch(wait time.Duration) (g group, err error) {
 		}
 	}
 	var resp protocol.FetchResponse
-	if err := r.request(req, &resp); temporary(err) {
+	if err := r.awaitQuota(); err != nil {
+		return g, err
+	}
+	if err := r.session.RequestAndHold(r.r.Context(), req, &resp); temporary(err) {
+		if errors.Is(err, protocol.CodeThrottled) {
+			r.responses.refusals.Add(1) // a stalled reader may hold the memory
+		}
 		return group{stalled: err}, nil
 	} else if err != nil {
 		return g, err
@@ -255,38 +254,13 @@ func (r *reader) accept(partitions []protocol.FetchedPartition) (g group, err er
 		}
 		g.partitions, g.records, bytes = append(g.partitions, p), g.records+p.Records.Len(), bytes+p.Records.Bytes()
 	}
-	if bytes > smallBytes {
-		bytes += largestLine(g.partitions)
-	}
-	if bytes = min(bytes, maxBytesInAll); !r.response.resize(bytes) {
+	if !r.response.resize(bytes) {
 		if g.records == 1 {
 			r.needed = bytes
 		}
 		return group{stalled: r.responses.exceeded()}, nil
 	}
 	return g, nil
-}
-
-// largestLine estimates the size of the largest record as JSON, which escapes can make six times its own.
-func largestLine(partitions []protocol.FetchedPartition) (largest int) {
-	size := func(data []byte) (n int) {
-		for _, b := range data {
-			if b < ' ' {
-				n += len(`\u0000`) - 1
-			}
-		}
-		return n + len(data)*4/3 // for base64, or escaped quotes
-	}
-	for i := range partitions {
-		for rec := range partitions[i].Records.All() {
-			n := size(rec.Key) + size(rec.Value)
-			for _, h := range rec.Headers {
-				n += len(h.Name) + size(h.Value)
-			}
-			largest = max(largest, n)
-		}
-	}
-	return largest
 }
 
 var errDownloading error = protocol.NewError(protocol.CodeNotReady, "records are being downloaded from tiered storage")

@@ -254,7 +254,7 @@ func TestStalledReaderSkipsNothingAndDelaysNoOther(t *testing.T) {
 	}
 	readAll(p.stream(""))
 	readAll(stalled)
-	h.responses.used.Add(maxBytesInAll) // as if many readers had stalled
+	(&hold{of: &h.responses}).resize(maxBytesInAll + 1) // as if many readers had stalled
 	if got := p.page(""); len(got.Records) == 0 {
 		t.Error("a page is empty")
 	}
@@ -266,7 +266,7 @@ func TestStalledReaderGivesUpItsMemory(t *testing.T) {
 		p.want(200, "", post, strings.Repeat("\x01", 1_000_000))
 	}
 	h := p.server.Handler.(*handler)
-	h.responses.used.Add(maxBytesInAll - 10<<20) // room for one record
+	h.responses.used.Add(maxBytesInAll) // room for one request
 	stalled := p.stream("")
 	stalled.next("cursor")
 	if got := p.page("wait=20"); len(got.Records) != 1 {

@@ -7,6 +7,9 @@ import (
 	"slices"
 	"strconv"
 	"time"
+
+	"troupe/cmd/troupe/internal/recordjson"
+	"troupe/gateway/client"
 )
 
 // start writes the response's header.
@@ -31,6 +34,35 @@ func (c *call) write(data []byte) error {
 		}
 	}
 	return nil
+}
+
+// spill writes the buffered part of the response, if it exceeds n bytes.
+func (c *call) spill(n int) error {
+	if len(c.out) <= n {
+		return nil
+	}
+	if !c.started {
+		c.start(http.StatusOK)
+	}
+	err := c.write(c.out)
+	if c.out = c.out[:0]; cap(c.out) > 2*n+idleBufferBytes {
+		c.out = nil
+	}
+	return err
+}
+
+// appendRecord adds a record to the response, as a JSON object that starts with some more members. A large
+// record is written in pieces, because JSON can take six times its size.
+func (c *call) appendRecord(members string, rec *client.Record) (err error) {
+	drain := func(out []byte) []byte {
+		if c.out = out; err == nil {
+			err = c.spill(smallBytes)
+			return c.out
+		}
+		return out[:0]
+	}
+	c.out = drain(recordjson.AppendInPieces(c.out, members, rec, drain))
+	return err
 }
 
 func (c *call) extendDeadline() {

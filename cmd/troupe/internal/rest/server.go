@@ -64,7 +64,8 @@ func NewServer(o Options) *http.Server {
 	if o.ClientBytes > 0 {
 		limit = min(limit, int64(o.ClientBytes/2))
 	}
-	h.bodies, h.responses = budget{of: "request bodies", limit: limit}, budget{of: "responses", limit: limit}
+	h.bodies = budget{of: "request bodies", limit: limit, timeout: maxMemoryWait}
+	h.responses = budget{of: "responses", limit: limit}
 	server := o.Port.NewServer(h)
 	server.ConnContext, server.ConnState = h.connected, h.connectionChanged
 	server.Protocols = new(http.Protocols)

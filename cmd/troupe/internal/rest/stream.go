@@ -7,7 +7,6 @@ import (
 	"strings"
 	"time"
 
-	"troupe/cmd/troupe/internal/recordjson"
 	"troupe/gateway/client"
 )
 
@@ -83,11 +82,11 @@ func (r *reader) appendGroup(g group) error {
 	}
 	separator := "data: "
 	err := r.each(g, math.MaxInt, func(rec *client.Record) error {
-		r.out, separator = recordjson.Append(append(r.out, separator...), rec), "\ndata: " // JSON escapes line breaks
-		return r.spill(smallBytes)
+		r.out, separator = append(r.out, separator...), "\n\ndata: "
+		return r.appendRecord("", rec) // JSON escapes line breaks
 	})
 	if err == nil {
-		r.out = append(append(append(r.out, "id: "...), r.at.String()...), "\n\n"...)
+		r.out = append(append(append(r.out, "\nid: "...), r.at.String()...), "\n\n"...)
 	}
 	return err
 }

@@ -62,12 +62,16 @@ var errNotSent = protocol.NewError(protocol.CodeUnavailable, "not written, becau
 // recordMemory is about the size of a record and its result, without its data.
 const recordMemory = 256
 
-// load sets the records to the result of convert, and takes memory for them. See parse for expensive.
-func (w *write) load(expensive bool, convert func() ([]record, error)) error {
-	return w.parse(expensive, func() (err error) {
-		if w.records, err = convert(); err == nil && !w.body.resize(w.body.bytes+len(w.records)*recordMemory) {
-			w.records, err = nil, w.bodies.exceeded()
-		}
+// load sets the records to the result of convert. It first takes the memory for up to count of them, and for
+// their batches. See parse for expensive.
+func (w *write) load(body []byte, count int, expensive bool, convert func() ([]record, error)) error {
+	count = min(count, maxWriteRecords)
+	if err := w.reserve(max(w.body.bytes, len(body)) + len(body) + count*recordMemory); err != nil {
+		return err
+	}
+	return w.parse(expensive || len(body) > smallBytes, func() (err error) {
+		w.records, err = convert()
+		w.body.resize(w.body.bytes - (count-len(w.records))*recordMemory)
 		return err
 	})
 }

@@ -9,6 +9,7 @@ import (
 	"net/http/httptest"
 	"strconv"
 	"strings"
+	"sync"
 	"sync/atomic"
 	"testing"
 	"time"
@@ -270,7 +271,7 @@ func TestStalledWriterGivesUpItsMemory(t *testing.T) {
 	h := p.server.Handler.(*handler)
 	// Its response exceeds the sockets' buffers, and it leaves no room for another large body.
 	body := `{"records":[{}` + strings.Repeat(",{}", maxWriteRecords-1) + "]}"
-	h.bodies.used.Add(int64(maxBytesInAll - maxWriteRecords*recordMemory - len(body) - smallBytes))
+	h.bodies.used.Add(maxBytesInAll)
 	stalled := p.open("POST /topics/t", body, v2JSON)
 	defer stalled.Body.Close()
 	if stalled.StatusCode != http.StatusOK {
@@ -293,7 +294,15 @@ func TestSmallBrokerServesLargeRequestsInTurn(t *testing.T) {
 	body := strings.Repeat(strings.Repeat("x", 999_999)+"\n", 3)
 	p.want(200, `"offset":2`, post+"?format=lines", body)
 	p.want(200, `"offset":0`, get, "")
-	p.server.Handler.(*handler).bodies.used.Add(2 * smallBytes) // another request
+	var writers sync.WaitGroup
+	for range 8 {
+		writers.Go(func() { p.want(200, "", post+"?format=lines", zipped(body), "Content-Encoding: gzip") })
+	}
+	writers.Wait()
+	bodies := &p.server.Handler.(*handler).bodies
+	bodies.timeout = 0
+	for other := (hold{of: bodies}); !other.resize(len(body)); { // until the last writer has finished
+	}
 	p.want(429, "limit of 1 MiB", post+"?format=lines", body)
 }
 
@@ -404,7 +413,7 @@ func FuzzBody(f *testing.F) {
 		in.r.Header.Set("Content-Type", jsonLinesTypes[0])
 		for _, err := range []error{
 			second(parseV2(body, true, anyPartition, 0)), second(parseV2(body, false, 0, 0)), second(parseAcks(body)),
-			second(in.records(body)),
+			second(in.records(body, formatJSON, 1)), second(in.records(body, formatLines, 1)),
 		} {
 			if err != nil && failureOf(err).status >= 500 {
 				t.Errorf("a server error: %v", err)
