@@ -65,11 +65,11 @@ func (c *call) acquire() error {
 		}
 		switch {
 		case len(deliveries) > 0:
-			return c.deliver(deliveries)
+			return c.deliver(deliveries, nil)
 		case err != nil && (!temporary(err) || !c.sleep(&b)):
 			return err
 		case err == nil && (!time.Now().Before(until) || !c.sleep(&b)):
-			return c.deliver(nil)
+			return c.deliver(nil, c.blockedQueue(req.Topics))
 		}
 	}
 }
@@ -130,7 +130,7 @@ type handedRecord struct {
 }
 
 // deliver responds with the records, and returns those to the queue that the client does not get.
-func (c *call) deliver(deliveries []protocol.Delivery) (err error) {
+func (c *call) deliver(deliveries []protocol.Delivery, blocked []blockedPartition) (err error) {
 	h := handout{cluster: c.Broker.Catalog().Cluster}
 	for i := range deliveries {
 		c.session.config.Shared.Inflate.With(func(d *batch.Decompressor) {
@@ -148,7 +148,7 @@ func (c *call) deliver(deliveries []protocol.Delivery) (err error) {
 		err = c.r.Context().Err()
 	default:
 		c.giveBack(h.left) // first, because the client may ask for them at once
-		h.left, err = nil, c.sendHandout(h.records)
+		h.left, err = nil, c.sendHandout(h.records, blocked)
 	}
 	if err != nil {
 		c.giveBack(append(h.left, h.sent...))
@@ -156,7 +156,7 @@ func (c *call) deliver(deliveries []protocol.Delivery) (err error) {
 	return err
 }
 
-func (c *call) sendHandout(records []handedRecord) (err error) {
+func (c *call) sendHandout(records []handedRecord, blocked []blockedPartition) (err error) {
 	c.out = append(c.out, `{"records":[`...)
 	separator := "\n"
 	for i := range records {
@@ -165,7 +165,8 @@ func (c *call) sendHandout(records []handedRecord) (err error) {
 			return err
 		}
 	}
-	if c.out = append(c.out, "\n]}\n"...); c.started {
+	c.out = appendBlocked(append(c.out, "\n]"...), blocked)
+	if c.out = append(c.out, "}\n"...); c.started {
 		err = c.spill(0)
 	} else {
 		err = c.send(http.StatusOK, c.out)

@@ -27,6 +27,8 @@ type reader struct {
 	maxBytes int32
 	// needed is the memory that the last fetch lacked. The next one takes it first, so as not to read in vain.
 	needed int
+	// reported is what a stream's last blocked event has listed.
+	reported []blockedPartition
 }
 
 // group is the result of one fetch.
@@ -100,11 +102,12 @@ func (r *reader) sendPage(g group, limit int) error {
 	if r.atEnd(g) {
 		end = "true"
 	}
-	r.out = append(r.out, `,"cursor":"`+r.at.String()+`","end":`+end+"}\n"...)
+	r.out = append(r.out, `,"cursor":"`+r.at.String()+`","end":`+end...)
+	r.out = append(appendBlocked(r.out, r.blocked(g)), "}\n"...)
 	return r.spill(0)
 }
 
-// atEnd reports whether the cursor has reached the end of every partition.
+// atEnd reports whether the cursor has reached the end of every partition, or an open transaction.
 func (r *reader) atEnd(g group) bool {
 	return g.stalled == nil && !r.grown() && !slices.ContainsFunc(g.partitions, func(p protocol.FetchedPartition) bool {
 		return *r.offset(p.Partition) < p.HighWatermark || len(p.Gaps) > 0

@@ -31,6 +31,7 @@ func (r *reader) stream() error {
 		if err := r.appendGroup(g); err != nil {
 			return err
 		}
+		r.appendBlockedEvent(g)
 		if len(r.out) == 0 && time.Since(flushed) >= commentInterval {
 			r.appendComment(g.stalled)
 		}
