@@ -155,6 +155,7 @@ func (m *lagMeasurement) readOffsets() {
 			if s.Ready {
 				offsets := &r.topics[p.Topic].partitions[p.Number]
 				offsets.LogStart, offsets.HighWatermark = s.LogStart, s.Withheld.ReadableEnd(s.HighWatermark)
+				offsets.Held = int64(s.Withheld.Unstable)
 				offsets.SetSkipped(s.Gaps)
 				if len(s.Gaps) > 0 {
 					r.topics[p.Topic].gaps[p.Number] = s.Gaps

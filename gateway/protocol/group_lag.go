@@ -45,6 +45,7 @@ type LagSum struct {
 	Lag         int64 // unread records; a lower bound if Unknown is above 0
 	Uncommitted int32 // partitions without a committed offset; all their records count as unread
 	Unknown     int32 // partitions that are not in Lag because their end offset is unknown
+	Held        int64 // offsets that are not in Lag because open transactions hold them back
 }
 
 // Add adds another sum to s.
@@ -52,6 +53,7 @@ func (s *LagSum) Add(other LagSum) {
 	s.Lag += other.Lag
 	s.Uncommitted += other.Uncommitted
 	s.Unknown += other.Unknown
+	s.Held += other.Held
 }
 
 // PartitionLag is the position of a group in one partition.
@@ -61,6 +63,7 @@ type PartitionLag struct {
 	LogStart      id.Offset // NoOffset if the partition's leader did not respond
 	HighWatermark id.Offset // after the last committed record; NoOffset if the leader did not respond
 	Skipped       int64     // unread offsets that are in gaps, and so have no records
+	Held          int64     // offsets from the oldest open transaction on
 }
 
 // Lag returns the number of records that the group has yet to read, or -1 if that is unknown.
@@ -80,7 +83,7 @@ func (p *PartitionLag) SetSkipped(gaps id.Gaps) {
 
 // Sum returns what the partition adds to a LagSum.
 func (p PartitionLag) Sum() LagSum {
-	s := LagSum{Lag: p.Lag()}
+	s := LagSum{Lag: p.Lag(), Held: p.Held}
 	if s.Lag < 0 {
 		s = LagSum{Unknown: 1}
 	}
@@ -125,6 +128,7 @@ func (g *GroupLag) layout() []field {
 		intField("lag", &g.Lag, 0),
 		intField("uncommitted", &g.Uncommitted, 0),
 		intField("unknown", &g.Unknown, 0),
+		heldField(&g.Held),
 		intField("hidden_topics", &g.HiddenTopics, 0),
 		listField("topics", &g.Topics, maxResponseItems),
 	}
@@ -136,6 +140,7 @@ func (t *TopicLag) layout() []field {
 		intField("lag", &t.Lag, 0),
 		intField("uncommitted", &t.Uncommitted, 0),
 		intField("unknown", &t.Unknown, 0),
+		heldField(&t.Held),
 		listField("partitions", &t.Partitions, maxResponseItems),
 	}
 }
@@ -147,5 +152,8 @@ func (p *PartitionLag) layout() []field {
 		intField("log_start", &p.LogStart, -1),
 		intField("high_watermark", &p.HighWatermark, -1),
 		intField("skipped", &p.Skipped, 0),
+		heldField(&p.Held),
 	}
 }
+
+func heldField(held *int64) field { return omitZero(intField("held", held, 0), held) }

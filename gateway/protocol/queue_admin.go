@@ -94,6 +94,15 @@ type QueuePartition struct {
 	KeptOffsets []OffsetSpan
 }
 
+// Uncounted returns how many offsets the counts omit because the queue has not started in the partition.
+// Where it will start decides how many of them it delivers.
+func (p *QueuePartition) Uncounted() int64 {
+	if p.Started || p.Err != nil {
+		return 0
+	}
+	return max(0, int64(p.HighWatermark-p.LogStart))
+}
+
 // OffsetSpan is the offsets from First to below Next.
 type OffsetSpan struct{ First, Next id.Offset }
 

@@ -215,9 +215,9 @@ func samples() []sample {
 		{"ListGroupsResponse", &ListGroupsResponse{Groups: []ListedGroup{{Group: "billing", Kind: "heartbeat", State: "stable", Members: 3}}}},
 		{"GroupLagRequest", &GroupLagRequest{Groups: []string{"billing"}, Topic: "orders", Partitions: true}},
 		{"GroupLagResponse", &GroupLagResponse{Err: NewError(CodeUnavailable, "no coordinator"), Groups: []GroupLag{{
-			Group: "billing", State: "stable", Members: 3, LagSum: LagSum{Lag: 9, Uncommitted: 2, Unknown: 1}, HiddenTopics: 1,
-			Topics: []TopicLag{{Topic: "orders", LagSum: LagSum{Lag: 9, Uncommitted: 2, Unknown: 1},
-				Partitions: []PartitionLag{{Partition: 1, Committed: 5, LogStart: 2, HighWatermark: 16, Skipped: 2}}}}}},
+			Group: "billing", State: "stable", Members: 3, LagSum: LagSum{Lag: 9, Uncommitted: 2, Unknown: 1, Held: 4}, HiddenTopics: 1,
+			Topics: []TopicLag{{Topic: "orders", LagSum: LagSum{Lag: 9, Uncommitted: 2, Unknown: 1, Held: 4},
+				Partitions: []PartitionLag{{Partition: 1, Committed: 5, LogStart: 2, HighWatermark: 16, Skipped: 2, Held: 4}}}}}},
 			Applications: []string{"counts"}}},
 		{"DeleteGroupRequest", &DeleteGroupRequest{Group: "billing"}},
 		{"DeleteGroupResponse", &DeleteGroupResponse{}},

@@ -37,6 +37,7 @@ type queueRow struct {
 type queueSum struct {
 	protocol.QueuePartition
 	Partitions, Offline int
+	Unstarted           int64 // see protocol.QueuePartition.Uncounted
 }
 
 // sumQueue adds up the partitions of a topic, or of all topics if that is empty.
@@ -58,7 +59,7 @@ func sumQueue(partitions []protocol.QueuePartition, topic string) (s queueSum) {
 		s.Accepted, s.Released, s.Expired = s.Accepted+p.Accepted, s.Released+p.Released, s.Expired+p.Expired
 		s.Rejected, s.Exhausted = s.Rejected+p.Rejected, s.Exhausted+p.Exhausted
 		s.DeadLettered, s.Redriven, s.Trimmed = s.DeadLettered+p.DeadLettered, s.Redriven+p.Redriven, s.Trimmed+p.Trimmed
-		s.Kept += p.Kept
+		s.Kept, s.Unstarted = s.Kept+p.Kept, s.Unstarted+p.Uncounted()
 		if p.Schedule != nil {
 			s.addSchedule(p.Schedule)
 		}
@@ -103,7 +104,7 @@ func (s queueSum) State() state {
 		return state{Sign: "off", Word: "waiting", rank: 2}
 	case s.Schedule != nil && s.Schedule.Scheduled > 0:
 		return state{Sign: "good", Word: "scheduled", rank: 1}
-	case !s.Started:
+	case !s.Started || s.Unstarted > 0:
 		return state{Sign: "off", Word: "not started"}
 	}
 	return state{Sign: "good", Word: "drained", rank: 1}

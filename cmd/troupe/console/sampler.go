@@ -131,11 +131,12 @@ func (s *sampler) offsets(ctx context.Context, b exchange.Broker) (all []protoco
 }
 
 // isNew reports whether a partition that the previous sample lacks was created since. An old topic can
-// also appear, while this broker's catalog catches up.
+// also appear, when it is undeleted or while this broker's catalog catches up. A new one may reach the
+// catalog one sample late.
 func (s *sampler) isNew(state *catalog.State, p id.Partition) bool {
 	_, grown := s.ends[id.Partition{Topic: p.Topic}]
 	t := state.Topics.At(p.Topic)
-	return grown || t != nil && int64(t.Created) >= s.began.UnixMilli()
+	return grown || t != nil && int64(t.Created) >= max(s.began.UnixMilli(), s.previous.Add(-sampleInterval).UnixMilli())
 }
 
 // sampleLag records the lag of each group in each topic. It returns false if there are too many.

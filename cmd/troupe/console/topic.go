@@ -20,6 +20,7 @@ type topicPage struct {
 	Path, At                 string
 	May                      rights
 	Records, Bytes           int64
+	Uncounted                int   // partitions that Records and Bytes omit
 	Max                      int64 // records in the largest partition
 	Brokers                  []brokerColumn
 	Rows                     []partitionRow
@@ -50,6 +51,7 @@ type partitionRow struct {
 	protocol.DescribedPartition
 	state
 	Records int64
+	Counted bool // Records and Bytes are known
 	Problem []piece
 	Places  []replicaCell
 }
@@ -87,7 +89,7 @@ func (v *visit) topic() error {
 	p.MirrorStatus, p.May.Write = v.mirrorStatus(t), p.May.Write && t.Mirror != protocol.RestoreLoading
 	p.Compaction, p.LegacyPolicy, p.Held = compactionOf(t), v.legacyPolicy(t), heldOf(t)
 	p.Tiering, p.Subjects = v.tiering(t), v.subjectsSection(t.Topic)
-	p.Clients = v.clientsOf(t.Topic)
+	p.Clients, p.Uncounted = v.clientsOf(t.Topic), loss.OfTopic(t).Uncounted
 	if p.Readers, err = v.topicGroups(t.Topic); err != nil {
 		return err
 	}
@@ -116,7 +118,7 @@ func (v *visit) topic() error {
 		} else if one.UnderReplicated() {
 			p.UnderReplicated++
 		}
-		p.Rows = append(p.Rows, partitionRow{DescribedPartition: *one, state: stateOf(one), Records: records})
+		p.Rows = append(p.Rows, partitionRow{DescribedPartition: *one, state: stateOf(one), Records: records, Counted: loss.Counted(one)})
 	}
 	p.More = max(0, len(p.Rows)-maxRows)
 	if p.More > 0 {

@@ -8,6 +8,7 @@ import (
 	"strings"
 	"time"
 
+	"troupe/cmd/troupe/internal/loss"
 	"troupe/cmd/troupe/internal/mirror"
 	"troupe/cmd/troupe/internal/schemaclient"
 	"troupe/gateway/protocol"
@@ -36,6 +37,7 @@ type topicRow struct {
 	Partitions, Replicas int
 	Known, Compacted     bool
 	Records, Bytes       int64
+	Uncounted            int // partitions that Records and Bytes omit
 	Tiered               bool
 	TieredBytes          int64 // not included in Bytes
 	UnderReplicated      int
@@ -128,7 +130,7 @@ func (v *visit) measure(row *topicRow) error {
 		return err
 	}
 	row.Known, row.Sign, row.Word = true, "good", "healthy"
-	row.Partitions, row.Compacted = len(t.Partitions), t.Compacted
+	row.Partitions, row.Compacted, row.Uncounted = len(t.Partitions), t.Compacted, loss.OfTopic(t).Uncounted
 	worst := 0
 	for i := range t.Partitions {
 		one := &t.Partitions[i]

@@ -34,12 +34,17 @@ func OfTopic(t *protocol.DescribeTopicResponse) Loss {
 	for i := range t.Partitions {
 		p := &t.Partitions[i]
 		l.Total += p.Records()
-		if p.LogStart < 0 || !p.Ready && p.Records() == 0 {
+		if !Counted(p) {
 			l.Uncounted++
 		}
 	}
 	l.Records = l.Total
 	return l
+}
+
+// Counted reports whether the number of a partition's records is known.
+func Counted(p *protocol.DescribedPartition) bool {
+	return p.LogStart >= 0 && (p.Ready || p.Records() > 0)
 }
 
 // OfDeleted returns the loss of a topic that could be undeleted.

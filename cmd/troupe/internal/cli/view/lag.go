@@ -22,16 +22,17 @@ type JSONLag struct {
 	Uncommitted  int32  `json:"uncommitted_partitions"`
 	Unknown      int32  `json:"unknown_partitions"`
 	HiddenTopics int32  `json:"hidden_topics"`
+	Held         int64  `json:"held_offsets"` // by open transactions
 }
 
 // JSONLagOf converts a lag for output.
 func JSONLagOf(g *protocol.GroupLag) JSONLag {
-	return JSONLag{TotalLag: &g.Lag, Uncommitted: g.Uncommitted, Unknown: g.Unknown, HiddenTopics: g.HiddenTopics}
+	return JSONLag{TotalLag: &g.Lag, Uncommitted: g.Uncommitted, Unknown: g.Unknown, HiddenTopics: g.HiddenTopics, Held: g.Held}
 }
 
-// Bound returns the words that precede the total lag if some partitions are not counted.
+// Bound returns the words that precede the total lag if some records are not counted.
 func (l JSONLag) Bound() string {
-	if l.Unknown > 0 || l.HiddenTopics > 0 {
+	if l.Unknown > 0 || l.HiddenTopics > 0 || l.Held > 0 {
 		return "at least "
 	}
 	return ""
@@ -59,6 +60,10 @@ func (l JSONLag) Notes() string {
 	if l.HiddenTopics > 0 {
 		fmt.Fprintf(&notes, "the total excludes %s that you have no permission to describe\n",
 			terminal.Plural(int64(l.HiddenTopics), "topic"))
+	}
+	if l.Held > 0 {
+		fmt.Fprintf(&notes, "the total excludes %s that open transactions hold back; run `troupe transaction list --open`\n",
+			terminal.Plural(l.Held, "offset"))
 	}
 	return notes.String()
 }
@@ -138,6 +143,7 @@ func PartitionLagsByTopic(ctx context.Context, broker *client.Client, group stri
 		for _, end := range ends {
 			p := protocol.PartitionLag{
 				Partition: end.Partition, Committed: cli.NoOffset, LogStart: end.LogStart, HighWatermark: end.HighWatermark,
+				Held: int64(end.LogEnd - end.StableOffset),
 			}
 			if commit, ok := commits[TopicPartition{topic, end.Partition}]; ok {
 				p.Committed = commit.Offset

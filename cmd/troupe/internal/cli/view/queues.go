@@ -42,6 +42,8 @@ type QueueCounts struct {
 	Trimmed      int64 `json:"trimmed"`
 
 	Unknown int `json:"unknown_partitions"` // not counted, because their leaders did not respond
+	// Unstarted is the most records that are not counted because no worker has asked their partitions yet.
+	Unstarted int64 `json:"unstarted_records"`
 
 	// These describe the records that a scheduled queue holds back; see protocol.QueueSchedule.
 	Scheduled int64        `json:"scheduled"`
@@ -69,6 +71,7 @@ func CountQueue(partitions []client.QueuePartition, topic string) QueueCounts {
 		c.Delayed += p.Delayed
 		c.DeadPending += p.Dead
 		c.Kept += p.Kept
+		c.Unstarted += p.Uncounted()
 		c.OldestAge = max(c.OldestAge, p.OldestAgeMillis)
 		c.Delivered += p.Delivered
 		c.Accepted += p.Accepted
@@ -120,7 +123,7 @@ func (c QueueCounts) ScheduleCells() []string {
 // Cells returns a value for each of QueueCountTitles.
 func (c QueueCounts) Cells() []string {
 	waiting, oldest := humanize.Comma(c.Waiting), "-"
-	if c.Unknown > 0 {
+	if c.Unknown > 0 || c.Unstarted > 0 {
 		waiting = "at least " + waiting
 	}
 	if c.OldestAge >= 0 {
@@ -174,6 +177,8 @@ func SummarizeQueue(q *client.DescribeQueueResponse, topic string) QueueRow {
 		row.State = "overdue"
 	case row.Kept > 0:
 		row.State = "keeps dead records"
+	case row.Unstarted > 0:
+		row.State = "not started"
 	}
 	return row
 }

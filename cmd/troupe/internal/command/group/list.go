@@ -24,8 +24,9 @@ func groupListCommand(s *cli.Session) *cobra.Command {
   LAG        number of records that the group has not consumed yet, in all topics that it reads
   NO COMMIT  number of partitions without a committed offset; all their records count as lag
 
-LAG is a lower bound, shown as "at least", if a partition is offline or you lack permission to
-describe one of the topics. LAG is "-" if you lack permission to describe the group.
+LAG is a lower bound, shown as "at least", if a partition is offline, an open transaction holds records
+back, or you lack permission to describe one of the topics. LAG is "-" if you lack permission to describe
+the group.
 
 Queues (share groups) follow in a second table, as in "troupe queue list".`,
 		Args: cli.OnlySubcommands,

@@ -109,6 +109,10 @@ func queueNotes(q *client.DescribeQueueResponse, c view.QueueCounts) []string {
 		}
 		notes = append(notes, strings.Replace(key, "%s", where, 1))
 	}
+	if c.Unstarted > 0 {
+		notes = append(notes, "up to "+terminal.Plural(c.Unstarted, "record")+
+			" not counted, in partitions where no worker has asked for records yet")
+	}
 	if c.DeadPending > 0 {
 		notes = append(notes, terminal.Plural(c.DeadPending, "dead letter")+" not written yet")
 	}

@@ -14,6 +14,7 @@ import (
 	"troupe/cmd/troupe/health"
 	"troupe/cmd/troupe/internal/cli"
 	"troupe/cmd/troupe/internal/cli/view"
+	"troupe/cmd/troupe/internal/loss"
 	"troupe/cmd/troupe/terminal"
 	"troupe/gateway/client"
 	"troupe/gateway/protocol"
@@ -88,18 +89,22 @@ The number of records includes transaction markers and aborted records.`,
 
 // recordsText formats a topic's record count, as a lower bound if a partition is offline.
 func recordsText(topic *protocol.DescribeTopicResponse) string {
-	count := terminal.Plural(jsonTopicOf(topic).Records, "record")
-	if slices.ContainsFunc(topic.Partitions, func(p protocol.DescribedPartition) bool { return p.LogStart < 0 }) {
-		return "at least " + count
+	return bound(topic) + terminal.Plural(jsonTopicOf(topic).Records, "record")
+}
+
+// bound returns the words that precede a topic's totals if some partitions are not counted.
+func bound(topic *protocol.DescribeTopicResponse) string {
+	if loss.OfTopic(topic).Uncounted > 0 {
+		return "at least "
 	}
-	return count
+	return ""
 }
 
 // describeTopic prints a topic as text.
 func describeTopic(s *cli.Session, topic *protocol.DescribeTopicResponse, d view.DownBrokers) error {
 	j := jsonTopicOf(topic)
 	fmt.Fprintf(s.Out, "%s (%s), created %s, %s, %s, %s on disk%s\n\n", topic.Topic, topic.TopicID, j.Created,
-		terminal.Plural(int64(len(topic.Partitions)), "partition"), recordsText(topic), terminal.BytesText(j.Bytes),
+		terminal.Plural(int64(len(topic.Partitions)), "partition"), recordsText(topic), bound(topic)+terminal.BytesText(j.Bytes),
 		tieredSizeText(&j))
 	if topic.SettingsHidden {
 		fmt.Fprintln(s.Out, view.SettingsHiddenText(topic.Topic))
@@ -155,6 +160,8 @@ type JSONTopic struct {
 	Compacted      bool `json:"compacted"`
 	// TieredBytes is the size in the object store, which Bytes does not include.
 	TieredBytes int64 `json:"tiered_bytes"`
+	// Uncounted is the number of unavailable partitions, which the totals omit.
+	Uncounted int `json:"uncounted_partitions"`
 }
 
 // settingsOf returns a catalog.Topic with the fields that are needed to list its settings.
@@ -168,7 +175,7 @@ func settingsOf(topic *protocol.DescribeTopicResponse) *catalog.Topic {
 
 func jsonTopicOf(topic *protocol.DescribeTopicResponse) JSONTopic {
 	j := JSONTopic{Topic: topic.Topic, ID: topic.TopicID.String(), Partitions: []view.JSONPartition{},
-		Created: terminal.TimeText(topic.Created), Compacted: topic.Compacted}
+		Created: terminal.TimeText(topic.Created), Compacted: topic.Compacted, Uncounted: loss.OfTopic(topic).Uncounted}
 	j.Settings, j.SettingsHidden = []view.JSONSetting{}, topic.SettingsHidden
 	if !topic.SettingsHidden {
 		j.Settings = view.JSONSettingsOf(settingsOf(topic).Values())
