@@ -55,15 +55,16 @@ type Options struct {
 
 // Console serves the pages.
 type Console struct {
-	options Options
-	shared  *exchange.Shared
-	limits  exchange.Limits
-	pages   chan struct{} // one slot per page being rendered
-	streams chan struct{} // one per live page
-	scans   chan struct{} // one per search
-	pace    *pace         // shared by all searches
-	logins  logins
-	open    *access.Policy // evaluates the rules for requests without a login
+	options     Options
+	shared      *exchange.Shared
+	limits      exchange.Limits
+	pages       chan struct{} // one slot per page being rendered
+	streams     chan struct{} // one per live page
+	scans       chan struct{} // one per search
+	pace        *pace         // shared by all searches
+	logins      logins
+	submissions submissions
+	open        *access.Policy // evaluates the rules for requests without a login
 
 	throughput history // records per second, by topic
 	lag        history // by group and topic
@@ -107,6 +108,7 @@ func New(o Options) *Console {
 		options: o, limits: limits, shared: exchange.NewShared(limits, 2),
 		pages: make(chan struct{}, maxPages), streams: make(chan struct{}, maxStreams), scans: make(chan struct{}, maxScans), pace: newPace(o.Written),
 		logins: logins{all: map[string]*login{}}, open: &access.Policy{Open: true},
+		submissions: submissions{byKey: map[submissionKey]*submission{}},
 		crossOrigin: http.NewCrossOriginProtection(), formKey: []byte(rand.Text()), slotWait: 5 * time.Second,
 		sortTime: defaultSortTime, exportLimits: defaultExportLimits,
 		schemaWork: newPace(nil), registryTimeouts: defaultRegistryTimeouts,

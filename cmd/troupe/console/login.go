@@ -151,13 +151,17 @@ func (v *visit) showLogin(p *loginPage, problem string) {
 	v.render("login", &pageData{Title: "Log in", Problem: problem, Data: p})
 }
 
-// requireLogin redirects a browser to the login form, and sends other clients a challenge.
+// requireLogin leads a browser to the login form, and sends other clients a challenge.
 func (v *visit) requireLogin() {
 	if rejectBearer(v.w, v.broker.Catalog().Security, v.r) {
 		return
 	}
 	if v.r.Method == http.MethodGet && Wanted(v.r) && v.r.Header.Get("Accept") != events {
 		_ = v.redirect("/login?" + url.Values{"to": {v.r.URL.RequestURI()}}.Encode())
+		return
+	}
+	if v.r.Method == http.MethodPost && Wanted(v.r) && v.r.Header.Get("Authorization") == "" {
+		v.offerResend()
 		return
 	}
 	challenge(v.w)

@@ -2,7 +2,8 @@ package console
 
 import (
 	"bytes"
-	"context"
+	"cmp"
+	"crypto/rand"
 	"embed"
 	"errors"
 	"html/template"
@@ -27,17 +28,19 @@ type page func(*visit) error
 type visit struct {
 	*Console
 	*conversation
-	w        http.ResponseWriter
-	r        *http.Request
-	identity *access.Identity
-	broker   exchange.Broker
-	registry registryConn
-	view     *protocol.DescribeClusterResponse // see clusterView
-	short    map[id.Node]string
-	gateway  string        // see brokerFlag
-	problem  string        // error in the submitted form, shown on the form's page
-	status   int           // 0: 200
-	slot     chan struct{} // Console.pages while the visit holds a slot in it, otherwise nil
+	w         http.ResponseWriter
+	r         *http.Request
+	identity  *access.Identity
+	broker    exchange.Broker
+	registry  registryConn
+	view      *protocol.DescribeClusterResponse // see clusterView
+	short     map[id.Node]string
+	gateway   string        // see brokerFlag
+	problem   string        // error in the submitted form, shown on the form's page
+	status    int           // 0: 200
+	uncertain bool          // the form's request has failed, but may have taken effect
+	once      string        // see pageData.Once
+	slot      chan struct{} // Console.pages while the visit holds a slot in it, otherwise nil
 }
 
 // pageData is the template data that all pages share. Data is specific to the page.
@@ -51,6 +54,7 @@ type pageData struct {
 	Cluster *clusterHead // nil if the user may not describe the cluster
 	User    string       // the logged-in user; "" if anonymous
 	Token   string       // for POST forms: see formToken
+	Once    string       // for POST forms: see visit.submissionKey
 	Data    any
 
 	Known     bool // the user may see pages
@@ -94,13 +98,13 @@ func (c *Console) serve(p page) http.Handler {
 			c.streamUpdates(w, r, p)
 			return
 		}
-		c.servePage(r.Context(), w, r, p)
+		c.servePage(w, r, p, rand.Text())
 	})
 }
 
-// servePage authenticates a request and renders one page.
-func (c *Console) servePage(ctx context.Context, w http.ResponseWriter, r *http.Request, p page) {
-	v := &visit{Console: c, w: w, r: r, broker: c.options.Broker()}
+// servePage authenticates a request and renders one page. Its forms carry the value once.
+func (c *Console) servePage(w http.ResponseWriter, r *http.Request, p page, once string) {
+	v := &visit{Console: c, w: w, r: r, broker: c.options.Broker(), once: once}
 	switch {
 	case !c.secure(r):
 		v.fail(http.StatusForbidden, "TLS required", "The console requires TLS on a non-loopback address. "+
@@ -132,17 +136,22 @@ func (c *Console) servePage(ctx context.Context, w http.ResponseWriter, r *http.
 		v.requireLogin()
 		return
 	}
-	if !v.acceptForm() {
-		return
+	if v.acceptForm() {
+		v.runOnce(p)
 	}
-	if err := v.acquire(c.pages, "pages are loading"); err != nil {
+}
+
+// run renders a page for an authenticated request.
+func (v *visit) run(p page) {
+	ctx := v.r.Context()
+	if err := v.acquire(v.pages, "pages are loading"); err != nil {
 		v.showError(err)
 		return
 	}
-	v.slot = c.pages
+	v.slot = v.pages
 	defer v.release()
 	config := exchange.ConnConfig{
-		Broker: exchange.Audited(v.broker, v.identity), Limits: c.limits, Shared: c.shared, Client: c.peer(r).Host,
+		Broker: exchange.Audited(v.broker, v.identity), Limits: v.limits, Shared: v.shared, Client: v.peer(v.r).Host,
 		Identity: v.identity,
 	}
 	v.registry.config = config
@@ -197,6 +206,7 @@ func (v *visit) showError(err error) {
 	var brokerErr *protocol.Error
 	if errors.As(err, &brokerErr) {
 		status, title = statusOf(brokerErr)
+		v.uncertain = v.uncertain || brokerErr.Code == protocol.CodeOutcomeUnknown
 		err = errors.New(brokerErr.Message + v.undeleteAdvice(brokerErr))
 	}
 	if registryErr, ok := errors.AsType[*schemaclient.Error](err); ok {
@@ -204,6 +214,8 @@ func (v *visit) showError(err error) {
 	}
 	v.fail(status, title, err.Error())
 }
+
+const mayHaveTakenEffect = "The request may have taken effect"
 
 // statusOf returns the HTTP status and page title for a broker error.
 func statusOf(e *protocol.Error) (status int, title string) {
@@ -214,7 +226,7 @@ func statusOf(e *protocol.Error) (status int, title string) {
 	case e.Code == protocol.CodeNotAuthorized:
 		return http.StatusForbidden, "Not authorized"
 	case e.Code == protocol.CodeOutcomeUnknown:
-		return http.StatusServiceUnavailable, "The request may have taken effect"
+		return http.StatusServiceUnavailable, mayHaveTakenEffect
 	case e.Retriable:
 		return http.StatusServiceUnavailable, "Temporarily unavailable"
 	}
@@ -232,7 +244,7 @@ func (v *visit) show(name string, s *pageData) error {
 	if _, err := v.clusterView(); err != nil {
 		return err
 	}
-	s.Problem, s.Notice = hint.Message(v.problem, v.brokerFlag()), notices[v.r.URL.Query().Get("done")]
+	s.Problem, s.Notice = hint.Message(v.problem, v.brokerFlag()), cmp.Or(s.Notice, notices[v.r.URL.Query().Get("done")])
 	v.render(name, s)
 	return nil
 }
@@ -280,7 +292,7 @@ func (v *visit) render(name string, s *pageData) {
 	if s.Command != "" {
 		s.Command = "troupe " + s.Command + v.brokerFlag()
 	}
-	s.Token, s.brokerFlag = v.formToken(), v.brokerFlag
+	s.Token, s.Once, s.brokerFlag = v.formToken(), v.once, v.brokerFlag
 	var page bytes.Buffer
 	err := templates.ExecuteTemplate(&page, name, s)
 	v.release()
@@ -348,11 +360,11 @@ func (c *Console) streamUpdates(w http.ResponseWriter, r *http.Request, p page) 
 	}
 	w.Header().Set("Content-Type", events)
 	unbuffered(w)
-	last, lastSent := "", time.Now()
+	last, lastSent, once := "", time.Now(), rand.Text()
 	for {
 		began := time.Now()
 		rendered := &recorder{header: http.Header{}}
-		c.servePage(r.Context(), rendered, r, p)
+		c.servePage(rendered, r, p, once)
 		if rendered.status == http.StatusUnauthorized {
 			if last == "" { // browsers stop reconnecting; a challenge would make them prompt for a password
 				http.Error(w, "401: log in again", http.StatusUnauthorized)
@@ -404,7 +416,7 @@ type recorder struct {
 	status int
 }
 
-// Header returns the response's headers, which are discarded.
+// Header returns the response's headers.
 func (r *recorder) Header() http.Header { return r.header }
 
 // WriteHeader records the status.

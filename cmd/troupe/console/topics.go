@@ -260,7 +260,7 @@ func (v *visit) setFormError(err error) bool {
 	v.status, v.problem = 400, err.Error()
 	if brokerErr != nil {
 		v.status, _ = statusOf(brokerErr)
-		v.problem = brokerErr.Message
+		v.problem, v.uncertain = brokerErr.Message, v.uncertain || brokerErr.Code == protocol.CodeOutcomeUnknown
 	}
 	return true
 }
