@@ -39,6 +39,7 @@ type visit struct {
 	problem   string        // error in the submitted form, shown on the form's page
 	status    int           // 0: 200
 	uncertain bool          // the form's request has failed, but may have taken effect
+	lossGrew  bool          // see shownLoss.Grew
 	once      string        // see pageData.Once
 	slot      chan struct{} // Console.pages while the visit holds a slot in it, otherwise nil
 }

@@ -39,6 +39,12 @@ func (v *visit) topicID(name string) id.TopicID {
 	return 0
 }
 
+// recreated reports whether the form was shown for another topic of this name.
+func (v *visit) recreated(name string) bool {
+	shown := v.form("topic-id")
+	return shown != "" && shown != fmt.Sprintf("%d", v.topicID(name))
+}
+
 // resetTarget is one partition in the reset of a group or queue.
 type resetTarget struct {
 	topic     id.TopicID

@@ -34,6 +34,8 @@ type produceForm struct {
 	Key, KeyFormat, Value, ValueFormat, Headers, HeadersFormat, Partition string
 	Partitioner                                                           string // "": the default
 	KeySchema, ValueSchema                                                schemaChoice
+	// A copy's automatic partition is CopiedPartition, as long as its keyFingerprint is CopiedKey.
+	CopiedPartition, CopiedKey string
 }
 
 // formats are the ways to enter a key or a value.
@@ -52,10 +54,11 @@ func (v *visit) produce() error {
 	if err != nil {
 		return err
 	}
-	form := formOf(number, r)
+	form := formOf(r)
 	if !v.r.URL.Query().Has("raw") {
 		v.decodeCopy(v.topicName(), &form, r)
 	}
+	form.CopiedPartition, form.CopiedKey = strconv.Itoa(int(number)), form.keyFingerprint()
 	if err := form.checkSize(); err != nil {
 		return v.redisplay(err, func() error { return v.showProduce(produceForm{}) })
 	}
@@ -123,7 +126,7 @@ func (v *visit) produceRecord() error {
 		Key: field("key"), KeyFormat: v.form("key-format"), Value: field("value"), ValueFormat: v.form("value-format"),
 		Headers: field("headers"), HeadersFormat: v.form("headers-format"), Partition: v.form("partition"),
 		KeySchema: v.readSchemaChoice(schemaclient.Key), ValueSchema: v.readSchemaChoice(schemaclient.Value),
-		Partitioner: v.form("partitioner"),
+		Partitioner: v.form("partitioner"), CopiedPartition: v.form("copied-partition"), CopiedKey: v.form("copied-key"),
 	}
 	produced, err := v.appendForm(t, form)
 	if err != nil {
@@ -252,6 +255,9 @@ func decodeField(name, text, format string) ([]byte, error) {
 func (f produceForm) partition(key []byte, partitions int32) (int32, error) {
 	if f.Partition != "" {
 		return parsePartition(f.Partition, int(partitions))
+	}
+	if f.CopiedKey == f.keyFingerprint() {
+		return parsePartition(f.CopiedPartition, int(partitions))
 	}
 	return automaticPartition(f.Partitioner, key, partitions)
 }

@@ -24,6 +24,10 @@ func (v *visit) produceAgain() error {
 	if err != nil {
 		return err
 	}
+	if v.recreated(source) {
+		return v.redisplay(&formError{"nothing was produced: the topic was created again after you opened the record; " +
+			"this is the record that is now at its offset"}, v.record)
+	}
 	t, err := v.writableTopic(cmp.Or(v.form("topic"), source))
 	if err != nil {
 		return v.redisplay(err, v.record)
@@ -45,8 +49,7 @@ func (v *visit) produceAgain() error {
 }
 
 // formOf fills in the produce form so that it yields the same key, value and headers as a record.
-func formOf(partition int32, r *batch.Record) produceForm {
-	f := produceForm{Partition: strconv.Itoa(int(partition))}
+func formOf(r *batch.Record) (f produceForm) {
 	f.Key, f.KeyFormat = encodeField(r.Key, false)
 	f.Value, f.ValueFormat = encodeField(r.Value, true)
 	f.Headers, f.HeadersFormat = encodeHeaders(r.Headers)
@@ -58,6 +61,9 @@ func formOf(partition int32, r *batch.Record) produceForm {
 	}
 	return f
 }
+
+// keyFingerprint changes when the key of a copy is edited.
+func (f produceForm) keyFingerprint() string { return fingerprint([]byte(f.KeyFormat + " " + f.Key)) }
 
 // checkSize returns an error if the form could not be submitted.
 func (f produceForm) checkSize() error {

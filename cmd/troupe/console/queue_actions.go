@@ -82,10 +82,25 @@ func (v *visit) deleteQueue() error {
 	name := v.r.URL.Query().Get("name")
 	err := error(&formError{"queue not deleted: the name you typed does not match the queue name"})
 	if v.typed(name) {
+		err = v.checkKeptLoss(name)
+	}
+	if err == nil {
 		err = v.request(v.r.Context(), &protocol.DeleteQueueRequest{Queue: name}, new(protocol.DeleteQueueResponse))
 	}
 	if err != nil {
 		return v.redisplay(err, func() error { return v.describeQueue(name, queueForms{}) })
 	}
 	return v.redirect("/queues?done=queue-deleted")
+}
+
+// checkKeptLoss is checkLoss for the deletion of a queue.
+func (v *visit) checkKeptLoss(name string) error {
+	if !v.boundsLoss() {
+		return nil
+	}
+	q := new(protocol.DescribeQueueResponse)
+	if err := v.request(v.r.Context(), &protocol.DescribeQueueRequest{Queue: name}, q); err != nil {
+		return err
+	}
+	return v.checkLoss(sumQueue(q.Partitions, "").keptLoss())
 }

@@ -9,6 +9,7 @@ import (
 	"strings"
 	"time"
 
+	"troupe/cmd/troupe/internal/loss"
 	"troupe/gateway/protocol"
 	"troupe/partitions/catalog"
 )
@@ -82,6 +83,9 @@ const overdueAfter = time.Minute
 
 // Failed returns how many records have failed permanently, as `troupe queue list` does.
 func (s queueSum) Failed() int64 { return s.Rejected + s.Exhausted }
+
+// keptLoss returns the dead records that a deletion of the queue gives up.
+func (s queueSum) keptLoss() loss.Loss { return loss.Loss{Records: s.Kept, Uncounted: s.Offline} }
 
 // State returns the worst state among the partitions.
 func (s queueSum) State() state {
@@ -210,7 +214,8 @@ type queuePage struct {
 	May             rights
 	At              string
 
-	Letters *letterTable // nil without a dead-letter topic or kept records
+	Deletion shownLoss
+	Letters  *letterTable // nil without a dead-letter topic or kept records
 
 	Reset, Redrive, Chosen, Delete string // addresses of the forms
 	queueForms
@@ -234,6 +239,7 @@ func (v *visit) describeQueue(name string, forms queueForms) error {
 		Reset: pathWithName("/queue/reset", name), Redrive: pathWithName("/queue/redrive", name), Delete: pathWithName("/queue/delete", name),
 		Chosen: pathWithName("/queue/letters", name),
 	}
+	p.Deletion = v.showLoss(p.Total.keptLoss())
 	// A live update leaves the list alone, so that the user's selection stays.
 	if hidden := len(p.SettingRows) == 0; (p.DeadLetterTopic != "" || p.Total.Kept > 0 || hidden) && v.r.Header.Get("Accept") != events {
 		letters, err := v.pendingLetters(name, p.May.Read)

@@ -2,6 +2,8 @@ package console
 
 import (
 	"cmp"
+	"fmt"
+	"slices"
 	"strings"
 
 	"troupe/cmd/troupe/internal/quotatext"
@@ -22,7 +24,8 @@ type quotasPage struct {
 type quotaRow struct {
 	protocol.QuotaEntity
 	Fields []quotaField
-	Words  string // the entity in a command
+	Words  string       // the entity in a command
+	Edited []quotaField // what the row's form has submitted in vain, or nil
 }
 
 type quotaField struct{ Name, Label, Value string }
@@ -44,21 +47,37 @@ func newQuotaRow(e protocol.QuotaEntity, value func(name string) string) quotaRo
 	return row
 }
 
-func (v *visit) quotas() error {
-	return v.listQuotas(newQuotaRow(protocol.QuotaEntity{}, func(string) string { return "" }))
-}
+// Basis is a fingerprint of the quotas that a row's form replaces.
+func (r quotaRow) Basis() string { return fingerprint(fmt.Appendf(nil, "%q", r.Fields)) }
 
-func (v *visit) listQuotas(form quotaRow) error {
+var blankQuotaForm = newQuotaRow(protocol.QuotaEntity{}, func(string) string { return "" })
+
+func (v *visit) quotas() error { return v.listQuotas(blankQuotaForm, nil) }
+
+// quotaRows returns the first maxListed entities, and the number of the others.
+func (v *visit) quotaRows() (rows []quotaRow, more int, err error) {
 	listed := new(protocol.ListQuotasResponse)
 	if err := v.request(v.r.Context(), &protocol.ListQuotasRequest{}, listed); err != nil {
-		return err
-	}
-	p := &quotasPage{
-		More: max(0, len(listed.Quotas)-maxListed), At: v.brokerFlag(), Form: form,
-		Alters: v.identity.MayCluster(v.broker.Catalog().Security, catalog.OperationAlterConfigs),
+		return nil, 0, err
 	}
 	for _, q := range listed.Quotas[:min(len(listed.Quotas), maxListed)] {
-		p.Rows = append(p.Rows, newQuotaRow(q.Entity, func(name string) string { return quotatext.FormatValue(name, q.Values[name]) }))
+		rows = append(rows, newQuotaRow(q.Entity, func(name string) string { return quotatext.FormatValue(name, q.Values[name]) }))
+	}
+	return rows, len(listed.Quotas) - len(rows), nil
+}
+
+// listQuotas shows the page. edited is a row's form that was rejected, or nil.
+func (v *visit) listQuotas(form quotaRow, edited *quotaRow) (err error) {
+	p := &quotasPage{
+		At: v.brokerFlag(), Form: form, Alters: v.identity.MayCluster(v.broker.Catalog().Security, catalog.OperationAlterConfigs),
+	}
+	if p.Rows, p.More, err = v.quotaRows(); err != nil {
+		return err
+	}
+	for i := range p.Rows {
+		if edited != nil && p.Rows[i].QuotaEntity == edited.QuotaEntity {
+			p.Rows[i].Edited = edited.Fields
+		}
 	}
 	return v.show("quotas", &pageData{Title: "Quotas", Section: "quotas", Command: "quota list", Data: p})
 }
@@ -74,6 +93,9 @@ func (v *visit) alterQuotas() error {
 		User: name("user"), DefaultUser: v.form("default_user") != "",
 		ClientID: name("client_id"), DefaultClientID: v.form("default_client_id") != "",
 	}, v.form)
+	if err := v.checkQuotaBasis(form.QuotaEntity); err != nil {
+		return v.redisplay(err, v.quotas)
+	}
 	change, err := quotaChange(form, action)
 	if err != nil {
 		err = &formError{err.Error()}
@@ -81,10 +103,26 @@ func (v *visit) alterQuotas() error {
 		request := &protocol.AlterQuotasRequest{Changes: []protocol.QuotaChange{change}}
 		err = v.request(v.r.Context(), request, new(protocol.AlterQuotasResponse))
 	}
-	if err != nil {
-		return v.redisplay(err, func() error { return v.listQuotas(form) })
+	switch {
+	case err == nil:
+		return v.redirect("/quotas?done=quotas-changed")
+	case action == "":
+		return v.redisplay(err, func() error { return v.listQuotas(form, nil) })
 	}
-	return v.redirect("/quotas?done=quotas-changed")
+	return v.redisplay(err, func() error { return v.listQuotas(blankQuotaForm, &form) })
+}
+
+// checkQuotaBasis returns an error if a row's form has shown other quotas than the entity has now.
+func (v *visit) checkQuotaBasis(e protocol.QuotaEntity) error {
+	shown := v.confirmedPreview()
+	if shown == nil {
+		return nil
+	}
+	rows, _, err := v.quotaRows()
+	if err != nil || slices.ContainsFunc(rows, func(r quotaRow) bool { return r.QuotaEntity == e && r.Basis() == shown.Basis }) {
+		return err
+	}
+	return &formError{"nothing was changed, because these quotas have changed after you opened the page; edit them again"}
 }
 
 func quotaChange(form quotaRow, action string) (protocol.QuotaChange, error) {

@@ -19,6 +19,7 @@ import (
 type recordPage struct {
 	*row
 	Topic, Path string
+	TopicID     id.TopicID
 	Target      string // the topic in the form that produces the record again
 	Partitioner string // in that form
 	MayProduce  bool   // to some topic
@@ -30,6 +31,7 @@ func (v *visit) record() error {
 		return err
 	}
 	topic := v.r.PathValue("topic")
+	topicID := v.topicID(topic) // first, so that the form never names a newer topic than the record's
 	number, r, err := v.fetchRecord(topic, v.r.PathValue("at"))
 	if err != nil {
 		return err
@@ -39,7 +41,7 @@ func (v *visit) record() error {
 	p := &recordPage{
 		row: rowOf(number, decoded, wholeBytes, v.compacted(topic)), Topic: topic, Path: topicPath(topic), Target: v.form("topic"),
 		MayProduce:  v.identity.MaySome(v.broker.Catalog().Security, catalog.OperationWrite, catalog.ResourceTopic),
-		Partitioner: v.form("partitioner"),
+		Partitioner: v.form("partitioner"), TopicID: topicID,
 	}
 	if p.MayWrite = v.mayWrite(topic); p.MayWrite && p.Target == "" {
 		p.Target = topic

@@ -27,6 +27,7 @@ type topicPage struct {
 	More                     int
 	Settings                 []settingRow
 	UnderReplicated, Offline int
+	Deletion                 shownLoss
 	Charts                   []*chart
 	Readers                  groupTable
 	Clients                  *clientsSection
@@ -89,7 +90,8 @@ func (v *visit) topic() error {
 	p.MirrorStatus, p.May.Write = v.mirrorStatus(t), p.May.Write && t.Mirror != protocol.RestoreLoading
 	p.Compaction, p.LegacyPolicy, p.Held = compactionOf(t), v.legacyPolicy(t), heldOf(t)
 	p.Tiering, p.Subjects = v.tiering(t), v.subjectsSection(t.Topic)
-	p.Clients, p.Uncounted = v.clientsOf(t.Topic), loss.OfTopic(t).Uncounted
+	whole := loss.OfTopic(t)
+	p.Clients, p.Uncounted, p.Deletion = v.clientsOf(t.Topic), whole.Uncounted, v.showLoss(whole)
 	if p.Readers, err = v.topicGroups(t.Topic); err != nil {
 		return err
 	}
@@ -102,6 +104,20 @@ func (v *visit) topic() error {
 	if len(p.Readers.Groups) > 0 {
 		p.Charts = append(p.Charts, v.lagChart("", t.Topic))
 	}
+	v.addPartitionRows(p, view)
+	for _, s := range loss.Settings(t).Values() {
+		if p.shows(s) {
+			p.Settings = append(p.Settings, settingRow{s, settingText(s)})
+		}
+	}
+	return v.show("topic", &pageData{
+		Title: t.Topic, Section: "topics", Command: "topic describe " + shell(t.Topic), Live: true, Notice: v.settingsNotice(t), Data: p,
+	})
+}
+
+// addPartitionRows fills in the table of partitions and its totals.
+func (v *visit) addPartitionRows(p *topicPage, view *protocol.DescribeClusterResponse) {
+	t := p.DescribeTopicResponse
 	at := map[id.Node]int{}
 	for _, n := range view.Nodes {
 		if len(p.Brokers) < maxColumns && hasReplicaOn(t, n.Node) {
@@ -134,12 +150,20 @@ func (v *visit) topic() error {
 			}
 		}
 	}
-	for _, s := range loss.Settings(t).Values() {
-		if p.shows(s) {
-			p.Settings = append(p.Settings, settingRow{s, settingText(s)})
-		}
+}
+
+// settingsNotice confirms a creation or a change of settings, and says how the topic's durations are read.
+// It returns "" after anything else.
+func (v *visit) settingsNotice(t *protocol.DescribeTopicResponse) string {
+	done := v.r.URL.Query().Get("done")
+	if done != "created" && done != "altered" {
+		return ""
 	}
-	return v.show("topic", &pageData{Title: t.Topic, Section: "topics", Command: "topic describe " + shell(t.Topic), Live: true, Data: p})
+	notice := notices[done]
+	for _, line := range loss.Durations(catalog.Settings(), t.Settings) {
+		notice += " " + line + "."
+	}
+	return notice
 }
 
 // Protected reports whether the topic is known to be protected.
@@ -209,10 +233,13 @@ func (v *visit) alterTopic() error {
 		change.Settings[name] = value
 	}
 	change.TopicID = v.topicID(change.Topic)
-	if !v.typed(change.Topic) || v.form("topic-id") != fmt.Sprintf("%d", change.TopicID) {
-		if l, err := v.lossOf(change); err != nil {
+	confirmed := v.typed(change.Topic) && v.form("topic-id") == fmt.Sprintf("%d", change.TopicID)
+	if !confirmed || v.boundsLoss() {
+		l, err := v.lossOf(change)
+		if err != nil {
 			return v.redisplay(err, v.topic)
-		} else if !l.None() {
+		}
+		if !l.None() && (!confirmed || v.setFormError(v.checkLoss(l))) {
 			return v.confirmLoss(change, l)
 		}
 	}
@@ -238,8 +265,16 @@ func (v *visit) deleteTopic() error {
 			return v.redisplay(&formError{"topic not deleted: it was created again after you opened its page"}, v.topic)
 		}
 	}
-	err := v.request(v.r.Context(), req, new(protocol.DeleteTopicResponse))
-	if err != nil {
+	if v.boundsLoss() {
+		t, err := v.describeTopic(req.Topic)
+		if err == nil {
+			err = v.checkLoss(loss.OfTopic(t))
+		}
+		if err != nil {
+			return v.redisplay(err, v.topic)
+		}
+	}
+	if err := v.request(v.r.Context(), req, new(protocol.DeleteTopicResponse)); err != nil {
 		return v.redisplay(err, v.topic)
 	}
 	return v.redirect("/topics?done=deleted")

@@ -16,6 +16,7 @@ type lossPage struct {
 	Path, Setting, Value string
 	Durations            []string
 	Loss                 loss.Loss
+	Shown                shownLoss
 	Readers              groupTable
 }
 
@@ -58,7 +59,7 @@ func (v *visit) confirmLoss(change *protocol.AlterTopicRequest, l loss.Loss) err
 	}
 	p := &lossPage{
 		Path: topicPath(l.Topic), Setting: v.form("setting"), Value: v.form("value"),
-		Durations: loss.Durations(catalog.Settings(), change.Settings), Loss: l,
+		Durations: loss.Durations(catalog.Settings(), change.Settings), Loss: l, Shown: v.showLoss(l),
 	}
 	var err error
 	if p.Readers, err = v.topicGroups(l.Topic); err != nil {

@@ -4,13 +4,16 @@ import (
 	"context"
 	"errors"
 	"fmt"
+	"maps"
 	"strconv"
+	"strings"
 
 	"github.com/spf13/cobra"
 
 	"troupe/cmd/troupe/health"
 	"troupe/cmd/troupe/internal/cli"
 	"troupe/cmd/troupe/internal/cli/view"
+	"troupe/cmd/troupe/internal/loss"
 	"troupe/cmd/troupe/terminal"
 	"troupe/gateway/client"
 	"troupe/gateway/protocol"
@@ -48,6 +51,7 @@ func topicCreateCommand(s *cli.Session) *cobra.Command {
 			if err := wanted.Validate(); err != nil {
 				return cli.AsUsageError(err)
 			}
+			noteBareDurations(s, chosen)
 			return s.WithClient(c.Context(), func(broker *client.Client) error {
 				return createTopic(c.Context(), s, broker, wanted, ifNotExists, dryRun)
 			})
@@ -60,6 +64,15 @@ func topicCreateCommand(s *cli.Session) *cobra.Command {
 	command.Flags().BoolVar(&ifNotExists, "if-not-exists", false, "succeed if the topic already exists")
 	command.Flags().BoolVar(&dryRun, "dry-run", false, "validate the request without creating the topic")
 	return command
+}
+
+// noteBareDurations says how the durations without a unit are read, because 30 may be meant as days.
+func noteBareDurations(s *cli.Session, settings map[string]string) {
+	bare := maps.Clone(settings)
+	maps.DeleteFunc(bare, func(_, value string) bool { return strings.Trim(value, " 0123456789") != "" })
+	for _, line := range loss.Durations(catalog.Settings(), bare) {
+		fmt.Fprintln(s.Problems, "note: "+line)
+	}
 }
 
 // createTopic creates a topic, or prints that it would.

@@ -42,3 +42,13 @@ func TestRecordsOfWhoIsAway(t *testing.T) {
 		t.Error(got)
 	}
 }
+
+func TestCreateSpellsOutBareDurations(t *testing.T) {
+	for value, want := range map[string]string{"30": "note: retention.ms=30 means 30 milliseconds\n", "30d": "", "-1": ""} {
+		var notes strings.Builder
+		noteBareDurations(&cli.Session{Session: terminal.Session{Problems: &notes}}, map[string]string{"retention.ms": value})
+		if notes.String() != want {
+			t.Errorf("for %s, got %q, want %q", value, &notes, want)
+		}
+	}
+}
