@@ -18,6 +18,27 @@ type condition struct {
 	Value    string
 }
 
+// blankCondition is the row that the form offers for another filter.
+var blankCondition = condition{Field: "value", Operator: "is"}
+
+// Blank reports whether the row is no filter yet.
+func (c condition) Blank() bool { return c == blankCondition }
+
+// caveat returns what may be unintended about the condition's value, or "".
+func (c condition) caveat() string {
+	switch {
+	case c.Operator == "there" || c.Operator == "away":
+		if c.Value != "" {
+			return "tests only whether its field exists, and ignores its value."
+		}
+	case c.Value == "":
+		return "compares with empty text. To remove it, clear its field too."
+	case c.Value != strings.TrimSpace(c.Value):
+		return "has a value that begins or ends with a space, which must match too."
+	}
+	return ""
+}
+
 // maxConditions limits the conditions of a search. A record must match all of them.
 const maxConditions = 8
 
@@ -39,14 +60,14 @@ var operators = []operator{
 	{"away", "does not exist", "not %[1]s exists"},
 }
 
-// readConditions reads the repeated query parameters field, is and what. It skips a condition that
-// lacks a required value, which is the form's empty row.
+// readConditions reads the repeated query parameters field, is and what. It skips the form's blank
+// row, and rows whose field and value were both cleared.
 func readConditions(query url.Values) []condition {
 	var all []condition
 	fields, compared, values := query["field"], query["is"], query["what"]
 	for i := range min(len(fields), len(compared), len(values)) {
 		c := condition{strings.TrimSpace(fields[i]), compared[i], values[i]}
-		if c.Field != "" && (c.Value != "" || c.Operator == "there" || c.Operator == "away") {
+		if c != blankCondition && c.Field+c.Value != "" {
 			all = append(all, c)
 		}
 	}
@@ -62,6 +83,9 @@ func (c condition) term() (string, error) {
 	at := slices.IndexFunc(operators, func(o operator) bool { return o.Name == c.Operator })
 	if at < 0 {
 		return "", &formError{"invalid filter operator: choose one from the list"}
+	}
+	if c.Field == "" {
+		return "", &formError{"a filter has no field: enter one, or clear its value too"}
 	}
 	field, literal := recordfilter.QuoteField(c.Field), recordfilter.Quote(c.Value)
 	equality := c.Operator == "is" || c.Operator == "not"

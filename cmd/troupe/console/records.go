@@ -23,6 +23,7 @@ type recordsPage struct {
 	Partitions                   []int32
 	Partition, From, Until, Sort string
 	Conditions                   []condition // plus an empty one to fill in
+	Caveats                      []string    // about input that may not do what was intended
 	Expression                   string
 	Operators                    []operator
 	Follows                      bool
@@ -44,6 +45,7 @@ type searchFooter struct {
 	Why        string // why the search stopped early
 	Further    string // the URL that continues the search; "" if nothing is left
 	Newest     bool
+	Unordered  bool     // the rest of the search may have matches that precede some of these
 	Sparse     bool     // Read and Left count offsets, of which some have no record
 	Errors     []string // partitions that could not be read
 	Undecoded  tally
@@ -133,12 +135,20 @@ func (v *visit) prepareSearch(query url.Values) (p *recordsPage, s *search, fail
 // parse reads the form's filter and range.
 func (p *recordsPage) parse(query url.Values, now time.Time) (err error) {
 	conditions := readConditions(query)
-	p.Conditions = append(conditions, condition{Field: "value"})[:min(len(conditions)+1, maxConditions)]
+	p.Conditions = append(conditions, blankCondition)[:min(len(conditions)+1, maxConditions)]
+	for i, c := range conditions {
+		if caveat := c.caveat(); caveat != "" {
+			p.Caveats = append(p.Caveats, fmt.Sprintf("Filter %d %s", i+1, caveat))
+		}
+	}
 	p.Expression = strings.TrimSpace(query.Get("filter"))
 	if p.filter, err = buildFilter(conditions, p.Expression); err != nil {
 		return err
 	}
 	if p.Follows {
+		if p.From+p.Until != "" {
+			p.Caveats = append(p.Caveats, "A live tail shows only new records, and ignores From and Until.")
+		}
 		p.from.Kind, p.until.Kind = position.End, position.End
 		return nil
 	}
@@ -220,23 +230,23 @@ func (v *visit) sendFragment(name string, data any) error {
 func (v *visit) find(s *search, failures []string) error {
 	ctx, cancel := context.WithTimeout(v.r.Context(), searchTimeout)
 	defer cancel()
-	total, found, why := s.total(), 0, ""
+	end := &searchFooter{Searched: s.filter != nil, Newest: s.newest, Sparse: s.sparse}
 	var err error
 	if s.filter == nil {
 		var rows []*row
 		if rows, err = s.first(ctx, v.conversation, recordsShown); err == nil {
-			found, err = len(rows), v.sendFragment("rows", rows)
+			end.Found, err = len(rows), v.sendFragment("rows", rows)
 		}
 	} else {
-		found, why, err = v.filter(ctx, s, total)
+		err = v.filter(ctx, s, end)
 	}
 	if v.r.Context().Err() != nil {
 		return nil // the browser has disconnected
 	}
 	if errors.Is(err, context.DeadlineExceeded) {
-		why, err = "time", nil
+		end.Why, err = "time", nil
 	}
-	end := &searchFooter{Found: found, Read: s.read, Left: s.total(), Searched: s.filter != nil, Why: why, Newest: s.newest, Sparse: s.sparse, Errors: slices.Concat(failures, s.damaged)}
+	end.Read, end.Left, end.Errors = s.read, s.total(), slices.Concat(failures, s.damaged)
 	end.Undecoded, end.Warning = s.decoder.undecoded, s.filter.Warning()
 	if err != nil {
 		end.Errors = append(end.Errors, err.Error())
@@ -249,39 +259,44 @@ func (v *visit) find(s *search, failures []string) error {
 	return v.sendFragment("records-end", end)
 }
 
-// filter runs a filtered search. It reads one window of each partition in turn, and reports
-// progress periodically.
-func (v *visit) filter(ctx context.Context, s *search, total int64) (found int, why string, err error) {
-	lastProgress := time.Now()
-	for ctx.Err() == nil {
-		before := s.total()
-		for at := range s.left {
-			if s.left[at].From >= s.left[at].Until {
-				continue
-			}
-			rows, err := s.window(ctx, v.conversation, at, hitsShown-found)
-			if err != nil {
-				return found, "", err
-			}
-			found += len(rows)
-			if len(rows) > 0 {
-				err = v.sendFragment("rows", rows)
-			}
-			if now := time.Now(); err == nil && now.Sub(lastProgress) > progressInterval {
-				err, lastProgress = v.sendFragment("progress", &searchFooter{Found: found, Read: s.read, Left: total, Sparse: s.sparse}), now
-			}
-			switch {
-			case err != nil:
-				return found, "", err
-			case found >= hitsShown:
-				return found, "found", nil
-			case s.bytes >= maxSearchBytes:
-				return found, "bytes", nil
-			}
+// filter runs a filtered search. It sends the matches in the order of their timestamps, and reports
+// progress periodically. At a limit, it also sends those that other partitions could still precede.
+func (v *visit) filter(ctx context.Context, s *search, end *searchFooter) error {
+	m, total, lastProgress := newMerge(s), s.total(), time.Now()
+	defer func() {
+		m.putBack()
+		s.read = total - s.total()
+	}()
+	sendRows := func(rows []*row) error {
+		if end.Found += len(rows); len(rows) == 0 {
+			return nil
 		}
-		if before == 0 {
-			return found, "", nil
+		return v.sendFragment("rows", rows)
+	}
+	for {
+		rows, next := m.take(hitsShown - end.Found)
+		if err := sendRows(rows); err != nil || next < 0 {
+			return err
+		}
+		var err error
+		switch {
+		case ctx.Err() != nil:
+			end.Why = "time"
+		case s.bytes >= maxSearchBytes:
+			end.Why = "bytes"
+		default:
+			err = m.scan(ctx, v.conversation, next, hitsShown-end.Found)
+		}
+		if err != nil || end.Why != "" {
+			rows = m.takeFound(hitsShown - end.Found)
+			end.Unordered = len(rows) > 0
+			return cmp.Or(sendRows(rows), err)
+		}
+		if now := time.Now(); now.Sub(lastProgress) > progressInterval {
+			lastProgress = now
+			if err := v.sendFragment("progress", &searchFooter{Found: end.Found, Read: s.read, Left: total, Sparse: s.sparse}); err != nil {
+				return err
+			}
 		}
 	}
-	return found, "time", nil
 }

@@ -33,9 +33,11 @@ type search struct {
 	matched   int64    // records that match the filter
 	bytes     int64    // of batches
 	damaged   []string // messages about offsets that could not be read
-	inflate   batch.Decompressor
-	pace      *pace
-	decoder   *recordDecoder
+	// edge is the timestamp of the record at which the last window has stopped, or noEdge.
+	edge    id.Timestamp
+	inflate batch.Decompressor
+	pace    *pace
+	decoder *recordDecoder
 	// collect, if set, receives the matching records of an oldest-first search in place of rows. It
 	// reports whether the search must stop.
 	collect func(partition int32, r *decodedRecord) (full bool)
@@ -64,6 +66,9 @@ const (
 	maxDamageReports = 20 // unreadable ranges that are reported
 )
 
+// noEdge is search.edge after a window without records.
+const noEdge id.Timestamp = math.MinInt64
+
 // total counts the offsets that are left.
 func (s *search) total() (n int64) {
 	for _, one := range s.left {
@@ -77,6 +82,7 @@ func (s *search) total() (n int64) {
 func (s *search) window(ctx context.Context, c *conversation, at, want int) ([]*row, error) {
 	one := &s.left[at]
 	before, bytes := *one, s.bytes
+	s.edge = noEdge
 	from, until := one.From, one.Until
 	if s.newest {
 		if one.width == 0 {
@@ -107,7 +113,7 @@ func (s *search) window(ctx context.Context, c *conversation, at, want int) ([]*
 		// Windows widen quickly over removed offsets, and can then cover far too many records.
 		// Abandon such a window, and bisect the rest of it.
 		if s.sparse && s.bytes-bytes > largeWindow && until-next > firstWidth {
-			one.dense = next
+			one.dense, s.edge = next, noEdge
 			return nil, nil
 		}
 	}
@@ -115,7 +121,7 @@ func (s *search) window(ctx context.Context, c *conversation, at, want int) ([]*
 		one.Until = from
 		if len(found) > want { // the older ones are read again by a later window
 			found = found[len(found)-want:]
-			one.Until = found[0].Offset
+			one.Until, s.edge = found[0].Offset, found[0].Time
 		}
 		slices.Reverse(found)
 		switch taken := s.bytes - bytes; {
@@ -222,6 +228,9 @@ func (s *search) scanBatch(ctx context.Context, b []byte, number int32, from, un
 		}
 		if r.Offset < from || r.Offset >= until {
 			return r.Offset < until
+		}
+		if !s.newest || s.edge == noEdge {
+			s.edge = r.Timestamp
 		}
 		*record = decodedRecord{Record: r, decoder: s.decoder}
 		var matched bool
