@@ -2,7 +2,6 @@ package console
 
 import (
 	"errors"
-	"net/http"
 	"net/url"
 	"slices"
 	"strings"
@@ -152,7 +151,7 @@ func (v *visit) describeGroup(name string, reset groupReset) error {
 	}
 	return v.show("group", &pageData{
 		Title: name, Section: "groups", Command: "group describe " + shell(name), Data: p,
-		Live: v.r.Method == http.MethodGet,
+		Live: true,
 	})
 }
 

@@ -293,6 +293,7 @@ func (v *visit) render(name string, s *pageData) {
 	if s.Command != "" {
 		s.Command = "troupe " + s.Command + v.brokerFlag()
 	}
+	s.Live = s.Live && v.r.Method != http.MethodPost // a form's address may have no page to renew it from
 	s.Token, s.Once, s.brokerFlag = v.formToken(), v.once, v.brokerFlag
 	var page bytes.Buffer
 	err := templates.ExecuteTemplate(&page, name, s)
@@ -340,6 +341,9 @@ func (v *visit) notFound() error {
 // events is the content type that a live page requests.
 const events = "text/event-stream"
 
+// aliveEvent tells a live page that nothing has changed. Its script would not see a comment.
+const aliveEvent = "event: alive\ndata:\n\n"
+
 // Timing of live pages.
 const (
 	minRefreshInterval = time.Second      // between refreshes
@@ -372,11 +376,11 @@ func (c *Console) streamUpdates(w http.ResponseWriter, r *http.Request, p page) 
 			}
 			return
 		}
-		text := ": nothing new\n\n"
+		text := aliveEvent
 		if now := fingerprint(rendered.Bytes()); now != last {
 			last, text = now, event(rendered.Bytes())
 		}
-		if text[0] != ':' || time.Since(lastSent) > keepAlive {
+		if text != aliveEvent || time.Since(lastSent) > keepAlive {
 			if send(w, text) != nil {
 				return
 			}

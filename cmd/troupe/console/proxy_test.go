@@ -170,7 +170,7 @@ func TestStreamsPassProxies(t *testing.T) {
 	}
 	open("/topics", events)
 	tail := open("/topics/pets/records?follow=1", "text/html")
-	for tail.Scan() && !strings.HasPrefix(tail.Text(), "<thead>") {
+	for tail.Scan() && !strings.HasPrefix(tail.Text(), "<tbody data-next") {
 	}
 	if !tail.Scan() {
 		t.Errorf("an idle live tail sends nothing: %v", tail.Err())

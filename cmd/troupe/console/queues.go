@@ -4,7 +4,6 @@ import (
 	"cmp"
 	"errors"
 	"maps"
-	"net/http"
 	"slices"
 	"strings"
 	"time"
@@ -240,8 +239,7 @@ func (v *visit) describeQueue(name string, forms queueForms) error {
 		Chosen: pathWithName("/queue/letters", name),
 	}
 	p.Deletion = v.showLoss(p.Total.keptLoss())
-	// A live update leaves the list alone, so that the user's selection stays.
-	if hidden := len(p.SettingRows) == 0; (p.DeadLetterTopic != "" || p.Total.Kept > 0 || hidden) && v.r.Header.Get("Accept") != events {
+	if hidden := len(p.SettingRows) == 0; p.DeadLetterTopic != "" || p.Total.Kept > 0 || hidden {
 		letters, err := v.pendingLetters(name, p.May.Read)
 		if err != nil {
 			return err
@@ -265,7 +263,7 @@ func (v *visit) describeQueue(name string, forms queueForms) error {
 		p.Rows = p.Rows[:maxRows]
 	}
 	return v.show("queue", &pageData{
-		Title: name, Section: "queues", Command: "queue describe " + shell(name), Live: v.r.Method == http.MethodGet, Data: p,
+		Title: name, Section: "queues", Command: "queue describe " + shell(name), Live: true, Data: p,
 	})
 }
 

@@ -15,6 +15,7 @@ import (
 	"troupe/cmd/troupe/internal/recordfilter"
 	"troupe/gateway/protocol"
 	"troupe/partitions/catalog"
+	"troupe/partitions/id"
 )
 
 // recordsPage is the search form. Matching records are streamed below it.
@@ -30,6 +31,8 @@ type recordsPage struct {
 	MayWrite                     bool
 	Decodes                      bool     // the registry may have schemas
 	Blocked                      *heldRow // the oldest transaction that hides records of the chosen partitions, or nil
+
+	topicID id.TopicID
 
 	// The parsed form, if it is valid.
 	valid       bool
@@ -91,7 +94,7 @@ func (v *visit) records() error {
 	case v.problem != "":
 		return v.sendFragment("records-end", &searchFooter{Why: "problem"})
 	case p.Follows:
-		return v.follow(s)
+		return v.follow(s, p)
 	}
 	return v.find(s, failures)
 }
@@ -106,7 +109,7 @@ func (v *visit) prepareSearch(query url.Values) (p *recordsPage, s *search, fail
 	p = &recordsPage{
 		Topic: t.Topic, Path: topicPath(t.Topic), Operators: operators, Partition: query.Get("partition"), From: query.Get("from"), Until: query.Get("until"),
 		Sort: cmp.Or(query.Get("sort"), "newest"), Follows: query.Get("follow") != "",
-		MayWrite: !internal(t.TopicID) && v.rightsOn(catalog.ResourceTopic, t.Topic).Write,
+		MayWrite: !internal(t.TopicID) && v.rightsOn(catalog.ResourceTopic, t.Topic).Write, topicID: t.TopicID,
 	}
 	for i := range t.Partitions {
 		p.Partitions = append(p.Partitions, int32(i))
@@ -121,9 +124,7 @@ func (v *visit) prepareSearch(query url.Values) (p *recordsPage, s *search, fail
 		failures, err = v.resolveRanges(s, p, query.Get("left"))
 	}
 	if err == nil && p.Follows && len(s.left) > maxPartitionsPerRequest {
-		err = &formError{fmt.Sprintf("live tail supports at most %d partitions, but the topic has %d; select a "+
-			"single partition",
-			maxPartitionsPerRequest, len(p.Partitions))}
+		err = tooManyToFollow(len(p.Partitions))
 	}
 	if err != nil && !v.setFormError(err) {
 		return nil, nil, nil, err
