@@ -38,7 +38,7 @@ func DevCommand(s *cli.Session) *cobra.Command {
 
 Unless --port is changed, Kafka clients can also connect to localhost:9092, the schema registry is at
 localhost:8081 and the REST API at localhost:8082, if those ports are free. The brokers of a new cluster share one
-secret, whose path is printed.
+secret, whose path is printed. A broker's Kafka, registry and REST ports are its native port plus 4, 5 and 6.
 
 Data is kept in --data and reused by the next run. Remove that directory to start with an empty cluster. Each
 broker writes its log messages to broker.log, next to its data directory.`,
@@ -85,7 +85,7 @@ func dev(ctx context.Context, s *cli.Session, flags devFlags) error {
 			return err
 		}
 	}
-	if err := addRESTPorts(cluster); err != nil {
+	if err := addRESTPorts(cluster, flags.port); err != nil {
 		return err
 	}
 	fmt.Fprintf(s.Problems, "starting %s in %s\n", terminal.Plural(int64(flags.nodes), "broker"), flags.data)
@@ -150,12 +150,18 @@ func shareSecret(cluster *local.Cluster, directory string) (string, error) {
 	return path, nil
 }
 
-// addRESTPorts gives each broker a free port for its REST listener, which it keeps across restarts.
-func addRESTPorts(cluster *local.Cluster) error {
-	for _, b := range cluster.Brokers {
-		address, err := cluster.SpareAddress()
-		if err != nil {
-			return err
+// restPortOffset is the distance from a broker's native port to its REST port.
+const restPortOffset = 6
+
+// addRESTPorts gives each broker a port for its REST listener, which it keeps across restarts. If port, the
+// first broker's native one, is 0, they are free ports.
+func addRESTPorts(cluster *local.Cluster, port int) (err error) {
+	for i, b := range cluster.Brokers {
+		address := "127.0.0.1:" + strconv.Itoa(port+i*local.PortStep+restPortOffset)
+		if port == 0 {
+			if address, err = cluster.SpareAddress(); err != nil {
+				return err
+			}
 		}
 		b.Flags = append(b.Flags, "--rest", address)
 	}

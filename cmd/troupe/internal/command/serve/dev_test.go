@@ -59,6 +59,21 @@ func TestDevSharesASecretUnlessBrokersHaveTheirOwn(t *testing.T) {
 	}
 }
 
+func TestDevDerivesRESTPorts(t *testing.T) {
+	cluster, err := local.NewCluster(t.TempDir(), 2, 7000)
+	if err == nil {
+		err = addRESTPorts(cluster, 7000)
+	}
+	if err != nil {
+		t.Fatal(err)
+	}
+	for i, want := range []string{"--rest 127.0.0.1:7006", "--rest 127.0.0.1:7016"} {
+		if got := cluster.Brokers[i].Command(); !strings.Contains(got, want) {
+			t.Errorf("%s lacks %s", got, want)
+		}
+	}
+}
+
 func TestForwardSkipsABrokerThatIsDown(t *testing.T) {
 	server := httptest.NewServer(http.NotFoundHandler())
 	defer server.Close()
