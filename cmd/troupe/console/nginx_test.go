@@ -30,13 +30,13 @@ http {
 		listen %s ssl;
 		ssl_certificate tls.pem;
 		ssl_certificate_key tls.pem;
-		location / { proxy_pass %s; }
+		location / { proxy_pass %s; %s }
 	}
 }
 `
 
-// startNginx runs nginx with nothing but proxy_pass, and returns its HTTP and HTTPS addresses.
-func startNginx(t *testing.T, upstream string) (addresses [2]string) {
+// startNginx runs nginx with nothing but proxy_pass and the directives, and returns its HTTP and HTTPS addresses.
+func startNginx(t *testing.T, upstream string, directives ...string) (addresses [2]string) {
 	t.Helper()
 	program, err := exec.LookPath("nginx")
 	if err != nil {
@@ -55,7 +55,8 @@ func startNginx(t *testing.T, upstream string) (addresses [2]string) {
 	pair := append(pem.EncodeToMemory(&pem.Block{Type: "CERTIFICATE", Bytes: free[1].Certificate().Raw}),
 		pem.EncodeToMemory(&pem.Block{Type: "PRIVATE KEY", Bytes: key})...)
 	must(t, os.WriteFile(filepath.Join(dir, "tls.pem"), pair, 0o600))
-	must(t, os.WriteFile(filepath.Join(dir, "nginx.conf"), fmt.Appendf(nil, nginxConfig, addresses[0], addresses[1], upstream), 0o600))
+	must(t, os.WriteFile(filepath.Join(dir, "nginx.conf"), fmt.Appendf(nil, nginxConfig, addresses[0], addresses[1], upstream,
+		strings.Join(directives, " ")), 0o600))
 	must(t, cmd.Start())
 	t.Cleanup(func() {
 		_ = cmd.Process.Kill()
