@@ -70,6 +70,17 @@ func TestDisconnectedBrokerIsNotListed(t *testing.T) {
 	}
 }
 
+func TestPartitionWithoutAQuorumHasNoLeader(t *testing.T) {
+	own := brokerOn("b", "b", 1)
+	view := Advertised{Here: own.Kafka, Setup: own.Setup}.Look(disconnected{threeBrokers(t)})
+	for third, led := range map[id.Node]bool{7: true, 9: false} { // 6 and 9 are down
+		leader, _ := view.leader(id.Partition{}, []partitions.Placed{{Node: 6}, {Node: 8}, {Node: third}}, 6, 3)
+		if leader >= 0 != led {
+			t.Errorf("with a replica on node %d, the leader is %d", third, leader)
+		}
+	}
+}
+
 func TestLeaderWithoutATermHasNoEpoch(t *testing.T) {
 	own := brokerOn("b", "b", 1)
 	view := Advertised{Here: own.Kafka, Setup: own.Setup}.Look(threeBrokers(t))

@@ -79,7 +79,7 @@ func (v View) alive(n id.Node) bool {
 // term are the last known leader. The result is a listed broker or -1: some clients never recover
 // from a leader that has no address.
 //
-// If the leader is dead or unknown, a live replica is a guess. A guess has no epoch, because
+// If the leader is dead or unknown, a live replica is a guess, unless most are down. A guess has no epoch, because
 // clients ignore metadata that is older than the newest epoch they have seen.
 func (v View) leader(p id.Partition, replicas []partitions.Placed, node id.Node, term id.Term) (number, epoch int32) {
 	epoch = int32(term)
@@ -91,10 +91,22 @@ func (v View) leader(p id.Partition, replicas []partitions.Placed, node id.Node,
 		return v.number(node), epoch
 	case v.alive(node):
 		return v.proxy(p, replicas), epoch
-	case slices.ContainsFunc(replicas, func(r partitions.Placed) bool { return v.alive(r.Node) }):
+	case v.mayElect(replicas):
 		return v.proxy(p, replicas), anyEpoch
 	}
 	return -1, anyEpoch
+}
+
+// mayElect reports whether some replica is alive, and enough of them may run to have a leader. A broker that
+// is isolated cannot tell which others run.
+func (v View) mayElect(replicas []partitions.Placed) bool {
+	alive := 0
+	for _, r := range replicas {
+		if v.alive(r.Node) {
+			alive++
+		}
+	}
+	return alive > 0 && (v.isolated || 2*alive >= len(replicas))
 }
 
 // proxy picks a listed broker to forward the requests for a partition, a replica if possible. It avoids
