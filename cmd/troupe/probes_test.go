@@ -47,12 +47,14 @@ func TestProbesWhileBrokersAreDown(t *testing.T) {
 	b.Kill()
 	awaitPassing(t, "clients", 0, a)
 	awaitPassing(t, "kubernetes", 0, a)
+	awaitPassing(t, "", 0, a)
 	awaitPassing(t, "routing", 1, a)
 
 	// Both now wait for the third, even once /readyz excuses it. One takes the clients.
 	restart(b)
 	awaitPassing(t, "clients", 2, a, b)
 	awaitPassing(t, "routing", 2, a, b)
+	awaitPassing(t, "", 2, a, b)
 	awaitPassing(t, "kubernetes", 1, a, b)
 	awaitPassing(t, "restart", 0, a, b)
 

@@ -23,6 +23,7 @@ const (
 // probeState is what the probes know of a broker whose listeners are open. It is immutable.
 type probeState struct {
 	unusable string // why it cannot serve clients, apart from httpServer.faults
+	cutOff   string // unusable, if the broker was not isolated at some time since its start
 	unsynced string // see syncGate
 	pod      string // why the pod is unready even if it can serve clients
 }
@@ -62,7 +63,8 @@ func (b *service) reportProbes(ctx context.Context) (end func()) {
 type prober struct {
 	http   *httpServer
 	gate   syncGate
-	chosen int // consecutive rounds in which isFallback held
+	joined bool // it was not isolated in some round
+	chosen int  // consecutive rounds in which isFallback held
 }
 
 func (p *prober) next(ctx context.Context) *probeState {
@@ -74,6 +76,9 @@ func (p *prober) next(ctx context.Context) *probeState {
 		p.gate.reset() // its replicas are falling behind
 	} else {
 		s.unsynced = p.gate.reason(ctx)
+	}
+	if p.joined = p.joined || s.unusable == ""; p.joined {
+		s.cutOff = s.unusable
 	}
 	s.pod = cmp.Or(p.http.waitReason(true), s.unsynced)
 

@@ -50,7 +50,9 @@ func (s *httpServer) reasonsFor(purpose string) []string {
 		}
 	default:
 		routing = purpose == "routing"
-		why = s.waitReason(routing)
+		if why = s.waitReason(routing); !routing { // all brokers that run can lack a majority
+			why = cmp.Or(why, p.cutOff)
+		}
 	}
 	if why == "" {
 		return s.faults(routing)
@@ -113,8 +115,8 @@ func peerHasSpace(view partitions.ClusterView, state *catalog.State) bool {
 
 // ready serves /readyz, which reports whether clients may be routed here and the next broker may be
 // restarted. Every replica must have caught up once since startup (see catchUp), and the disk must
-// not be full. Later problems do not make the broker unready, because its clients would be no
-// better off elsewhere. With ?for=routing, neither do the causes that all brokers may share.
+// not be full. Of later problems, only being cut off makes the broker unready, because otherwise its
+// clients would be no better off elsewhere. ?for=routing ignores the causes that all brokers may share.
 // ?for=clients and ?for=restart each answer one of the two questions; for ?for=kubernetes, see prober.
 // It never needs a login, but names nothing to a client that may not describe the cluster.
 func (s *httpServer) ready(w http.ResponseWriter, req *http.Request) {
