@@ -50,6 +50,7 @@ type process struct {
 
 type member struct {
 	process  *process
+	index    int // in assignor.members
 	load     int
 	previous int // how many active tasks it had
 	result   Assignment
@@ -64,6 +65,7 @@ type task struct {
 	// state: then come its standbys, and then the others, each by descending offset.
 	owner *member
 	warm  []warmCopy
+	turn  int // see inKeepingOrder
 }
 
 type warmCopy struct {
@@ -121,7 +123,7 @@ func (d *assignor) addTasks(t *Topology, counts []int32) {
 			d.mixed = append(d.mixed, &d.tasks[len(d.tasks)-1])
 		}
 	}
-	// In this order subtopologies alternate, so a member that has too many tasks gives up some of each.
+	// In this order subtopologies alternate, so that each is spread over the members.
 	slices.SortFunc(d.mixed, func(a, b *task) int {
 		return cmp.Or(cmp.Compare(a.Partition, b.Partition), cmp.Compare(a.Subtopology, b.Subtopology))
 	})
@@ -145,7 +147,7 @@ func (d *assignor) addMembers(members []Member) {
 			p = new(process)
 			named[members[i].Process], d.processes = p, append(d.processes, p)
 		}
-		d.members[i].process, p.members = p, append(p.members, &d.members[i])
+		d.members[i].process, d.members[i].index, p.members = p, i, append(p.members, &d.members[i])
 		d.addState(&d.members[i], &members[i])
 	}
 	d.each, d.spare = len(d.tasks)/len(members), len(d.tasks)
@@ -225,25 +227,46 @@ func (p *process) lighter(q *process) bool {
 }
 
 // keepActive leaves tasks with their owners while these have room. An owner first gives up the tasks whose
-// state is at a process that needs more.
+// state is at a process that needs more. A standby counts once it has reported an offset: a new process gets
+// empty ones when its first member joins.
 func (d *assignor) keepActive() {
 	had := map[*process]int{}
 	for i := range d.members {
 		had[d.members[i].process] += d.members[i].previous
 	}
+	owned := d.inKeepingOrder()
 	for _, wanted := range []bool{false, true} {
-		for _, k := range d.mixed {
-			if k.active != nil || k.owner == nil || !d.hasRoom(k.owner) {
+		for _, k := range owned {
+			if k.active != nil || !d.hasRoom(k.owner) {
 				continue
 			}
 			if wanted || !slices.ContainsFunc(k.warm, func(c warmCopy) bool {
 				p := c.member.process
-				return p != k.owner.process && had[p] < p.share.low
+				return p != k.owner.process && had[p] < p.share.low && c.offset > 0
 			}) {
 				d.activate(k, k.owner)
 			}
 		}
 	}
+}
+
+// inKeepingOrder returns the tasks that have an owner, so that each owner's subtopologies alternate. Owners start
+// with different subtopologies, or all that give up one task would give up the same kind.
+func (d *assignor) inKeepingOrder() (owned []*task) {
+	type source struct {
+		owner       *member
+		subtopology int32
+	}
+	counts, subtopologies := map[source]int{}, len(d.first)-1
+	for _, k := range d.mixed {
+		if from := (source{k.owner, k.Subtopology}); k.owner != nil {
+			k.turn = counts[from]*subtopologies + (int(k.Subtopology)+k.owner.index)%subtopologies
+			counts[from]++
+			owned = append(owned, k)
+		}
+	}
+	slices.SortStableFunc(owned, func(a, b *task) int { return cmp.Compare(a.turn, b.turn) })
+	return owned
 }
 
 // placeWarm gives tasks to processes that have their state. A standby is promoted on its own member if

@@ -147,6 +147,34 @@ func TestSubtopologiesAreSpread(t *testing.T) {
 	}
 }
 
+// Threads join one by one, so a new process has standbys, still empty, when its second thread joins.
+func TestNewProcessGetsItsShareOfStatefulTasks(t *testing.T) {
+	for _, c := range []struct{ processes, threads, tasks int }{{1, 2, 8}, {1, 8, 64}, {2, 4, 48}, {3, 4, 48}} {
+		for standbys := range 2 {
+			a := &app{topology: wordCount(), tasks: slices.Repeat([]int32{int32(c.tasks / 2)}, 2), standbys: standbys}
+			old := c.processes * c.threads
+			for i := range old {
+				a.join(fmt.Sprint(i / c.threads))
+			}
+			a.assign()
+			for range c.threads {
+				a.join("new")
+				a.assign()
+			}
+			stateful := 0
+			for _, m := range a.members[old:] {
+				for _, task := range m.Previous.Active {
+					stateful += int(task.Subtopology)
+				}
+			}
+			if share := c.tasks / 2 / (c.processes + 1); stateful != share {
+				t.Errorf("%+v with %d standbys: it got %d stateful tasks, want %d", c, standbys, stateful, share)
+			}
+			a.check(t)
+		}
+	}
+}
+
 // KAFKA-20719: a cold start ignored local state.
 func TestColdStartUsesLocalState(t *testing.T) {
 	a := newApp(4, 0, "a", "b")
