@@ -23,3 +23,13 @@ func TestResponseThatCannotBeEncodedClosesTheConnection(t *testing.T) {
 		t.Errorf("a longer string gives %d bytes and %v", frame.Len(), reason)
 	}
 }
+
+func TestLongErrorMessageIsCut(t *testing.T) {
+	s, _, _ := newTestSession(newStubBroker(t, nil))
+	c := &call{session: s, api: &createTopicsAPI}
+	code, message := c.codeAndMessage(errors.New(strings.Repeat("ü", math.MaxInt16)))
+	response := &kmsg.CreateTopicsResponse{Version: 4, Topics: []kmsg.CreateTopicsResponseTopic{{ErrorCode: code, ErrorMessage: message}}}
+	if want := strings.Repeat("ü", math.MaxInt16/2); *message != want || c.framed(response) == nil {
+		t.Errorf("the message has %d bytes, want %d in a response", len(*message), len(want))
+	}
+}

@@ -28,7 +28,7 @@ func (s *Session) describeCluster(c *call, r *kmsg.DescribeClusterRequest) {
 	resp := r.ResponseKind().(*kmsg.DescribeClusterResponse)
 	if r.Version >= 1 && r.EndpointType != brokerEndpoints {
 		message := "unsupported endpoint type: only broker endpoints can be described"
-		resp.ErrorCode, resp.ErrorMessage = codeUnsupportedEndpoint, &message
+		resp.ErrorCode, resp.ErrorMessage = codeUnsupportedEndpoint, errorMessage(message)
 		if r.EndpointType == controllerEndpoints {
 			resp.ErrorCode = codeMismatchedEndpoint
 		}

@@ -2,6 +2,7 @@ package kafka
 
 import (
 	"errors"
+	"math"
 	"strings"
 
 	"troupe/gateway/access"
@@ -166,7 +167,15 @@ func (c *call) codeAndMessage(err error) (code int16, message *string) {
 	if _, sentinel := exchange.CodeOf(err); sentinel != nil {
 		text = strings.TrimSuffix(text, ": "+sentinel.Error())
 	}
-	return c.code(err), &text
+	return c.code(err), errorMessage(text)
+}
+
+// errorMessage returns a text for a response. It may quote a request, so it is cut to the max length of a string.
+func errorMessage(text string) *string {
+	if len(text) > math.MaxInt16 {
+		text = strings.ToValidUTF8(text[:math.MaxInt16], "")
+	}
+	return &text
 }
 
 // readCode is code for requests that change nothing. The Java consumer treats any other code in a

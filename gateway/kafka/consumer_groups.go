@@ -52,7 +52,7 @@ var consumerGroupHeartbeatAPI = api{
 func (s *Session) consumerGroupHeartbeat(c *call, r *kmsg.ConsumerGroupHeartbeatRequest) {
 	resp := r.ResponseKind().(*kmsg.ConsumerGroupHeartbeatResponse)
 	reject := func(code int16, message string) {
-		resp.ErrorCode, resp.ErrorMessage = code, &message
+		resp.ErrorCode, resp.ErrorMessage = code, errorMessage(message)
 		c.reply(resp)
 	}
 	if err := cmp.Or(c.checkGroup(r.Group), checkSubscription(c.view(nil), r)); err != nil {
@@ -223,7 +223,7 @@ func (s *Session) consumerGroupDescribe(c *call, r *kmsg.ConsumerGroupDescribeRe
 				result.ErrorMessage = new("not authorized to describe all topics that the group consumes")
 			} else if result.ErrorCode = c.groupCode(a.Err); a.Err != nil {
 				text := a.Err.Error()
-				result.ErrorMessage = &text
+				result.ErrorMessage = errorMessage(text)
 			} else {
 				if r.IncludeAuthorizedOperations {
 					result.AuthorizedOperations = s.groupOperations(name)

@@ -68,7 +68,7 @@ func (s *Session) coordinator(c *call, kind int8, key string, view View) kmsg.Fi
 	result := kmsg.FindCoordinatorResponseCoordinator{Key: key, NodeID: -1, Port: -1}
 	p, code, reason := c.coordinatedAt(kind, key)
 	if code != codeNone {
-		result.ErrorCode, result.ErrorMessage = code, &reason
+		result.ErrorCode, result.ErrorMessage = code, errorMessage(reason)
 		return result
 	}
 	leader, _ := s.cfg.Broker.Leader(p)

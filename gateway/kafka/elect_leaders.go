@@ -178,6 +178,6 @@ func (e *election) transfer() {
 }
 
 func (e *election) fail(code int16, message string) {
-	e.result.ErrorCode, e.result.ErrorMessage = code, &message
+	e.result.ErrorCode, e.result.ErrorMessage = code, errorMessage(message)
 	e.done()
 }

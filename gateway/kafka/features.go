@@ -90,7 +90,7 @@ func (s *Session) updateFeatures(c *call, r *kmsg.UpdateFeaturesRequest) {
 		for _, u := range r.FeatureUpdates {
 			if reason := whyNotUpdated(features(seen.State), u.Feature, u.MaxVersionLevel); reason != "" {
 				message := fmt.Sprintf("invalid level %d for feature %s: %s", u.MaxVersionLevel, u.Feature, reason)
-				resp.ErrorCode, resp.ErrorMessage, resp.Results = codeInvalidUpdateVersion, &message, nil
+				resp.ErrorCode, resp.ErrorMessage, resp.Results = codeInvalidUpdateVersion, errorMessage(message), nil
 				break
 			}
 			resp.Results = append(resp.Results, kmsg.UpdateFeaturesResponseResult{Feature: u.Feature})

@@ -195,7 +195,7 @@ func (c *call) describeGroup(result *kmsg.DescribeGroupsResponseGroup, a *groups
 		}
 	}
 	if code != codeNone {
-		result.ErrorCode, result.ErrorMessage, result.AuthorizedOperations = code, new(a.Err.Error()), math.MinInt32
+		result.ErrorCode, result.ErrorMessage, result.AuthorizedOperations = code, errorMessage(a.Err.Error()), math.MinInt32
 		return
 	}
 	if a.State == groups.Stable { // during a rebalance the protocol may still change

@@ -97,7 +97,7 @@ var saslAuthenticateAPI = api{
 func (s *Session) saslAuthenticate(c *call, r *kmsg.SASLAuthenticateRequest) {
 	resp := r.ResponseKind().(*kmsg.SASLAuthenticateResponse)
 	reject := func(code int16, message string) {
-		resp.ErrorCode, resp.ErrorMessage = code, &message
+		resp.ErrorCode, resp.ErrorMessage = code, errorMessage(message)
 		c.errors = append(c.errors, protocol.CodeLoginFailed)
 		c.reply(resp)
 	}

@@ -288,7 +288,7 @@ func (p *produceCall) batch(partition id.Partition, records []byte, header batch
 // reject records why a batch was not appended, and completes its partition.
 func (p *produceCall) reject(result *kmsg.ProduceResponseTopicPartition, code int16, err error) {
 	message := err.Error()
-	result.ErrorCode, result.ErrorMessage = code, &message
+	result.ErrorCode, result.ErrorMessage = code, errorMessage(message)
 	result.ErrorRecords = recordErrors(err)
 	p.all.Done()
 }

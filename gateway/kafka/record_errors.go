@@ -17,7 +17,7 @@ type recordError = kmsg.ProduceResponseTopicPartitionErrorRecord
 func recordErrors(err error) (all []recordError) {
 	add := func(records []int32, message string) {
 		for _, i := range records {
-			all = append(all, recordError{RelativeOffset: i, ErrorMessage: &message})
+			all = append(all, recordError{RelativeOffset: i, ErrorMessage: errorMessage(message)})
 		}
 	}
 	// The Java producer passes this text on to the application.

@@ -22,12 +22,12 @@ const (
 func (c *call) shareRequestError(err error) (int16, *string) {
 	switch {
 	case errors.Is(err, errNoShareSession):
-		return codeShareSessionNotFound, new(err.Error())
+		return codeShareSessionNotFound, errorMessage(err.Error())
 	case errors.Is(err, errShareEpoch):
-		return codeInvalidShareEpoch, new(err.Error())
+		return codeInvalidShareEpoch, errorMessage(err.Error())
 	case errors.As(err, new(*exchange.LimitError)):
 		c.code(partitions.ErrThrottled)
-		return codeShareSessionLimit, new(err.Error())
+		return codeShareSessionLimit, errorMessage(err.Error())
 	case errors.Is(err, catalog.ErrLevel):
 		return c.shareGroupError(err)
 	}
@@ -48,7 +48,7 @@ func (c *call) shareFetchError(err error) (int16, *string) {
 	case errors.Is(err, queues.ErrUnknown), errors.Is(err, queues.ErrNotStarted), code == codeOffsetOutOfRange:
 		code = codeOffsetNotAvailable // the group was deleted or reset meanwhile
 	}
-	return code, new(err.Error())
+	return code, errorMessage(err.Error())
 }
 
 // shareAckError returns the code and the message for the acknowledgements of a partition. An unknown

@@ -162,7 +162,7 @@ func (c *call) shareGroupError(err error) (int16, *string) {
 	if err == nil {
 		return codeNone, nil
 	}
-	return c.shareGroupCode(err), new(err.Error())
+	return c.shareGroupCode(err), errorMessage(err.Error())
 }
 
 // describeShare describes a share group, if the client may. A queue that exists only in the catalog
@@ -205,7 +205,7 @@ func (s *Session) shareGroupDescribe(c *call, r *kmsg.ShareGroupDescribeRequest)
 				defer all.Done()
 				switch {
 				case errors.Is(a.Err, groups.ErrInvalidGroup):
-					group.ErrorCode, group.ErrorMessage = codeInvalidGroup, new(a.Err.Error())
+					group.ErrorCode, group.ErrorMessage = codeInvalidGroup, errorMessage(a.Err.Error())
 				case a.Err != nil:
 					group.ErrorCode, group.ErrorMessage = c.shareGroupError(a.Err)
 				case !s.mayDescribeTopics(&a.Group, seen.State):

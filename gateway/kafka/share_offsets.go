@@ -142,7 +142,7 @@ func checkShareAdmin(c *call, seen exchange.CatalogView, group string) error {
 // shareAdminError is shareGroupError for requests that report an invalid name as such.
 func (c *call) shareAdminError(err error) (int16, *string) {
 	if errors.Is(err, groups.ErrInvalidGroup) {
-		return codeInvalidGroup, new(err.Error())
+		return codeInvalidGroup, errorMessage(err.Error())
 	}
 	return c.shareGroupError(err)
 }

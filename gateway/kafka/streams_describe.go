@@ -52,7 +52,7 @@ func (s *Session) streamsGroupDescribe(c *call, r *kmsg.StreamsGroupDescribeRequ
 			}
 			switch {
 			case a.Err != nil:
-				result.ErrorCode, result.ErrorMessage = c.groupCode(a.Err), new(a.Err.Error())
+				result.ErrorCode, result.ErrorMessage = c.groupCode(a.Err), errorMessage(a.Err.Error())
 			case slices.ContainsFunc(a.Group.Application.Topology.Topics(), func(topic id.Topic) bool {
 				return !s.cfg.Identity.May(state.Security, catalog.OperationDescribe, catalog.ResourceTopic, string(topic))
 			}):

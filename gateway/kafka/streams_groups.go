@@ -54,7 +54,7 @@ func (s *Session) streamsGroupHeartbeat(c *call, r *kmsg.StreamsGroupHeartbeatRe
 	resp := r.ResponseKind().(*kmsg.StreamsGroupHeartbeatResponse)
 	resp.Default()
 	reject := func(err error) {
-		resp.ErrorCode, resp.ErrorMessage = c.streamsCode(err), new(err.Error())
+		resp.ErrorCode, resp.ErrorMessage = c.streamsCode(err), errorMessage(err.Error())
 		c.reply(resp)
 	}
 	q, err := c.streamsBeat(r)
