@@ -202,6 +202,9 @@ func groupConfigs(state *catalog.State, group string) (all []config) {
 		if o.sources == nil && !catalog.KafkaHas(o.Name) {
 			continue // Kafka would reject it from a tool that copies the settings there
 		}
+		if o.sources == nil && catalog.KafkaHides(o.Name) {
+			continue
+		}
 		o.Default = state.GroupDefault(group, setting)
 		synonym := groupSynonym(o.Name)
 		o.fromStored(kmsg.ConfigSourceDynamicDefaultBrokerConfig, synonym, state.ClusterSettings)

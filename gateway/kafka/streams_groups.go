@@ -73,6 +73,9 @@ func (s *Session) streamsGroupHeartbeat(c *call, r *kmsg.StreamsGroupHeartbeatRe
 		}
 		resp.MemberID = r.MemberID
 		describeBeat(resp, a)
+		if millis, set := s.cfg.Broker.Catalog().GroupNumber(q.Group, catalog.StreamsOffsetInterval); set && a.Epoch > 0 {
+			resp.TaskOffsetIntervalMillis = int32(millis)
+		}
 		if len(a.Create) == 0 {
 			c.reply(resp)
 			return

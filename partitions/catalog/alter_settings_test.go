@@ -174,3 +174,20 @@ func TestSnapshotWithSettingsIsGolden(t *testing.T) {
 	s.want(AlterSettings{Scope: ScopeGroup, Name: "g", Set: settings{"streams.assignor.name": "sticky"}}, nil)
 	s.golden(goldenSnapshotParity)
 }
+
+func TestStreamsSettingsOfSafeDefaults(t *testing.T) {
+	set := func(name, value string) AlterSettings {
+		return AlterSettings{Scope: ScopeGroup, Name: "g", Set: settings{name: value}}
+	}
+	interval, warmups := set("streams.task.offset.interval.ms", "15000"), set("streams.num.warmup.replicas", "20")
+	emptyTag := set("streams.rack.aware.assignment.tags", "zone, ,rack")
+	s := withTopics(t, SafeDefaults-1)
+	s.want(interval, ErrInvalidSetting)
+	s.want(warmups, ErrInvalidSetting)
+	s.want(emptyTag, nil)
+	s.want(Raise{Level: SafeDefaults}, nil)
+	s.want(interval, nil)
+	s.want(warmups, nil)
+	s.want(emptyTag, ErrInvalidSetting)
+	s.want(set("streams.rack.aware.assignment.tags", ""), nil)
+}

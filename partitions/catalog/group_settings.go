@@ -4,6 +4,7 @@ import (
 	"errors"
 	"fmt"
 	"math"
+	"slices"
 	"strings"
 )
 
@@ -21,6 +22,8 @@ const (
 	StreamsAssignmentInterval = "streams.assignment.interval.ms"
 	StreamsInitialDelay       = "streams.initial.rebalance.delay.ms"
 	StreamsStandbyReplicas    = "streams.num.standby.replicas"
+	StreamsOffsetInterval     = "streams.task.offset.interval.ms"
+	streamsWarmupReplicas     = "streams.num.warmup.replicas"
 )
 
 // groupTable holds Kafka's group settings. Kafka's operators can widen the ranges of intervals with
@@ -45,11 +48,26 @@ var groupTable = newTable(queueSettings, scheduleSettings, []Setting{
 		"how long an empty streams group waits for more members before it assigns tasks"),
 	integer(StreamsStandbyReplicas, "count", 0, 0, math.MaxInt32,
 		"how many other instances of a Kafka Streams application keep a copy of each task's state"),
-	{
+	integer(StreamsOffsetInterval, "ms", 60_000, 100, math.MaxInt32,
+		"how often the members of a streams group report the offsets of their tasks").addedAt(SafeDefaults),
+	integer(streamsWarmupReplicas, "count", 2, 0, math.MaxInt32, "no effect: there are no warm-up tasks").addedAt(SafeDefaults),
+	Setting{
 		Name: "streams.rack.aware.assignment.tags", Type: TypeList, Unit: "list", Range: "a list of tags",
 		Description: "no effect: standby tasks are placed without regard to client tags", since: KafkaParity,
-	},
+	}.checked(checkTags).revisedAt(SafeDefaults, func(s *Setting) { s.check = nil }),
 })
+
+func checkTags(value string) error {
+	if slices.Contains(SplitList(value), "") {
+		return errors.New("a tag must not be empty")
+	}
+	return nil
+}
+
+// KafkaHides reports whether Kafka accepts a group setting, but lists it only if it is set.
+func KafkaHides(groupSetting string) bool {
+	return groupSetting == StreamsOffsetInterval || groupSetting == streamsWarmupReplicas
+}
 
 func sessionTimeout(protocol, description string) Setting {
 	return integer(protocol+".session.timeout.ms", "ms", 45_000,
