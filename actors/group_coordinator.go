@@ -200,7 +200,7 @@ func responseWithoutGroups(req groups.Request) groups.Answer {
 	case *groups.ClassicSync, *groups.ClassicBeat:
 		return req.Refuse(groups.ErrUnknownMember)
 	}
-	return req.Refuse(fmt.Errorf("no consumer groups exist yet: %w", groups.ErrUnknownGroup))
+	return req.Refuse(fmt.Errorf("no groups exist yet: %w", groups.ErrUnknownGroup))
 }
 
 // offsetsPerEvent keeps an event's list short enough for a log line and for a command's argument.

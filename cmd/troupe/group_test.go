@@ -23,7 +23,7 @@ func TestGroupLife(t *testing.T) {
 		problems string // part of what goes to standard error
 	}{
 		{"nothing there", "group list", cli.ExitOK, "no groups", ""},
-		{"nothing to describe", "group describe vets", cli.ExitFailed, "", "no consumer groups exist yet"},
+		{"nothing to describe", "group describe vets", cli.ExitFailed, "", "no groups exist yet"},
 		{"nothing to delete", "group delete vets", cli.ExitFailed, "", "UNKNOWN_GROUP"},
 		{"two groups at once", "group describe vets pets", cli.ExitUsage, "", "one group"},
 		{"a group and a bound", "consume pets --group vets --until end", cli.ExitUsage, "",
