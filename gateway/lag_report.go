@@ -4,7 +4,7 @@ import (
 	"slices"
 	"strings"
 
-	"troupe/gateway/internal/handover"
+	"troupe/gateway/exchange"
 	"troupe/gateway/protocol"
 	"troupe/partitions/catalog"
 	"troupe/partitions/groups"
@@ -56,7 +56,7 @@ func (r *LagReport) addGroup(name string, d *groups.Described, state *catalog.St
 	if r.query.Topic == "" || len(g.topics) > 0 {
 		r.groups = append(r.groups, g)
 	}
-	if r.query.Topic != "" && handover.IsStreamsInternal(&d.Group, id.Topic(r.query.Topic)) {
+	if r.query.Topic != "" && exchange.IsStreamsInternal(&d.Group, id.Topic(r.query.Topic)) {
 		r.applications = append(r.applications, name)
 	}
 }

@@ -51,21 +51,6 @@ func (s *Session) metadata(c *call, r *kmsg.MetadataRequest) {
 	})
 }
 
-// createMissing creates the missing topics that the request names, as Kafka's brokers do. Those
-// that cannot be created stay unknown.
-func (s *Session) createMissing(c *call, r *kmsg.MetadataRequest, seen exchange.CatalogView, then func(exchange.CatalogView)) {
-	var missing []kmsg.CreateTopicsRequestTopic
-	for i := range r.Topics {
-		if name := r.Topics[i].Topic; name != nil && lacks(seen, name, [16]byte{}) && s.mayCreate(*name) == nil {
-			missing = append(missing, kmsg.CreateTopicsRequestTopic{Topic: *name, NumPartitions: -1, ReplicationFactor: -1})
-		}
-	}
-	all := exchange.NewGather(len(missing), func() { then(c.view(nil)) })
-	for i := range missing {
-		s.createTopic(c, &missing[i], false, func(*catalog.Topic, error) { all.Done() })
-	}
-}
-
 // creation is the ACL that any request needs to create a topic.
 var creation = access.Needs{Topic: catalog.OperationCreate, OrCluster: true}
 
