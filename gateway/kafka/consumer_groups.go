@@ -272,7 +272,7 @@ func (c *call) describeConsumers(result *kmsg.ConsumerGroupDescribeResponseGroup
 	for i := range a.Group.Members {
 		m := &a.Group.Members[i]
 		one := kmsg.ConsumerGroupDescribeResponseGroupMember{
-			MemberID: m.ID, InstanceID: orNull(m.Instance), MemberEpoch: m.Epoch, ClientID: m.Client, ClientHost: "/" + m.Host,
+			MemberID: m.ID, InstanceID: orNull(m.Instance), MemberEpoch: describedEpoch(m), ClientID: m.Client, ClientHost: "/" + m.Host,
 			SubscribedTopicRegex: &m.Pattern, Assignment: assigned(m.Owned, state), TargetAssignment: assigned(m.Target, state), MemberType: 1,
 			RackID: orNull(m.Rack),
 		}
@@ -284,6 +284,14 @@ func (c *call) describeConsumers(result *kmsg.ConsumerGroupDescribeResponseGroup
 		}
 		result.Members = append(result.Members, one)
 	}
+}
+
+// describedEpoch returns a member's epoch as Kafka describes it.
+func describedEpoch(m *groups.Member) int32 {
+	if m.Away {
+		return groups.EpochAway
+	}
+	return m.Epoch
 }
 
 // assigned converts partitions to an assignment with topic names.

@@ -109,7 +109,7 @@ func describeApplication(result *kmsg.StreamsGroupDescribeResponseGroup, a *grou
 		m, reported := &a.Group.Members[i], a.Application.Offsets[i]
 		t := m.Thread
 		one := kmsg.StreamsGroupDescribeResponseGroupMember{
-			MemberID: m.ID, MemberEpoch: m.Epoch, InstanceID: orNull(m.Instance), RackID: orNull(m.Rack), ClientID: m.Client,
+			MemberID: m.ID, MemberEpoch: describedEpoch(m), InstanceID: orNull(m.Instance), RackID: orNull(m.Rack), ClientID: m.Client,
 			ClientHost: "/" + m.Host, TopologyEpoch: t.TopologyEpoch, ProcessID: t.Process,
 			TaskOffsets: offsets(reported.Offsets), TaskEndOffsets: offsets(reported.EndOffsets),
 			Assignment: assignment(t.Tasks()), TargetAssignment: assignment(t.Active.Target, t.Standby.Target),

@@ -12,6 +12,7 @@ import (
 	"troupe/partitions"
 	"troupe/partitions/catalog"
 	"troupe/partitions/groups"
+	"troupe/partitions/id"
 )
 
 type subtopology = kmsg.StreamsGroupHeartbeatRequestTopologySubtopology
@@ -142,4 +143,66 @@ func TestInternalTopicsAreCreatedWithTheMembersRights(t *testing.T) {
 	if _, reported := beat(); reported != "" {
 		t.Errorf("after another member has created the topics, the coordinator got %q", reported)
 	}
+}
+
+func TestMetadataDoesNotCreateAnApplicationsTopics(t *testing.T) {
+	app := groups.Group{Name: "my-app", Kind: groups.Streams, Application: &groups.Application{Topology: &groups.Topology{
+		Subtopologies: []groups.Subtopology{{
+			Sources:      []id.Topic{"my-app-source-changelog"},
+			Repartitions: []groups.InternalTopic{{Name: "my-app-by-key-repartition"}},
+			Changelogs:   []groups.InternalTopic{{Name: "my-app-counts-changelog"}},
+		}},
+	}}}
+	b := &creatingBroker{scripted: newScripted(t, func(q groups.Request) groups.Answer {
+		switch q.(*groups.Describe).Group {
+		case app.Name:
+			return &groups.Described{Group: app}
+		case "down":
+			return q.Refuse(partitions.ErrNotReady)
+		}
+		return q.Refuse(groups.ErrUnknownGroup)
+	})}
+	s, shared, _ := newTestSession(b)
+	for name, want := range map[string]int{
+		"my-app-by-key-repartition": 0, "my-app-counts-changelog": 0, "down-counts-changelog": 0,
+		"my-app-source-changelog": 1, "my-app-other-changelog": 1, "down-orders": 1,
+	} {
+		b.created = nil
+		submit(t, s, shared, &kmsg.MetadataRequest{Version: 4, AllowAutoTopicCreation: true, Topics: []kmsg.MetadataRequestTopic{{Topic: &name}}})
+		if len(b.created) != want {
+			t.Errorf("Metadata for %s creates %v", name, b.created)
+		}
+	}
+}
+
+func TestMemberThatIsAwayIsDescribedWithItsEpoch(t *testing.T) {
+	g := groups.Group{
+		Kind: groups.Streams, Members: []groups.Member{{ID: "m", Epoch: 3, Away: true, Thread: new(groups.Thread)}},
+		Application: &groups.Application{Topology: new(groups.Topology)},
+	}
+	c := newGroupClient(t, "", func(groups.Request) groups.Answer {
+		return &groups.Described{Group: g, Application: groups.ApplicationStatus{Offsets: make([]groups.MemberOffsets, 1)}}
+	})
+	streams := c.do(&kmsg.StreamsGroupDescribeRequest{Groups: []string{"g"}}).(*kmsg.StreamsGroupDescribeResponse)
+	g.Kind = groups.Heartbeat
+	consumers := c.do(&kmsg.ConsumerGroupDescribeRequest{Groups: []string{"g"}}).(*kmsg.ConsumerGroupDescribeResponse)
+	if s, c := streams.Groups[0].Members[0].MemberEpoch, consumers.Groups[0].Members[0].MemberEpoch; s != -2 || c != -2 {
+		t.Errorf("a thread has epoch %d, and a consumer has epoch %d", s, c)
+	}
+}
+
+func TestTaskOffsetIntervalIsListedAndSentOnceSet(t *testing.T) {
+	c := newGroupClient(t, "", func(groups.Request) groups.Answer { return &groups.StreamsBeaten{Epoch: 1} })
+	check := func(listed bool, millis int32) {
+		t.Helper()
+		if slices.ContainsFunc(groupConfigs(c.Catalog(), "g"), func(o config) bool { return o.Name == catalog.StreamsOffsetInterval }) != listed {
+			t.Errorf("the setting is listed: %t", !listed)
+		}
+		if got := c.streams(streamsBeatOf(1)).TaskOffsetIntervalMillis; got != millis {
+			t.Errorf("members get an interval of %d ms, want %d", got, millis)
+		}
+	}
+	check(false, 60_000)
+	c.change(t, catalog.AlterSettings{Scope: catalog.ScopeGroup, Name: "g", Set: map[string]string{catalog.StreamsOffsetInterval: "20000"}})
+	check(true, 20_000)
 }

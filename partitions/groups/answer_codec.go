@@ -74,6 +74,9 @@ func (a unstableFetched) code(c *codec.Coder) {
 }
 
 func (a *Described) kind() kind {
+	if hasAway(a.Group.Members) {
+		return kindDescribedAway
+	}
 	if hasRacks(a.Group.Kind, a.Group.Members) {
 		return kindDescribedRacks
 	}
@@ -81,14 +84,17 @@ func (a *Described) kind() kind {
 }
 
 func (a *Described) code(c *codec.Coder) {
-	racks := a.kind() == kindDescribedRacks
+	racks, away := a.kind() == kindDescribedRacks, a.kind() == kindDescribedAway
 	a.Group.code(c)
 	codec.Uint(c, &a.State)
-	if racks {
+	if racks || away {
 		codeConsumerRacks(c, a.Group.Kind, a.Group.Members)
 	}
 	if a.Group.Kind == Streams {
 		a.Application.code(c)
+	}
+	if away {
+		codeAway(c, a.Group.Members)
 	}
 }
 

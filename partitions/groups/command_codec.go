@@ -42,6 +42,7 @@ const (
 	kindChangeStreams commandKind = 16
 	kindShutDown      commandKind = 17
 	kindSubscribe     commandKind = 18
+	kindChangeAway    commandKind = 19
 )
 
 func encodeCommand(k command) []byte {
@@ -61,6 +62,7 @@ func decodeCommand(b []byte) (command, error) {
 			new(change), new(assign), new(commit), new(remove), new(removeOffsets), new(expire), new(removeTopics), new(convert), new(commitAny),
 			new(pend), new(end), &change{Kind: Share}, new(discard), new(copyCommits),
 			&change{Put: []Member{{Rack: expectRack}}}, &change{Kind: Streams}, new(shutDown), new(subscribe),
+			&change{Put: []Member{{Away: true}}},
 		} {
 			if byte(k.kind()) != b[1] {
 				continue
@@ -80,6 +82,9 @@ func decodeCommand(b []byte) (command, error) {
 func (k *change) kind() commandKind {
 	if k.Kind == Share {
 		return kindChangeShare
+	}
+	if hasAway(k.Put) {
+		return kindChangeAway
 	}
 	if k.Kind == Streams {
 		return kindChangeStreams
@@ -103,7 +108,7 @@ func (*end) kind() commandKind           { return kindEnd }
 func (*discard) kind() commandKind       { return kindDiscard }
 
 func (k *change) code(c *codec.Coder) {
-	racks := k.kind() == kindChangeRacks
+	racks, away := k.kind() == kindChangeRacks, k.kind() == kindChangeAway
 	codec.Text(c, &k.Group)
 	codec.Int(c, &k.From)
 	codec.Int(c, &k.Epoch)
@@ -115,12 +120,15 @@ func (k *change) code(c *codec.Coder) {
 	codec.List(c, &k.Put, func(e *Member) { e.code(c) })
 	codec.List(c, &k.Gone, func(e *string) { codec.Text(c, e) })
 	codeRacks(c, k.Kind, k.Put)
-	if racks {
+	if racks || away {
 		codeConsumerRacks(c, k.Kind, k.Put)
 	}
 	if k.Kind == Streams {
 		codeThreads(c, k.Put)
 		k.Application.code(c)
+	}
+	if away {
+		codeAway(c, k.Put)
 	}
 }
 

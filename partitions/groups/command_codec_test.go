@@ -66,7 +66,7 @@ func TestCommandsKeepTheirBytes(t *testing.T) {
 		}
 	}
 	pinned(t, "commands.txt", text.String())
-	for _, newer := range []string{"\x02\x01", "\x01\x13"} {
+	for _, newer := range []string{"\x02\x01", "\x01\x14"} {
 		if _, err := decodeCommand([]byte(newer)); !errors.Is(err, partitions.ErrNewer) {
 			t.Errorf("%q: %v", newer, err)
 		}

@@ -103,6 +103,8 @@ type Member struct {
 	// Rack is not stored for the classic protocol. Of the fields above, the members of a share group
 	// use Topics, Epoch and Target, and those of a streams group only Epoch.
 	Rack string
+	// Away is set while a static member of a heartbeat or streams group has stopped: see away.go.
+	Away bool
 
 	Thread *Thread // nil unless it is in a streams group; replaced, never modified
 }

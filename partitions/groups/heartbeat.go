@@ -35,7 +35,7 @@ type reader struct {
 	// away is set if the client has gone. Its instance may come back under another member id.
 	away bool
 	// inherited is set until the member's first heartbeat in this term. It may have announced to an
-	// earlier coordinator that it is going away.
+	// earlier coordinator that it is going away, which is not stored at every feature level.
 	inherited bool
 	// incremental is set if the member's last heartbeat in this term was incremental: see report.
 	incremental bool
@@ -64,12 +64,9 @@ func (c *Coordinator) receive(g *activeGroup, m *Member, q *report) {
 		a := g.members[m.ID]
 		a.reader.away, a.reader.inherited, a.reader.incremental = q.Epoch == EpochAway, false, q.incremental
 		c.renewSession(a)
-		if a.reader.away && q.thread != nil {
-			c.respond(req, &StreamsBeaten{Epoch: q.Epoch})
-			return
-		}
 		if a.reader.away {
-			c.respond(req, &Beaten{Member: m.ID, Epoch: q.Epoch})
+			g.heartbeat.beats = append(g.heartbeat.beats, q)
+			c.proceed(g)
 			return
 		}
 		q.stale = q.Epoch > 0 && q.Epoch < a.reader.highestEpoch
@@ -108,6 +105,11 @@ func (c *Coordinator) revise(g *activeGroup) {
 	}
 	var accepted []*report
 	for _, q := range h.beats {
+		if m := r.member(q.Member); q.Epoch == EpochAway && m != nil && !m.UsesClassic() {
+			c.stepAway(g, r, m)
+			accepted = append(accepted, q)
+			continue
+		}
 		if c.open[q.req.number] != q.req {
 			continue // the client has disconnected
 		}
@@ -195,6 +197,10 @@ func (c *Coordinator) afterRevision(g *activeGroup, k *change) {
 // awaitAll completes or parks the heartbeats whose updates were applied.
 func (c *Coordinator) awaitAll(g *activeGroup, accepted []*report) {
 	for _, q := range accepted {
+		if q.Epoch == EpochAway {
+			c.respond(q.req, q.awayResponse())
+			continue
+		}
 		a := g.members[q.Member]
 		if a == nil {
 			c.reject(q.req, ErrFencedMember)
@@ -309,7 +315,7 @@ func (c *Coordinator) enforceRevocation(g *activeGroup, a *memberSession, m *Mem
 func (c *Coordinator) resumeHeartbeat(g *activeGroup, stored *Group) {
 	for i := range stored.Members {
 		a := g.members[stored.Members[i].ID]
-		a.reader.inherited = true
+		a.reader.inherited, a.reader.away = true, stored.Members[i].Away
 		c.enforceRevocation(g, a, &stored.Members[i])
 	}
 	g.heartbeat.needsAssignment = true

@@ -319,5 +319,5 @@ func TestClientsThatWaitForNothing(t *testing.T) {
 	}
 	again := beats("c", 0)
 	again.Instance = "one"
-	h.expectAssignment(h.send(again), 3, 0)
+	h.expectAssignment(h.send(again), 4, 0) // in epoch 3, the leave has released partition 1
 }

@@ -57,6 +57,7 @@ const (
 	kindDescribedRacks  kind = 43 // only after a kindBeatWithRack
 	kindStreamsBeaten   kind = 44
 	kindSubscriptions   kind = 45
+	kindDescribedAway   kind = 46 // only from feature level catalog.SafeDefaults on
 )
 
 // EncodeRequest returns the bytes of a request.
@@ -99,6 +100,9 @@ func DecodeAnswer(q Request, b []byte, respErr error) (Answer, error) {
 	}
 	if described, is := a.(*Described); is && len(b) > 0 && kind(b[0]) == kindDescribedRacks {
 		described.Group.Members = []Member{{Rack: expectRack}}
+	}
+	if described, is := a.(*Described); is && len(b) > 0 && kind(b[0]) == kindDescribedAway {
+		described.Group.Members = []Member{{Away: true}}
 	}
 	if len(b) == 0 || kind(b[0]) != a.kind() {
 		return nil, fmt.Errorf("groups: the response does not match a request of kind %d: %w",

@@ -23,8 +23,8 @@ func fill(v reflect.Value) {
 	switch v.Kind() {
 	case reflect.Struct:
 		for i := range v.NumField() {
-			name := v.Type().Field(i).Name // these depend on the kind: see TestRackBytes and TestStreamsBytes
-			if name != "Application" && name != "Thread" && (v.Type() != reflect.TypeFor[Member]() || name != "Rack") {
+			name := v.Type().Field(i).Name // these depend on the kind: see TestRackBytes, TestStreamsBytes and TestAwayBytes
+			if name != "Application" && name != "Thread" && name != "Away" && (v.Type() != reflect.TypeFor[Member]() || name != "Rack") {
 				fill(v.Field(i))
 			}
 		}

@@ -184,7 +184,7 @@ func (m *Member) wantsSame(as *Member) bool {
 
 // isChangedBy reports whether a Beat differs from the member's stored state.
 func (m *Member) isChangedBy(q *report) bool {
-	return m.Client != q.Client || m.Host != q.Host || m.Session != q.Session || m.Rebalance != q.Rebalance ||
+	return m.Away || m.Client != q.Client || m.Host != q.Host || m.Session != q.Session || m.Rebalance != q.Rebalance ||
 		!m.readsSame(q.Topics, q.Pattern) || m.Assignor != q.Assignor || m.Rack != q.Rack || m.releases(q) ||
 		m.Thread != nil && m.Thread.Profile != q.thread.profile ||
 		!slices.EqualFunc(m.Protocols, q.protocols(), func(a, b Protocol) bool { return a.Name == b.Name })
@@ -266,6 +266,7 @@ func (r *revision) grantPartitions(members []*Member) {
 
 // change grants what is free, and returns the command for the log, or nil if nothing changes.
 func (r *revision) change() *change {
+	r.releaseAway()
 	members, k := r.members(), r.current.next()
 	k.Kind, k.Type, k.Protocol, k.Leader, k.Gone, k.Application = r.kind, "", "", "", r.gone, r.application
 	k.Epoch++
@@ -274,6 +275,7 @@ func (r *revision) change() *change {
 	}
 	if r.kind == Streams {
 		r.grantTasks(members, k.Epoch)
+		r.releaseAway() // the standbys that were promoted
 	} else {
 		r.grantPartitions(members)
 	}

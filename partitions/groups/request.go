@@ -152,7 +152,7 @@ const (
 const MaxPendingWait = 2 * time.Second
 
 // EpochAway is the epoch of a Beat by which a member leaves temporarily. It keeps its partitions
-// for one session timeout.
+// for one session timeout, except those that are revoked.
 const EpochAway = -2
 
 // EpochLeaves is the epoch of a ShareBeat or a StreamsBeat by which a member leaves.

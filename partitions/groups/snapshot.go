@@ -20,7 +20,8 @@ import (
 // is version 3 followed by the bytes of codeCopies. If a consumer has a rack, the version is 5, which is
 // version 4 followed by the racks of each group: see rack_codec.go. With a streams group the version is
 // 6, which is laid out as version 5: see streams_codec.go. With a subscription or a kept horizon the
-// version is 7, which is version 6 followed by the bytes of codeSubscriptions.
+// version is 7, which is version 6 followed by the bytes of codeSubscriptions. With a member that is away
+// the version is 8, which is version 7 followed by the bytes of codeAway for each group.
 
 const (
 	plainSnapshotVersion   = 1
@@ -29,13 +30,19 @@ const (
 	copiesSnapshotVersion  = 4
 	racksSnapshotVersion   = 5
 	streamsSnapshotVersion = 6
-	snapshotVersion        = 7
+	sinceSnapshotVersion   = 7
+	snapshotVersion        = 8
 )
 
 // snapshotVersion returns the oldest version that can hold the groups.
 func (f *StateMachine) snapshotVersion() byte {
+	for _, g := range f.groups { // any order: one is enough
+		if hasAway(g.Members) {
+			return snapshotVersion
+		}
+	}
 	if len(f.subscriptions) > 0 || len(f.horizons) > 0 {
-		return snapshotVersion
+		return sinceSnapshotVersion
 	}
 	for _, g := range f.groups { // any order: one is enough
 		if g.Kind == Streams {
@@ -83,8 +90,11 @@ func (f *StateMachine) Snapshot() []byte {
 	for i := 0; version >= racksSnapshotVersion && i < len(all); i++ {
 		codeConsumerRacks(c, all[i].Kind, all[i].Members)
 	}
-	if version >= snapshotVersion {
+	if version >= sinceSnapshotVersion {
 		f.codeSubscriptions(c, all)
+	}
+	for i := 0; version >= snapshotVersion && i < len(all); i++ {
+		codeAway(c, all[i].Members)
 	}
 	return c.Written()
 }
@@ -127,8 +137,11 @@ func (f *StateMachine) Restore(snapshot []byte) error {
 	for i := 0; snapshot[0] >= racksSnapshotVersion && i < len(all); i++ {
 		codeConsumerRacks(c, all[i].Kind, all[i].Members)
 	}
-	if snapshot[0] >= snapshotVersion {
+	if snapshot[0] >= sinceSnapshotVersion {
 		restored.codeSubscriptions(c, all)
+	}
+	for i := 0; snapshot[0] >= snapshotVersion && i < len(all); i++ {
+		codeAway(c, all[i].Members)
 	}
 	if !c.Whole() || restored.snapshotVersion() != snapshot[0] {
 		return fmt.Errorf("cannot decode group snapshot of %d bytes: %w", len(snapshot), partitions.ErrMalformed)

@@ -83,7 +83,7 @@ func (c *Coordinator) statuses(stored *Group) (all []Status) {
 	default:
 		all = append(all, Status{StatusMissingInternal, l.Detail})
 	}
-	if member := stored.Application.Shutdown; member != "" && len(stored.Members) > 0 {
+	if member := stored.Application.Shutdown; member != "" && stored.isRunning() {
 		all = append(all, Status{StatusShutdown,
 			fmt.Sprintf("member %s has failed, and has asked all instances of the application to stop", member)})
 	}

@@ -37,7 +37,7 @@ type Application struct {
 	// Topics are the topology's topics when tasks were last assigned, ordered by ID. They relate commits to
 	// tasks in the state machine, which has no catalog. No input is replaced while a member owns an active task.
 	Topics []BoundTopic
-	// Shutdown is the first member that has asked all to stop, until the group is empty; "" for none.
+	// Shutdown is the first member that has asked all to stop, until all have left or are away; "" for none.
 	Shutdown string
 	// EndpointEpoch increases whenever the endpoints or their partitions change.
 	EndpointEpoch int32
@@ -140,7 +140,7 @@ func (c *change) nextApplication(g *Group) (*Application, error) {
 	if g.Application != nil {
 		next = *g.Application
 	}
-	if len(g.Members) == 0 {
+	if !g.isRunning() {
 		next.Shutdown = ""
 	}
 	if c.Application.Topology != nil {
