@@ -63,3 +63,18 @@ func TestCommandsKnowStreamsGroups(t *testing.T) {
 		t.Errorf("the restored settings are %+v, %v", exported, err)
 	}
 }
+
+func TestMaxDelayWarnsOfStreamsGroups(t *testing.T) {
+	t.Parallel()
+	b := troupetest.Start(t, troupetest.WithTopic("orders", 1))
+	c, joined := transactionTest{t, b.Addr()}, make(chan error, 1)
+	c.run("", "group reset app --offsets orders:0=0", cli.ExitOK)
+	b.Inside().Coordinate(&groups.StreamsBeat{Group: "app", Member: "m", Topology: &groups.Topology{
+		Subtopologies: []groups.Subtopology{{ID: "0", Sources: []id.Topic{"orders"}}},
+	}}, func(a groups.Answer) { joined <- a.Refused() })
+	if err := <-joined; err != nil {
+		t.Fatal(err)
+	}
+	c.run("", "queue create q --topic orders --scheduled --max-delay 1d", cli.ExitOK,
+		"streams group app reads topic orders", "message.timestamp.after.max.ms=86460000")
+}

@@ -55,6 +55,21 @@ func (t *Topic) Effective() partitions.Settings {
 	return e
 }
 
+// RaisedTimestampLimit returns how many milliseconds ahead the topic's records may be, if that is more than a
+// new topic allows. Otherwise it returns 0.
+func (t *Topic) RaisedTimestampLimit() int64 {
+	limit := func(t *Topic) int64 {
+		if n := t.number(maxAheadSetting); n >= 0 {
+			return n
+		}
+		return math.MaxInt64
+	}
+	if own := limit(t); own > limit(&Topic{Level: NewestLevel, Inherited: t.Inherited}) && t.value(timestampType) != appendTime {
+		return own
+	}
+	return 0
+}
+
 // compression returns how batches are stored. ok is false if they keep their producer's codec.
 func (t *Topic) compression() (c batch.Compression, ok bool) {
 	switch name, _ := t.override(compressionType); name {

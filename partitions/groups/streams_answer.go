@@ -4,10 +4,11 @@ import (
 	"cmp"
 	"fmt"
 	"slices"
+	"strconv"
 	"time"
 
 	"troupe/partitions"
-	"troupe/partitions/id"
+	"troupe/partitions/catalog"
 	"troupe/partitions/internal/streams"
 )
 
@@ -30,7 +31,7 @@ func (c *Coordinator) streamsBeaten(g *activeGroup, a *memberSession, m *Member,
 	}
 	s, every := g.streams, c.every(g, a)
 	if hasStatus(resp.Statuses, StatusMissingInternal) && c.now.Elapsed >= s.nextCreation {
-		resp.Create, s.nextCreation = s.layout.Missing, c.now.Elapsed+2*every
+		resp.Create, s.nextCreation = acceptingSources(s.layout.Missing, app.Topology, c.topics), c.now.Elapsed+2*every
 	}
 	switch pause := &g.heartbeat.pause; {
 	case hasStatus(resp.Statuses, StatusMissingSources): // Kafka Streams gives up after two intervals
@@ -43,6 +44,27 @@ func (c *Coordinator) streamsBeaten(g *activeGroup, a *memberSession, m *Member,
 	}
 	resp.Every = int32(every.Milliseconds())
 	return resp
+}
+
+// acceptingSources returns internal topics that accept timestamps as far ahead as any source does, unless the
+// application has chosen a limit. Kafka Streams copies timestamps, and stops if one is rejected.
+func acceptingSources(topics []InternalTopic, topology *Topology, s *catalog.State) []InternalTopic {
+	var ahead int64
+	for i := range topology.Subtopologies {
+		for _, name := range topology.Subtopologies[i].Sources {
+			if source := s.Topic(name); source != nil {
+				ahead = max(ahead, source.RaisedTimestampLimit())
+			}
+		}
+	}
+	topics = slices.Clone(topics)
+	for i, t := range topics {
+		if ahead > 0 && !slices.ContainsFunc(t.Settings, func(e TopicSetting) bool { return e.Name == catalog.MaxTimestampAhead }) {
+			limit := TopicSetting{Name: catalog.MaxTimestampAhead, Value: strconv.FormatInt(ahead, 10)}
+			topics[i].Settings = append(slices.Clip(t.Settings), limit)
+		}
+	}
+	return topics
 }
 
 func hasStatus(all []Status, code StatusCode) bool {

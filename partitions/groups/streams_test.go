@@ -27,6 +27,9 @@ func streamsCatalog(topics string, settings ...string) *catalog.State {
 		name, value, _ := strings.Cut(setting, "=")
 		all[name] = value
 	}
+	for topic := range s.Topics.Values() {
+		topic.Level = catalog.NewestLevel // for the current defaults
+	}
 	s.GroupSettings = s.GroupSettings.With("g", all)
 	return s
 }
@@ -517,4 +520,29 @@ func TestStreamsBytes(t *testing.T) {
 	join := h.thread("c").request()
 	pinned(t, "streams.txt", fmt.Sprintf("snapshot %x\ndescribed %x\nbeat %x\nbeaten %x\n",
 		snapshot, EncodeAnswer(described), EncodeRequest(join), EncodeAnswer(ask[*StreamsBeaten](h, join))))
+}
+
+// Kafka Streams copies the timestamps of its input, which may be due times, to its internal topics.
+func TestInternalTopicsAcceptTheTimestampsOfTheSources(t *testing.T) {
+	ahead := func(millis string) []TopicSetting {
+		return []TopicSetting{{Name: catalog.MaxTimestampAhead, Value: millis}}
+	}
+	for _, c := range []struct {
+		source    string
+		own, want []TopicSetting
+	}{
+		{"1000", nil, nil},
+		{"86400000", nil, ahead("86400000")},
+		{"-1", nil, ahead("9223372036854775807")},
+		{"86400000", ahead("5"), ahead("5")},
+	} {
+		h, s := newHost(t, Limits{}), streamsCatalog("t:2")
+		s.Topic("t").Settings = map[string]string{catalog.MaxTimestampAhead: c.source}
+		h.c.Know(s)
+		a := h.thread("a")
+		a.join.Topology.Subtopologies[0].Changelogs[0].Settings = c.own
+		if got := a.beat().Create; !cmp.Equal(got, []InternalTopic{{Name: "c", Partitions: 2, Settings: c.want}}) {
+			t.Errorf("the source accepts %s ms, and the application wants %v: got %+v", c.source, c.own, got)
+		}
+	}
 }

@@ -76,7 +76,7 @@ func alterQueue(ctx context.Context, s *cli.Session, broker *client.Client, req 
 	if err != nil {
 		return err
 	}
-	limits, err := raiseDelayLimits(ctx, broker, after, maxDelay)
+	limits, err := raiseDelayLimits(ctx, s, broker, after, maxDelay)
 	if err != nil {
 		return err
 	}

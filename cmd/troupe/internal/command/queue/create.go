@@ -84,7 +84,7 @@ func createQueue(ctx context.Context, s *cli.Session, broker *client.Client, nam
 	existed := ifNotExists && errors.Is(err, client.CodeQueueExists)
 	var limits []delayLimit
 	if err == nil {
-		limits, err = raiseDelayLimits(ctx, broker, created, maxDelay)
+		limits, err = raiseDelayLimits(ctx, s, broker, created, maxDelay)
 	} else if existed && catalog.Scheduled(settings) {
 		if err := checkExistingSchedule(ctx, broker, name, settings); err != nil {
 			return err

@@ -4,6 +4,7 @@ import (
 	"context"
 	"fmt"
 	"math"
+	"slices"
 	"strconv"
 	"time"
 
@@ -17,12 +18,14 @@ import (
 	"troupe/gateway/client"
 	"troupe/gateway/protocol"
 	"troupe/partitions/catalog"
+	"troupe/partitions/groups"
 	"troupe/partitions/queues"
 )
 
 const scheduleHelp = `With --scheduled, a record's timestamp is its due time, and no worker gets it earlier. Any producer can set the
 timestamp; "troupe produce" has --in and --at. Topics accept timestamps up to an hour ahead, unless you pass
---max-delay, which needs the alter-configs permission on them.`
+--max-delay, which needs the alter-configs permission on them. A reader that copies timestamps to other topics, as
+Kafka Streams does, needs the same message.timestamp.after.max.ms there.`
 
 // clockAllowance is added to --max-delay, for producers whose clocks are ahead.
 const clockAllowance = time.Minute
@@ -87,7 +90,8 @@ type delayLimit struct {
 }
 
 // raiseDelayLimits lets the topics of a queue accept timestamps up to a delay ahead, unless that is 0.
-func raiseDelayLimits(ctx context.Context, broker *client.Client, q *client.QueueInfo, delay time.Duration) ([]delayLimit, error) {
+func raiseDelayLimits(ctx context.Context, s *cli.Session, broker *client.Client, q *client.QueueInfo,
+	delay time.Duration) ([]delayLimit, error) {
 	var limits []delayLimit
 	for i := 0; delay > 0 && i < len(q.Topics); i++ {
 		limit, err := raiseDelayLimit(ctx, broker, q.Topics[i], delay)
@@ -97,7 +101,31 @@ func raiseDelayLimits(ctx context.Context, broker *client.Client, q *client.Queu
 		}
 		limits = append(limits, limit)
 	}
+	warnOfStreams(ctx, s, broker, limits)
 	return limits, nil
+}
+
+// warnOfStreams names the streams groups that read a topic whose limit was raised. It skips those that it
+// cannot describe.
+func warnOfStreams(ctx context.Context, s *cli.Session, broker *client.Client, limits []delayLimit) {
+	raised := slices.DeleteFunc(slices.Clone(limits), func(l delayLimit) bool { return !l.Raised })
+	if len(raised) == 0 {
+		return
+	}
+	all, _ := broker.ListGroups(ctx)
+	for _, listed := range all {
+		if listed.Kind != groups.Streams.String() {
+			continue
+		}
+		g, err := broker.DescribeGroup(ctx, listed.Group)
+		for _, l := range raised {
+			if err == nil && g.Streams != nil && slices.Contains(g.Streams.Inputs, l.Topic) {
+				fmt.Fprintf(s.Problems, "warning: streams group %s reads topic %s, and fails at a due time that a topic it "+
+					"writes rejects; set %s=%d on its changelogs, repartition topics and outputs\n",
+					view.Printable(listed.Group), l.Topic, catalog.MaxTimestampAhead, l.Millis)
+			}
+		}
+	}
 }
 
 func raiseDelayLimit(ctx context.Context, broker *client.Client, topic string, delay time.Duration) (delayLimit, error) {
