@@ -38,8 +38,11 @@ var plantedInStreams = []bug{
 		found: []string{"commit-refused"}, workloads: "streams", nodes: "1",
 	},
 	{
-		name:    "members are not told that tasks have moved between endpoints",
-		changes: []change{{"partitions/groups/streams_group.go", " || !m.Thread.runsSame(old)", ""}},
-		found:   []string{"not-live"}, workloads: "streams", nodes: "1",
+		name: "members are not told that tasks have moved between endpoints",
+		changes: []change{
+			{"partitions/groups/streams_group.go", " || !m.Thread.runsSame(old)", ""},
+			{"partitions/groups/streams_endpoints.go", "epoch = ^epoch", ""},
+		},
+		found: []string{"not-live"}, workloads: "streams", nodes: "1",
 	},
 }

@@ -1,7 +1,6 @@
 package groups
 
 import (
-	"cmp"
 	"fmt"
 	"slices"
 	"strconv"
@@ -17,7 +16,8 @@ func (c *Coordinator) streamsBeaten(g *activeGroup, a *memberSession, m *Member,
 	stored := c.machine.Group(g.name)
 	app := stored.Application
 	c.keepOffsets(g, a, app.Topology, q)
-	resp := &StreamsBeaten{Epoch: m.Epoch, EndpointEpoch: app.EndpointEpoch, Statuses: c.statuses(stored)}
+	endpoints, endpointEpoch := g.streams.endpoints.endpointsOf(stored)
+	resp := &StreamsBeaten{Epoch: m.Epoch, EndpointEpoch: endpointEpoch, Statuses: c.statuses(stored)}
 	if epoch := m.Thread.TopologyEpoch; epoch < app.Topology.Epoch {
 		resp.Statuses = slices.Insert(resp.Statuses, 0, Status{StatusStaleTopology,
 			fmt.Sprintf("the member's topology has epoch %d, but the group's has epoch %d", epoch, app.Topology.Epoch)})
@@ -26,8 +26,8 @@ func (c *Coordinator) streamsBeaten(g *activeGroup, a *memberSession, m *Member,
 		active, standby := m.Thread.Tasks()
 		resp.Tasks = &NamedAssignment{Active: app.Name(active), Standby: app.Name(standby)}
 	}
-	if q.Epoch == 0 || q.EndpointEpoch != app.EndpointEpoch {
-		resp.Endpoints = g.streams.endpointsOf(stored)
+	if q.Epoch == 0 || q.EndpointEpoch != endpointEpoch {
+		resp.Endpoints = endpoints
 	}
 	s, every := g.streams, c.every(g, a)
 	if hasStatus(resp.Statuses, StatusMissingInternal) && c.now.Elapsed >= s.nextCreation {
@@ -142,44 +142,4 @@ func (c *Coordinator) applicationStatus(stored *Group) ApplicationStatus {
 		}
 	}
 	return status
-}
-
-// endpointsOf returns a group's endpoints. It builds them once for each epoch.
-func (s *streaming) endpointsOf(stored *Group) *Endpoints {
-	app := stored.Application
-	if s.endpoints != nil && s.endpointEpoch == app.EndpointEpoch {
-		return s.endpoints
-	}
-	s.endpoints, s.endpointEpoch = new(Endpoints), app.EndpointEpoch
-	tasks := map[Endpoint]streams.Assignment{}
-	for i := range stored.Members {
-		if t := stored.Members[i].Thread; t.Endpoint.Host != "" {
-			active, standby := t.Tasks()
-			at, listed := tasks[t.Endpoint]
-			tasks[t.Endpoint] = streams.Assignment{Active: append(at.Active, active...), Standby: append(at.Standby, standby...)}
-			if !listed {
-				s.endpoints.Servers = append(s.endpoints.Servers, Server{Endpoint: t.Endpoint})
-			}
-		}
-	}
-	if len(tasks) == 0 {
-		return s.endpoints
-	}
-	slices.SortFunc(s.endpoints.Servers, func(a, b Server) int {
-		return cmp.Or(cmp.Compare(a.Endpoint.Host, b.Endpoint.Host), cmp.Compare(a.Endpoint.Port, b.Endpoint.Port))
-	})
-	for i := range s.endpoints.Servers {
-		server := &s.endpoints.Servers[i]
-		at := tasks[server.Endpoint]
-		slices.SortFunc(at.Active, Task.Compare)
-		slices.SortFunc(at.Standby, Task.Compare)
-		server.Active, server.Standby = app.Partitions(at.Active), app.Partitions(slices.Compact(at.Standby))
-	}
-	s.endpoints.Names = map[id.TopicID]id.Topic{}
-	for _, t := range app.Topics {
-		if t.Subtopology >= 0 {
-			s.endpoints.Names[t.ID] = app.Topology.Subtopologies[t.Subtopology].Input(int(t.Input))
-		}
-	}
-	return s.endpoints
 }

@@ -28,9 +28,7 @@ type streaming struct {
 	// last attempt failed.
 	nextCreation  time.Duration
 	creationError string
-	// endpoints caches those of endpointEpoch.
-	endpoints     *Endpoints
-	endpointEpoch int32
+	endpoints     endpointCache
 	numOffsets    int // of all members
 }
 
