@@ -12,7 +12,7 @@ func TestResetTargets(t *testing.T) {
 		{"group reset billing --to 1431857103000", cli.ExitFailed, "2015-05-17T10:05:03Z"},
 		{"group reset billing --to 20270104", cli.ExitFailed, "beyond the end of every partition"},
 		{"group reset billing --to end --topic orders -p -2", cli.ExitUsage, "omit it for all"},
-		billingIsAt("orders:0=2,refunds:0=1"),
+		billingIsAt("orders:0=2,1=0,refunds:0=1"),
 		{"group reset billing --to 3", cli.ExitOK, ""},
 		billingIsAt("orders:0=3,1=0,refunds:0=2"),
 		{"queue create q --topic orders", cli.ExitOK, ""},

@@ -12,6 +12,7 @@ import (
 	"troupe/gateway/client"
 	"troupe/gateway/protocol"
 	"troupe/gateway/troupetest"
+	"troupe/partitions/catalog"
 	"troupe/partitions/id"
 )
 
@@ -38,8 +39,25 @@ func (a accident) wantResets(resets []protocol.GroupReset, want string) {
 	}
 }
 
+// withoutSubscriptions leaves the start of every partition without a commit to the consumer.
+var withoutSubscriptions = troupetest.WithFeatureLevel(catalog.SafeDefaults - 1)
+
+func TestUndeleteAdvisesNoResetPastAKnownStart(t *testing.T) {
+	a := newAccident(t, troupetest.WithTopic("wide", 2))
+	leave := a.join("g", "wide")
+	producer := franz(t, []string{a.broker.KafkaAddr()}, kgo.RecordPartitioner(kgo.ManualPartitioner()))
+	a.ok(producer.ProduceSync(a.ctx, &kgo.Record{Topic: "wide", Partition: 1}).FirstErr())
+	a.ok(a.c.DeleteTopic(a.ctx, "wide"))
+	leave()
+	done, err := a.c.UndeleteTopic(a.ctx, client.UndeleteTopicRequest{Topic: "wide"})
+	a.ok(err)
+	if a.wantResets(done.Advice.Uncommitted, ""); done.Advice.Incomplete != "" {
+		t.Error(done.Advice.Incomplete)
+	}
+}
+
 func TestUndeleteCommitsOrNamesPartitionsWithoutACommit(t *testing.T) {
-	a := newAccident(t, troupetest.WithTopic("wide", 3))
+	a := newAccident(t, troupetest.WithTopic("wide", 3), withoutSubscriptions)
 	producer := franz(t, []string{a.broker.KafkaAddr()}, kgo.RecordPartitioner(kgo.ManualPartitioner()))
 	for n := range int32(4) { // partition 2 stays empty
 		a.ok(producer.ProduceSync(a.ctx, &kgo.Record{Topic: "wide", Partition: n % 2}).FirstErr())
@@ -171,7 +189,7 @@ func TestReplaceRecognizesAStoppedStreamsApplication(t *testing.T) {
 }
 
 func TestGroupOfALaterTopicIsAdvisedOnce(t *testing.T) {
-	a := newAccident(t)
+	a := newAccident(t, withoutSubscriptions)
 	a.fill(1)
 	a.ok(a.c.DeleteTopic(a.ctx, "orders"))
 	later, err := a.c.CreateTopic(a.ctx, "orders", 1, nil)

@@ -145,10 +145,11 @@ func (c *Coordinator) commitOffsets(req *pendingRequest, q *CommitOffsets) {
 		if errors.Is(err, ErrStaleEpoch) && c.machine.Group(q.Group) == nil && c.atLevel(catalog.KafkaParity) {
 			err = fmt.Errorf("%w: %w", err, ErrUnknownGroup)
 		}
-		if err == nil {
-			c.subscribeToCommitted(q.Group, k.Offsets, k.Member == "")
+		if err != nil {
+			c.respond(req, &Committed{Outcome{err}, errs})
+			return
 		}
-		c.respond(req, &Committed{Outcome{err}, errs})
+		c.subscribeToCommitted(q.Group, k.Offsets, k.Member == "", func() { c.respond(req, &Committed{Errors: errs}) })
 	})
 }
 

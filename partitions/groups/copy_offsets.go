@@ -183,10 +183,11 @@ func (c *Coordinator) copyOffsets(req *pendingRequest, q *CopyOffsets) {
 		return
 	}
 	c.propose(k, func(err error) {
-		if err == nil {
-			c.subscribeToCommitted(q.Group, valid, true)
+		if err != nil {
+			respond(err)
+			return
 		}
-		respond(err)
+		c.subscribeToCommitted(q.Group, valid, true, func() { respond(nil) })
 	})
 }
 

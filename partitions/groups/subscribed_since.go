@@ -284,13 +284,14 @@ func (c *Coordinator) isLoading(topic id.TopicID) bool {
 	return t != nil && t.Restore.Phase == catalog.RestoreLoading
 }
 
-// subscribeToCommitted proposes the subscriptions that a group lacks for the topics of some commits. If
-// that fails, the next sweep repeats it.
+// subscribeToCommitted proposes the subscriptions that a group lacks for the topics of some commits, and then
+// calls done. If that fails, the next sweep repeats it.
 //
 // byTool is set if no member has made the commits. A tool may be bringing back a position of which it knows
 // only the commits, from an undo list or from another cluster, so such a topic counts from its creation.
-func (c *Coordinator) subscribeToCommitted(group string, commits []Commit, byTool bool) {
+func (c *Coordinator) subscribeToCommitted(group string, commits []Commit, byTool bool, done func()) {
 	if c.term == 0 || !c.atLevel(catalog.SafeDefaults) {
+		done()
 		return
 	}
 	k := subscribe{Group: group}
@@ -299,9 +300,11 @@ func (c *Coordinator) subscribeToCommitted(group string, commits []Commit, byToo
 			c.addSubscription(&k, commits[i].Partition.Topic, byTool)
 		}
 	}
-	if len(k.Topics) > 0 {
-		c.propose(&subscribe{group, k.Topics}, func(error) {})
+	if len(k.Topics) == 0 {
+		done()
+		return
 	}
+	c.propose(&subscribe{group, k.Topics}, func(error) { done() }) // the commits have succeeded in any case
 }
 
 // subscribeAll is subscribeToCommitted for all commits of all groups. It also removes the subscriptions to purged topics.
@@ -313,7 +316,7 @@ func (c *Coordinator) subscribeAll() {
 	clear(c.sweep.loading)
 	purged := map[id.TopicID]bool{}
 	for _, name := range c.machine.names() {
-		c.subscribeToCommitted(name, c.machine.groups[name].Commits, false)
+		c.subscribeToCommitted(name, c.machine.groups[name].Commits, false, func() {})
 		for _, s := range c.machine.subscriptions[name] {
 			if c.isPurged(s.Topic) && c.machine.topics[s.Topic] == 0 { // otherwise forgetTopics does it
 				purged[s.Topic] = true
