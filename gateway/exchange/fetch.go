@@ -63,7 +63,6 @@ type Fetch struct {
 	passes        int   // that were begun after the first
 	total         int   // bytes of batches so far
 	responseBytes int   // estimated size of the next response with batches; 0 if unknown
-	lacked        int   // see largeBatches
 	rejection     error
 	outstanding   int    // reads that have not completed
 	launching     bool   // a goroutine is in advance; completions leave the next step to it
@@ -124,6 +123,7 @@ func Start(broker Broker, parking *Parking, r FetchRequest, done func(*Fetch, er
 	f.set.mu.Lock()
 	f.attach()
 	f.resumeLarge()
+	f.reserveKnown()
 	for n := 0; n < len(f.Parts) && f.rejection == nil; n++ {
 		f.consider(f.Turn(n))
 	}
@@ -396,6 +396,7 @@ func (f *Fetch) onResponse(part int, a partitions.FetchAnswer) {
 			p.Entry.wake() // a later fetch may rest on the poll that this response has stopped
 		}
 	}
+	f.parking.shared.large.note(p.Partition, a.Batches)
 	f.noteCold(p, &a)
 	f.noteNotCopied(p, &a)
 	if !f.reserveFor(a) {
@@ -436,9 +437,6 @@ func (f *Fetch) reserveFor(a partitions.FetchAnswer) bool {
 	}
 	if f.total == 0 {
 		f.rejection = ErrBytesInAll
-		if size := len(a.Batches[0]); size > ordinaryBatchBytes {
-			f.lacked = size
-		}
 	}
 	return false
 }

@@ -20,9 +20,6 @@ type largeBatches struct {
 	skipped id.Partition
 	// responseBytes is the last fetch's estimate of what one partition returns.
 	responseBytes int
-	// lacked is the size of a large batch that the last fetch read but had no memory for, if it returned nothing.
-	// The next one reserves that before it reads.
-	lacked int
 }
 
 // resumeLarge applies what the connection remembers. It is called before the fetch begins.
@@ -31,13 +28,6 @@ func (f *Fetch) resumeLarge() {
 	large := f.parking.large
 	f.parking.mu.Unlock()
 	f.serial, f.responseBytes, f.catalog = large.seen, large.responseBytes, f.set.broker.Catalog()
-	if more := large.lacked - f.Reserved; more > 0 && f.rejection == nil {
-		if f.Hold.Try(more) {
-			f.Reserved += more
-		} else {
-			f.stage, f.final, f.rejection, f.lacked = fetchEnding, true, ErrBytesInAll, large.lacked
-		}
-	}
 	if large.skipped == (id.Partition{}) {
 		return
 	}
@@ -49,9 +39,6 @@ func (f *Fetch) resumeLarge() {
 // rememberLarge stores what the next fetch needs to know. It is called before batches are cut.
 func (f *Fetch) rememberLarge() {
 	if f.total == 0 {
-		f.parking.mu.Lock()
-		f.parking.large.lacked = f.lacked
-		f.parking.mu.Unlock()
 		return
 	}
 	large := largeBatches{responseBytes: f.responseBytes}

@@ -100,8 +100,8 @@ func TestLargeBatchIsNotReadAgainWithoutMemory(t *testing.T) {
 	others := budget.Account("others").Hold()
 	others.Try(budget.limit - 10<<20)
 	for range 3 {
-		r := FetchRequest{MaxBytes: 1 << 20, Hold: budget.Hold(), Parts: []FetchPart{{MostBytes: 1 << 20}}}
-		Start(b, parking, r, func(_ *Fetch, err error) {
+		r := FetchRequest{MaxBytes: 1 << 20, Hold: budget.Hold(), Parts: []FetchPart{{Partition: id.Partition{Topic: 1}, MostBytes: 1 << 20}}}
+		Start(b, NewParking(parking.shared, Limits{}.WithDefaults()), r, func(_ *Fetch, err error) {
 			if err != ErrBytesInAll || b.read != len(large) {
 				t.Errorf("got %v after reading %d bytes", err, b.read)
 			}

@@ -13,6 +13,7 @@ type Shared struct {
 	idleEntries atomic.Int64 // in the sets that connections keep between fetches
 
 	transcoders transcoders
+	large       knownBatches
 	schemaIDs   schemaIDCache
 
 	throttleMillis int
