@@ -95,7 +95,10 @@ func (s *Session) produce(c call, r *protocol.ProduceRequest, seen exchange.Cata
 				Renamed: seen.Renamed(topic),
 			},
 		}
-		if err = admission.Recompress(&next, c.hold, s.run); err == nil {
+		if err = admission.CheckDueTime(s.broker, topic, checked); err == nil {
+			err = admission.Recompress(&next, c.hold, s.run)
+		}
+		if err == nil {
 			err = admission.CheckSchemas(s.broker, topic, &next)
 		}
 		if err != nil {

@@ -6,6 +6,7 @@ import (
 
 	"troupe/partitions"
 	"troupe/partitions/batch"
+	"troupe/partitions/catalog"
 	"troupe/partitions/id"
 )
 
@@ -21,10 +22,16 @@ type TimesError struct {
 	Earliest, Latest id.Timestamp
 	// Keyless lists the records that lack a required key. Their timestamps are not checked.
 	Keyless []int32
+	// Seconds is set if First is a due time that looks like seconds. Earliest is then the end of that range.
+	Seconds bool
 }
 
 // Error names the first of the records, and both clocks: either may be the wrong one.
 func (e *TimesError) Error() string {
+	if e.Seconds {
+		return fmt.Sprintf("the due time %d is in 1970, so a scheduled queue would deliver the record at once; timestamps "+
+			"are in milliseconds, so multiply seconds by 1000", e.First)
+	}
 	all := ""
 	if n := len(e.Records); n > 1 {
 		all = fmt.Sprintf(" (in total, %d timestamps in the batch are out of range)", n)
@@ -42,6 +49,20 @@ func (e *TimesError) Error() string {
 func (e *TimesError) Unwrap() error { return partitions.ErrInvalidBatch }
 
 func date(t id.Timestamp) string { return time.UnixMilli(int64(t)).UTC().Format(time.RFC3339) }
+
+// Timestamps in this range are in 1970, but as seconds they would be from 2001 to 2286.
+const minSeconds, maxSeconds = 1e9, 1e10
+
+// CheckDueTime returns a *TimesError if a checked batch for a topic with a scheduled queue starts with a
+// timestamp in seconds.
+func (a *Admission) CheckDueTime(b Broker, t *catalog.Topic, checked []byte) error {
+	h, err := batch.ParseHeader(checked)
+	if err != nil || h.FirstTimestamp < minSeconds || h.FirstTimestamp >= maxSeconds ||
+		b.Catalog().DueTimesOf(t) != catalog.DueTimesHonored {
+		return err
+	}
+	return &TimesError{Records: []int32{0}, First: h.FirstTimestamp, Count: h.Records, Now: a.Now, Earliest: maxSeconds, Seconds: true}
+}
 
 // noTimestamp is the timestamp of a record that has none. No bound applies to it.
 const noTimestamp id.Timestamp = -1

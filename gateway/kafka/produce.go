@@ -209,7 +209,10 @@ func (p *produceCall) append(topic *catalog.Topic, err error, req *kmsg.ProduceR
 		result.BaseOffset, result.LogAppendTime = int64(a.Base), int64(a.AppendTime)
 		p.all.DonePart(exchange.AppendedPart(string(topic.Name), req.Partition, a))
 	}
-	if err = admission.Recompress(&next, p.hold, cfg.Run); err == nil {
+	if err = admission.CheckDueTime(cfg.Broker, topic, next.Produce.Batch); err == nil {
+		err = admission.Recompress(&next, p.hold, cfg.Run)
+	}
+	if err == nil {
 		err = admission.CheckSchemas(cfg.Broker, topic, &next)
 	}
 	if err != nil {

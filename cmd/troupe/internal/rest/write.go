@@ -187,6 +187,9 @@ func (w *write) build(admission *exchange.Admission, records []*record) (next pe
 		_, err = admission.Check(next.data, false)
 	}
 	if err == nil {
+		err = admission.CheckDueTime(w.Broker, w.topic, next.data)
+	}
+	if err == nil {
 		err = w.checkSchemas(admission, next.data)
 	}
 	if err != nil {
@@ -239,7 +242,9 @@ func (w *write) invalidBatch(records []*record, err error) error {
 }
 
 func timeProblem(e *exchange.TimesError) string {
-	if e.First < e.Now {
+	if e.Seconds {
+		return e.Error()
+	} else if e.First < e.Now {
 		return fmt.Sprintf("its time %s is before %s, the earliest that the topic's message.timestamp.before.max.ms "+
 			"allows; times are in milliseconds", formatTime(e.First), formatTime(e.Earliest))
 	}
