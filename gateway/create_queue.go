@@ -134,7 +134,11 @@ func (q *queueChange) check() error {
 		topic = q.seen.Stored(catalog.ScopeGroup, name)[catalog.QueueDeadLetterTopic]
 	}
 	if topic != "" {
-		if err := q.require(catalog.OperationWrite, catalog.ResourceTopic, topic); err != nil {
+		err := q.require(catalog.OperationWrite, catalog.ResourceTopic, topic)
+		if !named {
+			err = q.seen.Identity.RequireOnQueueTopic(q.seen.Security, catalog.OperationWrite, topic)
+		}
+		if err != nil {
 			return err
 		}
 	}

@@ -85,7 +85,7 @@ func (s *Session) newRedrive(seen exchange.CatalogView, queue string, missing pr
 	return &exchange.Redrive{
 		Queue: queue, Missing: missing, Cursor: cursor, Run: s.run, Shared: s.shared, Limits: &s.limits,
 		Allowed: func(op catalog.Operation, topic id.Topic) error {
-			return s.identity.Require(seen.Security, op, catalog.ResourceTopic, string(topic))
+			return s.identity.RequireOnQueueTopic(seen.Security, op, string(topic))
 		},
 	}
 }

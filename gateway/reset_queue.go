@@ -146,6 +146,9 @@ func deadLetterTopic(seen exchange.CatalogView, queue string) (string, error) {
 	} else if name == "" {
 		return "", nil
 	}
+	if err := seen.Identity.RequireOnQueueTopic(seen.Security, seen.Needs.Topic, name); err != nil {
+		return "", fmt.Errorf("dead-letter topic: %w", err)
+	}
 	t, err := seen.Resolve(name, 0)
 	if err == nil {
 		err = seen.Serves(t, 0)

@@ -38,6 +38,7 @@ type Denied struct {
 	Forbidden bool              // a rule denies it, so no further permission helps
 	SomeTopic catalog.Operation // a permission on any topic that would also suffice, or 0
 	Revoked   *Revoked          // set if the client's certificate is revoked
+	unnamed   bool              // the message must not name the topic; see RequireOnQueueTopic
 	setting   string            // a setting that only the operator may change, or empty
 }
 
@@ -61,6 +62,9 @@ func (d *Denied) Error() string {
 	case d.Gone:
 		return fmt.Sprintf("user %q was deleted after this client logged in; recreate the user with "+
 			"`troupe user create`", d.User)
+	case d.unnamed:
+		return fmt.Sprintf("this needs the %v permission on a topic of the queue that you may not describe; an "+
+			"administrator can see it with `troupe queue describe`", d.Operation)
 	case d.User == "" && d.Forbidden:
 		return fmt.Sprintf("an ACL denies unauthenticated clients %v permission on %s; find the ACL with "+
 			"`troupe acl list` and remove it with `troupe --secret-file FILE acl remove` (if the broker generated "+
@@ -133,6 +137,17 @@ func (i *Identity) CheckTransaction(s *catalog.Security, n Needs, transactionalI
 // Require returns *Denied if the client may not perform an operation on a resource.
 func (i *Identity) Require(s *catalog.Security, op catalog.Operation, of catalog.ResourceType, name string) error {
 	return i.check(s, op, 0, of, name, false)
+}
+
+// RequireOnQueueTopic is Require for a topic that the client has not named, but that a queue reads or writes. The
+// error's message names it only if the client may describe it.
+func (i *Identity) RequireOnQueueTopic(s *catalog.Security, op catalog.Operation, topic string) error {
+	if i.May(s, op, catalog.ResourceTopic, topic) {
+		return nil
+	}
+	denied := i.denied(s, op, catalog.ResourceTopic, topic)
+	denied.unnamed = !i.May(s, catalog.OperationDescribe, catalog.ResourceTopic, topic)
+	return denied
 }
 
 func (i *Identity) check(s *catalog.Security, op, cluster catalog.Operation, of catalog.ResourceType, name string, orCluster bool) error {

@@ -39,7 +39,7 @@ func (s CatalogView) CheckQueueTopics(name string) error {
 	}
 	for topic := range q.Topics.Keys() {
 		topic := string(s.Topics.At(topic).Name)
-		if err := s.Identity.Require(s.Security, catalog.OperationRead, catalog.ResourceTopic, topic); err != nil {
+		if err := s.Identity.RequireOnQueueTopic(s.Security, catalog.OperationRead, topic); err != nil {
 			return err
 		}
 	}
