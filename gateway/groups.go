@@ -185,6 +185,11 @@ func (s *Session) groupOffsets(c call, r *protocol.GroupOffsetsRequest, seen exc
 		offsets := s.fetchedOffsets(q, a, requested, seen)
 		if !r.Starts {
 			offsets = slices.DeleteFunc(offsets, func(o protocol.GroupOffset) bool { return o.Deleted })
+		} else if q.All && hidesOffsets(seen, a) {
+			offsets = append(offsets, protocol.GroupOffset{
+				Offset: protocol.NoOffset, Time: protocol.NoTimestamp,
+				Err: protocol.NewError(protocol.CodeNotAuthorized, "the group also reads topics that you may not describe"),
+			})
 		}
 		c.reply(&protocol.GroupOffsetsResponse{Offsets: offsets})
 	}
@@ -197,12 +202,19 @@ func (s *Session) groupOffsets(c call, r *protocol.GroupOffsetsRequest, seen exc
 	})
 }
 
+func hidesOffsets(seen exchange.CatalogView, a *groups.Fetched) bool {
+	return slices.ContainsFunc(a.Offsets, func(o groups.Commit) bool {
+		t := seen.StoredTopic(o.Partition.Topic)
+		return t != nil && !seen.Lists(string(t.Name))
+	})
+}
+
 // fetchedOffsets fills in the results for the partitions in the request, or lists all that are known.
 func (s *Session) fetchedOffsets(q *groups.FetchOffsets, a *groups.Fetched, results []protocol.GroupOffset,
 	seen exchange.CatalogView) []protocol.GroupOffset {
 	known, unavailable := make(map[id.Partition]groups.Commit, len(a.Offsets)), map[id.Partition]bool{}
 	for _, o := range a.Offsets {
-		if o.Offset >= 0 { // Kafka's clients commit a negative offset to clear the position
+		if o.Offset >= 0 || o.At == protocol.NoTimestamp { // Kafka's clients commit a negative offset to clear the position
 			known[o.Partition] = o
 		}
 	}

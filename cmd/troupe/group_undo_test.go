@@ -36,7 +36,9 @@ func TestGroupChangesCanBeUndone(t *testing.T) {
 		if !found || !strings.Contains(undo, "--broker") {
 			t.Fatalf("%s: %+v", change, got)
 		}
-		must(t, "", strings.Fields(undo)...)
+		for command := range strings.SplitSeq(undo, "\n  troupe ") {
+			must(t, "", strings.Fields(command)...)
+		}
 		runCases(t, at, []commandCase{unchanged})
 	}
 	runCases(t, at, []commandCase{
@@ -80,16 +82,17 @@ func TestUndoAndBackupKeepStartsWithoutACommit(t *testing.T) {
 		{"restore " + dir + " --group billing", cli.ExitOK, ""},
 		position,
 		// A list that lacks a partition does not hide it, and a deletion affects only its own partition.
-		{"group delete billing", cli.ExitOK, ""},
+		{"group delete billing", cli.ExitOK, "troupe group reset billing --topic=orders --to start"},
 		{"group reset billing --offsets orders:1=0,refunds:0=1", cli.ExitOK, ""},
 		billingIsAt("orders:0=0,1=0,refunds:0=1"),
 		{"group reset billing --offsets orders:1=none", cli.ExitOK, ""},
 		billingIsAt("orders:0=0,1=0,refunds:0=1"),
 		{"group reset billing --offsets orders:0=1,refunds:0=none", cli.ExitOK, ""},
+		billingIsAt("orders:0=1,1=0,refunds:0=none"),
 		{"group reset billing --topic refunds --to end --output json", cli.ExitOK, `"before": "refunds:0=none"`},
 		{"cluster settings --set deleted.topic.retention.ms=1d", cli.ExitOK, ""},
-		{"topic delete refunds", cli.ExitOK, ""},
-		{"group delete billing", cli.ExitOK, "#   troupe group reset billing --offsets refunds:0=2 "},
+		{"topic delete orders", cli.ExitOK, ""},
+		{"group delete billing", cli.ExitOK, "#   troupe group reset billing --offsets orders:0=1,1=0 "},
 	})
 }
 

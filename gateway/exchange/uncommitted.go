@@ -23,7 +23,8 @@ func StartUncommitted(b Broker, q *groups.FetchOffsets, client string, a *groups
 }
 
 // PreviewUncommitted is StartUncommitted for a tool that saves a group's position: it adds the offsets that the
-// next member would get. A request for all offsets covers every topic to which the group subscribes.
+// next member would get. A request for all offsets covers every partition of the topics to which the
+// group subscribes, with -1 where the consumer decides.
 // Partitions that cannot be asked are listed as Unstable.
 func PreviewUncommitted(b Broker, q *groups.FetchOffsets, a *groups.Fetched, done func(*groups.Fetched)) {
 	addStarts(b, q, &groups.FetchSubscriptions{Group: q.Group, Preview: true}, a, done)
@@ -57,7 +58,7 @@ func addStarts(b Broker, q *groups.FetchOffsets, ask *groups.FetchSubscriptions,
 		}, func() {
 			resp := &groups.Fetched{Offsets: slices.Clip(a.Offsets), Unstable: slices.Clip(a.Unstable)}
 			for i, start := range starts {
-				if start >= 0 {
+				if start >= 0 || all && errs[i] == nil {
 					resp.Offsets = append(resp.Offsets, groups.Commit{Partition: missing[i], Offset: start, LeaderEpoch: -1, At: noTimestamp})
 				} else if errs[i] != nil && ask.Preview {
 					resp.Unstable = append(resp.Unstable, missing[i])
@@ -73,7 +74,7 @@ func addStarts(b Broker, q *groups.FetchOffsets, ask *groups.FetchSubscriptions,
 
 func subscribedPartitions(state *catalog.State, s *groups.Subscriptions) (all []id.Partition) {
 	for _, subscription := range s.All {
-		if t := state.Topics.At(subscription.Topic); t != nil {
+		if t := state.StoredTopic(subscription.Topic); t != nil {
 			for number := range int32(len(t.Partitions)) {
 				all = append(all, id.Partition{Topic: t.ID, Number: number})
 			}
@@ -121,6 +122,10 @@ func findUnreadStart(b Broker, p id.Partition, s *groups.Subscriptions, done fun
 		find.At = partitions.OffsetEarliest
 	default:
 		find.Time = subscription.Since
+	}
+	if b.Catalog().Deleted.At(p.Topic) != nil { // it cannot be asked, and this offset skips nothing
+		done(0, nil)
+		return
 	}
 	b.ListOffsets(p, find, func(a partitions.OffsetAnswer) {
 		switch {

@@ -182,5 +182,6 @@ func (v *visit) readUndo(group string, partitions []protocol.GroupPartitions) ([
 		return nil, err
 	}
 	old, err := position.Save(resp.Offsets)
+	old.WholeGroup = partitions == nil
 	return old.Undo(shell(group), v.brokerFlag()), err
 }

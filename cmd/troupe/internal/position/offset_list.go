@@ -46,6 +46,10 @@ type Saved struct {
 	Offsets []protocol.OffsetCommit
 	// Deleted has the offsets in topics that can still be undeleted. Several of those may share a name.
 	Deleted map[id.TopicID][]protocol.OffsetCommit
+	Hidden  bool // the group also has offsets that the user may not see
+	// WholeGroup is set before the group is deleted. Its consumers may then run as a new group until the undo,
+	// and commit in partitions that were added meanwhile.
+	WholeGroup bool
 }
 
 // Save takes the response to a request with Starts. It fails if an offset is unknown.
@@ -53,6 +57,8 @@ func Save(offsets []protocol.GroupOffset) (s Saved, err error) {
 	s.Deleted = map[id.TopicID][]protocol.OffsetCommit{}
 	for _, o := range offsets {
 		switch commit := (protocol.OffsetCommit{Topic: o.Topic, Partition: o.Partition, Offset: o.Offset}); {
+		case o.Err != nil && o.Topic == "":
+			s.Hidden = true
 		case o.Err != nil:
 			return Saved{}, o.Err
 		case o.Deleted:
@@ -67,14 +73,28 @@ func Save(offsets []protocol.GroupOffset) (s Saved, err error) {
 // Undo returns the shell lines that bring the position back: see UndoCommands. Those for deleted topics are
 // comments, because their names may stand for other topics by now.
 func (s Saved) Undo(group, flags string) []string {
-	lines := UndoCommands(group, flags, s.Offsets)
+	lines := s.commands(group, flags, s.Offsets)
 	for _, topic := range slices.Sorted(maps.Keys(s.Deleted)) {
 		lines = append(lines, fmt.Sprintf("# If you undelete topic %s (ID %v), also run:", s.Deleted[topic][0].Topic, topic))
-		for _, command := range UndoCommands(group, flags, s.Deleted[topic]) {
+		for _, command := range s.commands(group, flags, s.Deleted[topic]) {
 			lines = append(lines, "#   "+command)
 		}
 	}
+	if s.Hidden {
+		lines = append(lines, "# The group also read topics that you may not describe. An administrator must undo those, "+
+			"from the audit log.")
+	}
 	return lines
+}
+
+func (s Saved) commands(group, flags string, offsets []protocol.OffsetCommit) (lines []string) {
+	list := UndoCommands(group, flags, offsets)
+	for i, o := range offsets {
+		if s.WholeGroup && (i == 0 || o.Topic != offsets[i-1].Topic) {
+			lines = append(lines, resetCommand(group, "--topic="+o.Topic+" --to start"+flags))
+		}
+	}
+	return append(lines, list...)
 }
 
 // UndoCommands returns the shell commands that give a group its old offsets again, which it sorts. The
@@ -85,12 +105,14 @@ func UndoCommands(group, flags string, old []protocol.OffsetCommit) []string {
 	})
 	var commands []string
 	for some := range slices.Chunk(old, protocol.OffsetsPerList) {
-		options := "--offsets " + protocol.FormatOffsets(some) + flags
-		if strings.HasPrefix(strings.TrimLeft(group, "$'"), "-") {
-			commands = append(commands, "troupe group reset "+options+" -- "+group)
-		} else {
-			commands = append(commands, "troupe group reset "+group+" "+options)
-		}
+		commands = append(commands, resetCommand(group, "--offsets "+protocol.FormatOffsets(some)+flags))
 	}
 	return commands
+}
+
+func resetCommand(group, options string) string {
+	if strings.HasPrefix(strings.TrimLeft(group, "$'"), "-") {
+		return "troupe group reset " + options + " -- " + group
+	}
+	return "troupe group reset " + group + " " + options
 }

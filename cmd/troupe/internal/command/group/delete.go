@@ -58,6 +58,7 @@ members, as long as none of them subscribes to the topic.`,
 func deleteGroup(ctx context.Context, s *cli.Session, broker *client.Client, group string) error {
 	// The deletion does not depend on this read, which an ACL can deny.
 	old, readErr := readPosition(ctx, broker, group, nil)
+	old.WholeGroup = true
 	if err := broker.DeleteGroup(ctx, group); err != nil {
 		return explainGroupInUse(err)
 	}

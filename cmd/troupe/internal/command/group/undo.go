@@ -136,7 +136,8 @@ func readReplaced(ctx context.Context, broker *client.Client, group string, rows
 // printUndo shows how to bring back a group's old offsets. It writes to stderr, because scripts parse
 // the results on stdout.
 func printUndo(s *cli.Session, group string, old position.Saved) {
-	if lines := old.Undo(cli.ShellWord(group), s.ConnectionFlags()); len(lines) > 0 && s.Output != "json" {
+	incomplete := old.Hidden || len(old.Deleted) > 0 // "before" in JSON omits those
+	if lines := old.Undo(cli.ShellWord(group), s.ConnectionFlags()); len(lines) > 0 && (s.Output != "json" || incomplete) {
 		fmt.Fprintf(s.Problems, "\nTo undo this, run:\n  %s\n", strings.Join(lines, "\n  "))
 	}
 }
