@@ -85,7 +85,10 @@ func (s *Session) newRedrive(seen exchange.CatalogView, queue string, missing pr
 	return &exchange.Redrive{
 		Queue: queue, Missing: missing, Cursor: cursor, Run: s.run, Shared: s.shared, Limits: &s.limits,
 		Allowed: func(op catalog.Operation, topic id.Topic) error {
-			return s.identity.RequireOnQueueTopic(seen.Security, op, string(topic))
+			return s.identity.Require(seen.Security, op, catalog.ResourceTopic, string(topic))
+		},
+		MayReadKept: func(topic id.Topic) error {
+			return s.identity.RequireOnQueueTopic(seen.Security, catalog.OperationRead, string(topic))
 		},
 	}
 }

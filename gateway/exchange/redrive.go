@@ -45,6 +45,8 @@ type Redrive struct {
 	List *LetterList
 	// Allowed checks the client's permission on a topic. It may be nil.
 	Allowed func(op catalog.Operation, topic id.Topic) error
+	// MayReadKept replaces it for kept records. No dead letter has told the client the names of their topics.
+	MayReadKept func(id.Topic) error
 	// Run runs work that would hold up a completion. Shared and Limits are the gateway's.
 	Run    func(func())
 	Shared *Shared

@@ -9,7 +9,6 @@ import (
 	"troupe/gateway/protocol"
 	"troupe/partitions"
 	"troupe/partitions/batch"
-	"troupe/partitions/catalog"
 	"troupe/partitions/id"
 	"troupe/partitions/queues"
 )
@@ -76,8 +75,8 @@ func (s *keptStep) checkPartition() error {
 	if s.topic == nil || state.QueueID(s.Queue, r.TopicID) == 0 {
 		return errNotRead
 	}
-	if s.Allowed != nil {
-		if err := s.Allowed(catalog.OperationRead, s.topic.Name); err != nil {
+	if s.MayReadKept != nil {
+		if err := s.MayReadKept(s.topic.Name); err != nil {
 			return err
 		}
 	}

@@ -79,10 +79,17 @@ func TestQueueACLs(t *testing.T) {
 	// The queue is drained once it knows that the dead letters are written.
 	must(nil, q.Work(ctx, 1, func(context.Context, *client.Delivery) error { return nil }, client.WorkUntilDrained()))
 
-	lacks(`read permission on topic "dead"`)(worker.RedriveQueue(ctx, "mail", client.MissingKeep))
+	lacksHidden := func(_ any, err error) {
+		t.Helper()
+		if !errors.Is(err, client.CodeNotAuthorized) || !strings.Contains(err.Error(), "read permission") ||
+			strings.Contains(err.Error(), `"dead"`) {
+			t.Errorf("got %v, want a denial that does not name the dead-letter topic", err)
+		}
+	}
+	lacksHidden(worker.RedriveQueue(ctx, "mail", client.MissingKeep))
 	lacks(`read permission on topic "jobs"`)(as("outsider").RedriveQueue(ctx, "mail", client.MissingKeep))
 	for l, err := range worker.DeadLetters(ctx, "mail", client.DeadLetterOptions{}) {
-		lacks(`read permission on topic "dead"`)(l, err)
+		lacksHidden(l, err)
 	}
 	letters := deadLetters(t, as("outsider"), "mail", client.MissingKeep)
 	if len(letters) != 2 || letters[0].Err == nil || letters[0].Outcome.String() != "unknown" {
