@@ -96,6 +96,22 @@ func TestUndoAndBackupKeepStartsWithoutACommit(t *testing.T) {
 	})
 }
 
+func TestUndoSkipsNothingInARecreatedTopic(t *testing.T) {
+	at := startBilling(t)
+	must(t, "", "cluster", "settings", "--set", "deleted.topic.retention.ms=1d", at)
+	recreate := func() {
+		must(t, "", "topic", "delete", "refunds", at)
+		must(t, "", "topic", "create", "refunds", at)
+		must(t, "a\nb\nc\n", "produce", "refunds", at)
+	}
+	_, undo, _ := strings.Cut(troupe(t, "", "group", "reset", "billing", "--to=end", at).problems, "\n  troupe ")
+	recreate()
+	runCases(t, at, []commandCase{billingIsAt("orders:0=3,1=0,refunds:0=0")})
+	must(t, "", strings.Fields(undo)...)
+	runCases(t, at, []commandCase{billingIsAt("orders:0=2,1=0,refunds:0=0"), {"topic delete orders", cli.ExitOK, ""}})
+	must(t, "", strings.Fields(undo)...)
+}
+
 func TestRestoreOneGroup(t *testing.T) {
 	at, dir := startBilling(t), t.TempDir()
 	restore, restored := "restore "+dir+" --group billing", billingIsAt("orders:0=2,1=0,refunds:0=1")

@@ -231,6 +231,12 @@ func (c *Coordinator) previewSubscriptions(g *Group, topics []id.TopicID) *Subsc
 		return &Subscriptions{Outcome: Outcome{errTopicUnknown}}
 	}
 	all := c.machine.copySubscriptions(g.Name)
+	topics = slices.Clip(topics)
+	for _, s := range all { // members subscribe to names, so a recreated topic takes the place of a deleted one
+		if d := c.topics.Deleted.At(s.Topic); d != nil && c.topics.Topic(d.Topic.Name) != nil {
+			topics = append(topics, c.topics.Topic(d.Topic.Name).ID)
+		}
+	}
 	for _, topic := range topics {
 		t := c.topics.Topics.At(topic)
 		if i, found := FindSubscription(all, topic); !found && t != nil && readsFromCreation(c.machine.horizon(g), 0, t) {

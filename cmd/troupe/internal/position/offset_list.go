@@ -56,7 +56,7 @@ type Saved struct {
 func Save(offsets []protocol.GroupOffset) (s Saved, err error) {
 	s.Deleted = map[id.TopicID][]protocol.OffsetCommit{}
 	for _, o := range offsets {
-		switch commit := (protocol.OffsetCommit{Topic: o.Topic, Partition: o.Partition, Offset: o.Offset}); {
+		switch commit := (protocol.OffsetCommit{Topic: o.Topic, TopicID: o.TopicID, Partition: o.Partition, Offset: o.Offset}); {
 		case o.Err != nil && o.Topic == "":
 			s.Hidden = true
 		case o.Err != nil:
@@ -105,7 +105,12 @@ func UndoCommands(group, flags string, old []protocol.OffsetCommit) []string {
 	})
 	var commands []string
 	for some := range slices.Chunk(old, protocol.OffsetsPerList) {
-		commands = append(commands, resetCommand(group, "--offsets "+protocol.FormatOffsets(some)+flags))
+		var ids []string
+		for _, o := range some {
+			ids = append(ids, o.TopicID.String())
+		}
+		options := "--offsets " + protocol.FormatOffsets(some) + flags + " --topic-ids " + strings.Join(slices.Compact(ids), ",")
+		commands = append(commands, resetCommand(group, options))
 	}
 	return commands
 }

@@ -42,7 +42,7 @@ func TestUndoCommandsOfALargeGroup(t *testing.T) {
 		old = append(old, protocol.OffsetCommit{Topic: "a", Partition: n})
 	}
 	got := UndoCommands("-g", "", old)
-	if len(got) != 2 || !strings.HasSuffix(got[1], "reset --offsets a:256=0 -- -g") {
+	if len(got) != 2 || !strings.HasSuffix(got[1], "reset --offsets a:256=0 --topic-ids t0 -- -g") {
 		t.Errorf("%q", got)
 	}
 }

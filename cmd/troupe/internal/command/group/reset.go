@@ -26,6 +26,7 @@ type groupResetFlags struct {
 	to        string
 	shift     int64
 	offsets   string
+	topicIDs  []string
 	topic     string
 	partition int32 // -1: all
 	dryRun    bool
@@ -60,6 +61,9 @@ has them as "before". An offset of "none" is deleted, and one beyond the partiti
 				}
 				return resetToList(c.Context(), s, arguments[0], r)
 			}
+			if c.Flags().Changed("topic-ids") {
+				return terminal.Usagef("--topic-ids requires --offsets")
+			}
 			if shifts == (r.to != "") {
 				return terminal.Usagef("specify either --to (start, end, an offset, a time such as 2015-05-17, " +
 					"or a relative time such as -1h), --shift (a number of offsets) or --offsets (a list)")
@@ -83,6 +87,8 @@ has them as "before". An offset of "none" is deleted, and one beyond the partiti
 	f.StringVar(&r.to, "to", "", "new position: start, end, an offset, a time, or a relative time such as -1h or -7d")
 	f.Int64Var(&r.shift, "shift", 0, "number to add to each committed offset (negative to rewind)")
 	f.StringVar(&r.offsets, "offsets", "", "`LIST` of new offsets, as TOPIC:PARTITION=OFFSET,PARTITION=OFFSET,...")
+	f.StringSliceVar(&r.topicIDs, "topic-ids", nil,
+		"with --offsets, the `IDS` of its topics; a topic that was created again is reset to its start, and a missing one is left out")
 	f.StringVar(&r.topic, "topic", "",
 		"topic to reset; the group does not need to have consumed it (default: all topics with committed offsets)")
 	f.Int32VarP(&r.partition, "partition", "p", -1, "partition to reset (requires --topic); -1 resets all partitions")

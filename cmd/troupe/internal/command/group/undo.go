@@ -2,6 +2,7 @@ package group
 
 import (
 	"context"
+	"errors"
 	"fmt"
 	"maps"
 	"slices"
@@ -28,7 +29,13 @@ func resetToList(ctx context.Context, s *cli.Session, group string, r groupReset
 		}
 		var rows []view.ResetRow
 		for _, topic := range slices.Sorted(maps.Keys(wanted)) {
-			planned, err := planTopic(ctx, s, broker, group, topic, wanted[topic])
+			offsets, err := offsetsForPresentTopic(ctx, s, broker, topic, wanted[topic], r.topicIDs)
+			if err != nil {
+				return err
+			} else if len(offsets) == 0 {
+				continue
+			}
+			planned, err := planTopic(ctx, s, broker, group, topic, offsets)
 			if err != nil {
 				return err
 			}
@@ -36,6 +43,29 @@ func resetToList(ctx context.Context, s *cli.Session, group string, r groupReset
 		}
 		return finishReset(ctx, s, broker, group, rows, r.dryRun)
 	})
+}
+
+// offsetsForPresentTopic returns the listed offsets of a topic, unless ids says that they were for another of its
+// name. They would skip records there, so all its partitions start over. A missing topic has no offsets.
+func offsetsForPresentTopic(ctx context.Context, s *cli.Session, broker *client.Client, topic string,
+	listed map[int32]id.Offset, ids []string) (map[int32]id.Offset, error) {
+	if len(ids) == 0 {
+		return listed, nil
+	}
+	t, err := broker.DescribeTopic(ctx, topic)
+	switch {
+	case errors.Is(err, protocol.CodeUnknownTopic):
+		fmt.Fprintf(s.Problems, "topic %s no longer exists; if you undelete it, run this command again\n", view.Printable(topic))
+		return nil, nil
+	case err != nil || slices.Contains(ids, t.TopicID.String()):
+		return listed, err
+	}
+	fmt.Fprintf(s.Problems, "topic %s was created again, so the list does not apply to it; using its start\n", topic)
+	starts := map[int32]id.Offset{}
+	for n := range t.Partitions {
+		starts[int32(n)] = 0
+	}
+	return starts, nil
 }
 
 // planTopic checks the offsets that --offsets lists for a topic, and returns their rows.
