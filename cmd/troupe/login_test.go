@@ -129,7 +129,7 @@ func TestDefaultLoginStaysInItsCluster(t *testing.T) {
 	path := filepath.Join(t.TempDir(), "ann.yaml")
 	must(t, "", "--broker", own.Gateway, "--authority", pair, "user", "create", "ann", "--admin", "--save", path)
 	saved := readLogin(t, path)
-	if bytes.Contains(saved.Authority, []byte("KEY")) || !bytes.HasPrefix(saved.Authority, []byte("-----BEGIN CERT")) {
+	if bytes.Contains(saved.Authority, []byte(" KEY-----")) || !bytes.HasPrefix(saved.Authority, []byte("-----BEGIN CERT")) {
 		t.Error("the saved authority is not just the CA certificate in plain PEM")
 	}
 	saved.Broker = strings.Replace(own.Gateway, "127.0.0.1", "localhost", 1)

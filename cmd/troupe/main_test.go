@@ -9,6 +9,7 @@ import (
 	"path/filepath"
 	"slices"
 	"strings"
+	"sync"
 	"testing"
 	"time"
 
@@ -122,12 +123,17 @@ func must(t *testing.T, in string, arguments ...string) string {
 	return r.out
 }
 
-// freeAddress returns a loopback address on which nothing listens.
+var givenAddresses sync.Map
+
+// freeAddress returns a loopback address on which nothing listens, and that no other test is about to use.
 func freeAddress(t *testing.T) string {
 	t.Helper()
 	free, err := local.FreeAddresses(1)
 	if err != nil {
 		t.Fatal(err)
+	}
+	if _, given := givenAddresses.LoadOrStore(free[0], true); given {
+		return freeAddress(t)
 	}
 	return free[0]
 }

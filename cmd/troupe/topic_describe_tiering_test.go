@@ -34,8 +34,8 @@ func TestDescribeAndStatusInAStoreOutage(t *testing.T) {
 	store := new(troupetest.Store)
 	cluster := troupetest.StartCluster(t, 3, troupetest.WithStore(store), troupetest.WithTopic("plain", 1))
 	at := " --broker=" + cluster.Broker(0).Addr()
-	quietly(t, "topic create events --partitions 1 --set remote.storage.enable=true --set local.retention.ms=1 "+
-		"--set segment.ms=1 --set segment.bytes=1048576"+at)
+	quietly(t, "topic create events --partitions 1 --set remote.storage.enable=true --set local.retention.ms=1ms "+
+		"--set segment.ms=1ms --set segment.bytes=1048576"+at)
 	must(t, "a\nb\n", strings.Fields("produce events"+at)...)
 	awaitMatch(t, "topic describe events"+at, `(?s)on disk, [1-9]\d* B in the object store\n.*`+
 		`TIER END +LOCAL SIZE +TIERED SIZE +SEGMENTS +BACKLOG +TIERING\n *0 +2 +\S+ \S+ +[1-9]\d* B +[12] +0 B +ok\n`)
