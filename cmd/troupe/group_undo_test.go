@@ -42,6 +42,7 @@ func TestGroupChangesCanBeUndone(t *testing.T) {
 		runCases(t, at, []commandCase{unchanged})
 	}
 	runCases(t, at, []commandCase{
+		{"group reset billing --offsets orders:0=1 --topic-ids 16", cli.ExitUsage, "such as t16"},
 		{"group reset billing --offsets=", cli.ExitUsage, "TOPIC:PARTITION=OFFSET"},
 		{"group reset billing --offsets orders:0=1 --to end", cli.ExitUsage, "cannot be combined"},
 		{"group reset billing --offsets orders:0=1,refunds:0=3", cli.ExitFailed, "refunds/0 ends at offset 2"},

@@ -6,6 +6,7 @@ import (
 	"fmt"
 	"maps"
 	"slices"
+	"strconv"
 	"strings"
 
 	"troupe/cmd/troupe/internal/cli"
@@ -22,6 +23,11 @@ func resetToList(ctx context.Context, s *cli.Session, group string, r groupReset
 	wanted, err := position.ParseOffsets(r.offsets)
 	if err != nil {
 		return terminal.Usagef("invalid value for --offsets: %v", err)
+	}
+	for _, text := range r.topicIDs {
+		if n, _ := strconv.ParseUint(strings.TrimPrefix(text, "t"), 10, 32); id.TopicID(n).String() != text {
+			return terminal.Usagef("invalid value %q for --topic-ids: must be a topic ID, such as t16", text)
+		}
 	}
 	return s.WithClient(ctx, func(broker *client.Client) error {
 		if err := view.RejectQueue(ctx, broker, group, "reset"); err != nil {
