@@ -34,6 +34,9 @@ type client struct {
 	// commitsRecords is set if the consumer commits the offset after the last record that it delivered.
 	// Other consumers commit their position, which also passes markers and aborted records.
 	commitsRecords bool
+	// checksRange is set if the consumer compares its commit with the log start before it fetches. The broker then
+	// cannot keep it from starting at the end.
+	checksRange bool
 	// noTransactions is set if the library has no transactional producer, and delivers aborted records
 	// even with read_committed.
 	noTransactions bool
@@ -67,7 +70,7 @@ var clients = []client{
 		defaults: guarantees{ordered: true}, command: python("aiokafka_client.py")},
 	{name: "kafkajs", library: "kafkajs", version: "2.2.4", gzipOnly: true, commitsRecords: true,
 		defaults: guarantees{durable: true, ordered: true}, command: node},
-	{name: "sarama", library: "Sarama", version: "1.63.0", commitsRecords: true, command: golang("sarama")},
+	{name: "sarama", library: "Sarama", version: "1.63.0", commitsRecords: true, checksRange: true, command: golang("sarama")},
 	{name: "franz-go", library: "franz-go", version: "1.22.6", commitsRecords: true,
 		defaults: allGuarantees, restartsIn: []string{"undelete-as", "undelete-replace", "undelete-running"},
 		command: golang("franz-go")},

@@ -20,7 +20,7 @@ const isolation = 1500 * time.Millisecond
 // sendTimeout exceeds the longest time for which a library retries a send by default: librdkafka's five minutes.
 const sendTimeout = 6 * time.Minute
 
-// runWithDefaults takes clients that have no settings through a failover, added partitions and a restart
+// runWithDefaults takes clients that have no settings through a trim, a failover, added partitions and restarts
 // of their consumers.
 func runWithDefaults(ctx context.Context, t *trial) (string, error) {
 	t.unconfigured = true
@@ -32,7 +32,7 @@ func runWithDefaults(ctx context.Context, t *trial) (string, error) {
 	if err := t.warmUp(ctx, brokerCount, 0); err != nil {
 		return "", err
 	}
-	t.update(func(h *history) { h.storedFrom = 0 })
+	t.trimPastCommits(ctx)
 	if err := t.loseIsolatedLeader(ctx); err != nil {
 		return "", err
 	}
@@ -59,6 +59,33 @@ func (c *cluster) createUnreplicated(ctx context.Context, topic string, partitio
 	return c.administer(ctx, []string{topic}, kerr.TopicAlreadyExists, func(ctx context.Context, a *kadm.Client, t string) error {
 		_, err := a.CreateTopic(ctx, partitions, 1, nil, t)
 		return err
+	})
+}
+
+// trimPastCommits deletes the records at the offsets of the stopped groups, which must then read all that remain.
+func (t *trial) trimPastCommits(ctx context.Context) {
+	t.each(func(s *session) { s.command("leave") })
+	t.awaitHistory(ctx, "closing the consumers", (*history).checkLeft)
+	t.awaitAppends(ctx, "writing the records to trim")
+	t.step("trimming", func(s *session) {
+		s.await(ctx, t.timeout, "trimming", func() error {
+			admin := kadm.NewClient(t.cluster.admin)
+			ends, err := admin.ListEndOffsets(ctx, s.name)
+			if err := errors.Join(err, ends.Error()); err != nil {
+				return err
+			}
+			deleted, err := admin.DeleteRecords(ctx, ends.Offsets())
+			return errors.Join(err, deleted.Error())
+		})
+		s.update(func(h *history) { h.storedFrom = len(h.sends) })
+	})
+	t.awaitAppends(ctx, "writing after the trim")
+	t.join()
+	t.awaitStable(ctx, "resuming after the trim", t.partitions)
+	t.each(func(s *session) {
+		for p := 0; s.checksRange && p < t.partitions; p++ {
+			s.update(func(h *history) { h.deliveredFrom[p] = len(h.sends) })
+		}
 	})
 }
 

@@ -92,6 +92,7 @@ func (s *Session) fetch(c *call, r *kmsg.FetchRequest) {
 		f.Cut()
 		f.Track(s.cfg.Activity, began)
 		s.trackPositions(seen, f.Parts)
+		s.overtaken.note(f.Parts)
 		for i := range f.Parts {
 			c.quota.ChargeFetch(f.Parts[i].Batches)
 		}

@@ -50,10 +50,14 @@ func (s *Session) listOffsets(c *call, r *kmsg.ListOffsetsRequest) {
 		result.Topic, result.Partitions = req.Topic, make([]kmsg.ListOffsetsResponseTopicPartition, len(req.Partitions))
 		n += len(req.Partitions)
 	}
+	reset := s.overtaken.resets(seen, r)
 	all := exchange.NewGather(n, func() { c.reply(resp) })
 	for i := range r.Topics {
 		req, result := &r.Topics[i], &resp.Topics[i]
 		for j := range req.Partitions {
+			if reset {
+				req.Partitions[j].Timestamp = earliestTime
+			}
 			s.listOffset(c, seen, req.Topic, &req.Partitions[j], &result.Partitions[j], all.Done)
 		}
 	}
@@ -100,6 +104,9 @@ func (s *Session) listOffset(c *call, seen exchange.CatalogView, name string, re
 				result.ErrorCode = codeLeaderNotAvailable
 			}
 			return
+		}
+		if req.Timestamp != latestTime {
+			s.overtaken.chose(p)
 		}
 		if query.At == partitions.OffsetAtTime && !a.Found() {
 			return // no record is that recent

@@ -52,6 +52,7 @@ type Session struct {
 
 	redirector *redirector
 	gaps       sequenceGaps
+	overtaken  overtaken
 	streams    produceStreams
 	stale      staleMetadata
 
