@@ -111,7 +111,7 @@ func findUnreadStart(b Broker, p id.Partition, s *groups.Subscriptions, done fun
 	subscription, find := &s.All[i], partitions.ListOffsets{At: partitions.OffsetAppended}
 	i, deleted := subscription.FindDeletion(p.Number)
 	switch added := p.Number >= subscription.Partitions; {
-	case s.Joined != 0 && !added:
+	case s.Joined == groups.NotJoined, s.Joined != 0 && !added:
 		done(-1, nil)
 		return
 	case s.Joined != 0:

@@ -62,6 +62,7 @@ func (f *StateMachine) keepHorizon(g *Group, began id.Timestamp) {
 func (f *StateMachine) beforeCommit(g *Group) {
 	if len(g.Members) == 0 {
 		f.keepHorizon(g, 0)
+		f.inheritHorizon(g)
 	} else if kept, found := f.horizons[g.Name]; found && !kept.committed {
 		f.horizons[g.Name] = keptHorizon{time: kept.time, committed: true, resumes: true}
 	}

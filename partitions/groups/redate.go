@@ -25,6 +25,9 @@ func (f *StateMachine) Redate(at id.Timestamp) {
 		horizon.time = min(horizon.time, at)
 		f.horizons[name] = horizon
 	}
+	for i, former := range f.formerHorizons {
+		f.formerHorizons[i].time = min(former.time, at)
+	}
 	for _, t := range f.pending.transactions { // any order: independent
 		t.Started = min(t.Started, at)
 	}

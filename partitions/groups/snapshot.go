@@ -21,7 +21,8 @@ import (
 // version 4 followed by the racks of each group: see rack_codec.go. With a streams group the version is
 // 6, which is laid out as version 5: see streams_codec.go. With a subscription or a kept horizon the
 // version is 7, which is version 6 followed by the bytes of codeSubscriptions. With a member that is away
-// the version is 8, which is version 7 followed by the bytes of codeAway for each group.
+// the version is 8, which is version 7 followed by the bytes of codeAway for each group. With the horizon of a
+// deleted group the version is 9, which is version 8 followed by the bytes of codeFormerHorizons.
 
 const (
 	plainSnapshotVersion   = 1
@@ -31,14 +32,18 @@ const (
 	racksSnapshotVersion   = 5
 	streamsSnapshotVersion = 6
 	sinceSnapshotVersion   = 7
-	snapshotVersion        = 8
+	awaySnapshotVersion    = 8
+	snapshotVersion        = 9
 )
 
 // snapshotVersion returns the oldest version that can hold the groups.
 func (f *StateMachine) snapshotVersion() byte {
+	if len(f.formerHorizons) > 0 {
+		return snapshotVersion
+	}
 	for _, g := range f.groups { // any order: one is enough
 		if hasAway(g.Members) {
-			return snapshotVersion
+			return awaySnapshotVersion
 		}
 	}
 	if len(f.subscriptions) > 0 || len(f.horizons) > 0 {
@@ -93,8 +98,11 @@ func (f *StateMachine) Snapshot() []byte {
 	if version >= sinceSnapshotVersion {
 		f.codeSubscriptions(c, all)
 	}
-	for i := 0; version >= snapshotVersion && i < len(all); i++ {
+	for i := 0; version >= awaySnapshotVersion && i < len(all); i++ {
 		codeAway(c, all[i].Members)
+	}
+	if version >= snapshotVersion {
+		f.codeFormerHorizons(c)
 	}
 	return c.Written()
 }
@@ -140,8 +148,11 @@ func (f *StateMachine) Restore(snapshot []byte) error {
 	if snapshot[0] >= sinceSnapshotVersion {
 		restored.codeSubscriptions(c, all)
 	}
-	for i := 0; snapshot[0] >= snapshotVersion && i < len(all); i++ {
+	for i := 0; snapshot[0] >= awaySnapshotVersion && i < len(all); i++ {
 		codeAway(c, all[i].Members)
+	}
+	if snapshot[0] >= snapshotVersion {
+		restored.codeFormerHorizons(c)
 	}
 	if !c.Whole() || restored.snapshotVersion() != snapshot[0] {
 		return fmt.Errorf("cannot decode group snapshot of %d bytes: %w", len(snapshot), partitions.ErrMalformed)

@@ -3,6 +3,7 @@ package groups
 import (
 	"cmp"
 	"fmt"
+	"math"
 	"slices"
 
 	"troupe/partitions"
@@ -74,7 +75,7 @@ type FetchSubscriptions struct {
 	Preview bool
 }
 
-// Subscriptions is empty if the client is no member. A preview is empty if the group has had no commits.
+// Subscriptions is empty if the client is no member.
 type Subscriptions struct {
 	Outcome
 	All []Subscription // ordered by topic
@@ -82,6 +83,9 @@ type Subscriptions struct {
 	// must not read the same records at every start. So only partitions that were added since then count.
 	Joined id.Timestamp
 }
+
+// NotJoined is Subscriptions.Joined in a preview. No partition counts for a member that has yet to join.
+const NotJoined id.Timestamp = math.MaxInt64
 
 // At returns the group's partition.
 func (q *FetchSubscriptions) At() id.Partition { return PartitionOf(q.Group) }
@@ -225,8 +229,10 @@ func (c *Coordinator) fetchSubscriptions(req *pendingRequest, q *FetchSubscripti
 // creation. The group may be nil.
 func (c *Coordinator) previewSubscriptions(g *Group, topics []id.TopicID) *Subscriptions {
 	switch {
-	case g == nil || !c.machine.resumes(g):
+	case g == nil:
 		return &Subscriptions{}
+	case !c.machine.resumes(g):
+		return &Subscriptions{All: c.machine.copySubscriptions(g.Name), Joined: NotJoined}
 	case c.topics == nil:
 		return &Subscriptions{Outcome: Outcome{errTopicUnknown}}
 	}
