@@ -209,6 +209,7 @@ const offsetsPerEvent = 256
 // auditExpiry logs a group's offsets as lists for `troupe group reset --offsets`, each for one topic. It
 // is called before the expiry is proposed, because this broker may never learn the outcome.
 func auditExpiry(log *slog.Logger, state *catalog.State, g *groups.Group) {
+	first := "others=start," // as in the list of a deleted group
 	for rest := g.Commits; len(rest) > 0; {
 		topic := rest[0].Partition.Topic
 		var items []string
@@ -221,9 +222,10 @@ func auditExpiry(log *slog.Logger, state *catalog.State, g *groups.Group) {
 		if t == nil || len(items) == 0 {
 			continue
 		}
-		about := []any{"group", g.Name, "before", string(t.Name) + ":" + strings.Join(items, ",")}
-		if state.Deleted.At(topic) != nil {
-			about = append(about, "deleted_topic_id", topic.String())
+		list := fmt.Sprintf("%s@%v:%s", t.Name, topic, strings.Join(items, ","))
+		about := []any{"group", g.Name, "before", list, "deleted_topic_id", topic.String()}
+		if state.Deleted.At(topic) == nil {
+			about, first = []any{"group", g.Name, "before", first + list}, ""
 		}
 		log.Info("group offsets expiring", slog.Group("audit", about...))
 	}

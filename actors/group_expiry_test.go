@@ -19,7 +19,7 @@ func TestExpiringOffsetsAreAudited(t *testing.T) {
 	}
 	var out strings.Builder
 	auditExpiry(slog.New(slog.NewTextHandler(&out, nil)), &state, g)
-	const last = `audit.group=nightly audit.before="orders:256=42,257=42"`
+	const last = `audit.group=nightly audit.before="orders@t17:256=42,257=42"`
 	if got := out.String(); strings.Count(got, "\n") != 2 || !strings.Contains(got, last) {
 		t.Errorf("logged:\n%s", got)
 	}

@@ -105,7 +105,7 @@ func (u *undeletion) resets(a *protocol.UndeleteAdvice, groups []string,
 		if list := offsets(group); len(list) <= room &&
 			u.describes(catalog.ResourceGroup, group) && u.describes(catalog.ResourceTopic, topic) {
 			for i := range list {
-				list[i].Topic = topic
+				list[i].Topic, list[i].TopicID = topic, u.command.Topic
 			}
 			r.Offsets, room = list, room-len(list)
 		}

@@ -12,9 +12,9 @@ func TestResetTargets(t *testing.T) {
 		{"group reset billing --to 1431857103000", cli.ExitFailed, "2015-05-17T10:05:03Z"},
 		{"group reset billing --to 20270104", cli.ExitFailed, "beyond the end of every partition"},
 		{"group reset billing --to end --topic orders -p -2", cli.ExitUsage, "omit it for all"},
-		billingIsAt("orders:0=2,1=0,refunds:0=1"),
+		billingIsAt("orders@t16:0=2,1=0,refunds@t17:0=1"),
 		{"group reset billing --to 3", cli.ExitOK, ""},
-		billingIsAt("orders:0=3,1=0,refunds:0=2"),
+		billingIsAt("orders@t16:0=3,1=0,refunds@t17:0=2"),
 		{"queue create q --topic orders", cli.ExitOK, ""},
 		{"queue reset q --to 1431857103", cli.ExitFailed, "2015-05-17T10:05:03Z"},
 		{"queue reset q --to 20270104", cli.ExitFailed, "beyond the end of every partition"},
@@ -45,7 +45,7 @@ func TestDryRunsOfALiveGroup(t *testing.T) {
 			{"group delete billing" + mode, cli.ExitFailed, "troupe group members"},
 			{"group delete billing --topic orders" + mode, cli.ExitFailed, "troupe group members"},
 			{"group delete absent" + mode, cli.ExitFailed, "UNKNOWN_GROUP"},
-			{"group delete billing --topic refunds" + mode, cli.ExitOK, "refunds:0=0"},
+			{"group delete billing --topic refunds" + mode, cli.ExitOK, "refunds@t17:0=0"},
 		})
 	}
 }

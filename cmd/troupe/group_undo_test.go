@@ -1,6 +1,7 @@
 package main
 
 import (
+	"encoding/json"
 	"os"
 	"path/filepath"
 	"strings"
@@ -24,11 +25,11 @@ func startBilling(t *testing.T) string {
 
 // billingIsAt checks all offsets of the group billing.
 func billingIsAt(offsets string) commandCase {
-	return commandCase{"group delete billing --dry-run --output json", cli.ExitOK, `"before": "` + offsets + `"`}
+	return commandCase{"group delete billing --dry-run --output json", cli.ExitOK, `"before": "others=start,` + offsets + `"`}
 }
 
 func TestGroupChangesCanBeUndone(t *testing.T) {
-	at, unchanged := startBilling(t), billingIsAt("orders:0=2,1=0,refunds:0=1")
+	at, unchanged := startBilling(t), billingIsAt("orders@t16:0=2,1=0,refunds@t17:0=1")
 	for _, change := range []string{"reset billing --to end --topic orders", "delete billing --topic refunds",
 		"delete billing"} {
 		got := troupe(t, "", strings.Fields("group "+change+" "+at)...)
@@ -42,7 +43,7 @@ func TestGroupChangesCanBeUndone(t *testing.T) {
 		runCases(t, at, []commandCase{unchanged})
 	}
 	runCases(t, at, []commandCase{
-		{"group reset billing --offsets orders:0=1 --topic-ids 16", cli.ExitUsage, "such as t16"},
+		{"group reset billing --offsets orders@16:0=1", cli.ExitUsage, "such as t16"},
 		{"group reset billing --offsets=", cli.ExitUsage, "TOPIC:PARTITION=OFFSET"},
 		{"group reset billing --offsets orders:0=1 --to end", cli.ExitUsage, "cannot be combined"},
 		{"group reset billing --offsets orders:0=1,refunds:0=3", cli.ExitFailed, "refunds/0 ends at offset 2"},
@@ -54,7 +55,7 @@ func TestGroupChangesCanBeUndone(t *testing.T) {
 		{"group reset billing --topic orders --partition 1 --shift 1", cli.ExitOK, "in 0 partitions"},
 		{"topic trim refunds --before end", cli.ExitOK, ""},
 		{"group reset billing --offsets refunds:0=0", cli.ExitOK, "no longer has offset 0"},
-		{"group delete billing --output json", cli.ExitOK, `"before": "orders:0=2,1=0,refunds:0=2"`},
+		{"group delete billing --output json", cli.ExitOK, `"before": "others=start,orders@t16:0=2,1=0,refunds@t17:0=2"`},
 	})
 }
 
@@ -73,27 +74,27 @@ func TestUndoAndBackupKeepStartsWithoutACommit(t *testing.T) {
 	}
 	must(t, "", "topic", "alter", "orders", "--partitions=2", at)
 	must(t, "a\nb\n", "produce", "refunds", at)
-	position := billingIsAt("orders:0=1,1=0,refunds:0=0")
+	position := billingIsAt("orders@t16:0=1,1=0,refunds@t17:0=0")
 	runCases(t, at, []commandCase{
 		position,
-		{"group reset billing --topic refunds --to end --dry-run --output json", cli.ExitOK, `"before": "refunds:0=0"`},
+		{"group reset billing --topic refunds --to end --dry-run --output json", cli.ExitOK, `"before": "refunds@t17:0=0"`},
 		{"backup " + dir, cli.ExitOK, ""},
-		{"group delete billing --topic orders", cli.ExitOK, "--offsets orders:0=1,1=0 "},
-		{"group delete billing", cli.ExitOK, "refunds:0=0 "},
+		{"group delete billing --topic orders", cli.ExitOK, "--offsets orders@t16:0=1,1=0 "},
+		{"group delete billing", cli.ExitOK, "refunds@t17:0=0 "},
 		{"restore " + dir + " --group billing", cli.ExitOK, ""},
 		position,
 		// A list that lacks a partition does not hide it, and a deletion affects only its own partition.
-		{"group delete billing", cli.ExitOK, "troupe group reset billing --topic=orders --to start"},
+		{"group delete billing", cli.ExitOK, "troupe group reset billing --offsets others=start,orders@"},
 		{"group reset billing --offsets orders:1=0,refunds:0=1", cli.ExitOK, ""},
-		billingIsAt("orders:0=0,1=0,refunds:0=1"),
+		billingIsAt("orders@t16:0=0,1=0,refunds@t17:0=1"),
 		{"group reset billing --offsets orders:1=none", cli.ExitOK, ""},
-		billingIsAt("orders:0=0,1=0,refunds:0=1"),
+		billingIsAt("orders@t16:0=0,1=0,refunds@t17:0=1"),
 		{"group reset billing --offsets orders:0=1,refunds:0=none", cli.ExitOK, ""},
-		billingIsAt("orders:0=1,1=0,refunds:0=none"),
-		{"group reset billing --topic refunds --to end --output json", cli.ExitOK, `"before": "refunds:0=none"`},
+		billingIsAt("orders@t16:0=1,1=0,refunds@t17:0=none"),
+		{"group reset billing --topic refunds --to end --output json", cli.ExitOK, `"before": "refunds@t17:0=none"`},
 		{"cluster settings --set deleted.topic.retention.ms=1d", cli.ExitOK, ""},
 		{"topic delete orders", cli.ExitOK, ""},
-		{"group delete billing", cli.ExitOK, "#   troupe group reset billing --offsets orders:0=1,1=0 "},
+		{"group delete billing", cli.ExitOK, "#   troupe group reset billing --offsets orders@t16:0=1,1=0 "},
 	})
 }
 
@@ -107,15 +108,33 @@ func TestUndoSkipsNothingInARecreatedTopic(t *testing.T) {
 	}
 	_, undo, _ := strings.Cut(troupe(t, "", "group", "reset", "billing", "--to=end", at).problems, "\n  troupe ")
 	recreate()
-	runCases(t, at, []commandCase{billingIsAt("orders:0=3,1=0,refunds:0=0")})
+	runCases(t, at, []commandCase{billingIsAt("orders@t16:0=3,1=0,refunds@t18:0=0")})
 	must(t, "", strings.Fields(undo)...)
-	runCases(t, at, []commandCase{billingIsAt("orders:0=2,1=0,refunds:0=0"), {"topic delete orders", cli.ExitOK, ""}})
+	runCases(t, at, []commandCase{billingIsAt("orders@t16:0=2,1=0,refunds@t18:0=0"), {"topic delete orders", cli.ExitOK, ""}})
 	must(t, "", strings.Fields(undo)...)
+}
+
+// After the deletion, the consumers run as a new group, and skip records in a new partition and in a new topic.
+func TestListOfADeletedGroupUndoesWhatItsSuccessorSkipped(t *testing.T) {
+	at := startBilling(t)
+	var deleted struct{ Before string }
+	if err := json.Unmarshal([]byte(must(t, "", "group", "delete", "billing", "--output=json", at)), &deleted); err != nil {
+		t.Fatal(err)
+	}
+	must(t, "", "topic", "alter", "orders", "--partitions=3", at)
+	must(t, "", "topic", "create", "returns", "--partitions=1", at)
+	must(t, "a\n", "produce", "orders", "--partition=2", at)
+	must(t, "a\n", "produce", "returns", at)
+	runCases(t, at, []commandCase{
+		{"group reset billing --offsets orders:0=3,2=1,returns:0=1", cli.ExitOK, ""},
+		{"group reset billing --offsets " + deleted.Before, cli.ExitOK, ""},
+		billingIsAt("orders@t16:0=2,1=0,2=0,refunds@t17:0=1,returns@t18:0=0"),
+	})
 }
 
 func TestRestoreOneGroup(t *testing.T) {
 	at, dir := startBilling(t), t.TempDir()
-	restore, restored := "restore "+dir+" --group billing", billingIsAt("orders:0=2,1=0,refunds:0=1")
+	restore, restored := "restore "+dir+" --group billing", billingIsAt("orders@t16:0=2,1=0,refunds@t17:0=1")
 	runCases(t, at, []commandCase{
 		{"group reset other --offsets orders:0=1", cli.ExitOK, ""},
 		{"backup " + dir, cli.ExitOK, ""},
@@ -137,12 +156,12 @@ func TestRestoreOneGroup(t *testing.T) {
 		{"group delete billing", cli.ExitOK, ""},
 		{restore, cli.ExitFailed, "is not the one in backup 1"},
 		{restore + " --exclude-topic refunds", cli.ExitOK, ""},
-		billingIsAt("orders:0=2,1=0"),
+		billingIsAt("orders@t16:0=2,1=0"),
 		{"topic delete refunds", cli.ExitOK, ""},
 		{"restore " + dir + " --topic refunds", cli.ExitOK, ""},
 		{"group delete billing", cli.ExitOK, ""},
 		{restore, cli.ExitOK, ""},
-		restored,
+		billingIsAt("orders@t16:0=2,1=0,refunds@t19:0=1"),
 	})
 }
 
@@ -153,7 +172,7 @@ func TestSuggestedCommandsKeepTheLogin(t *testing.T) {
 	}
 	flag := " --login " + cli.ShellWord(file)
 	runCases(t, "--login="+file, []commandCase{
-		{"group delete billing", cli.ExitOK, "refunds:0=1" + flag},
+		{"group delete billing", cli.ExitOK, "refunds@t17:0=1" + flag},
 		{"group list", cli.ExitOK, "--group NAME" + flag},
 		{"queue describe q", cli.ExitFailed, "troupe queue list" + flag},
 	})

@@ -109,7 +109,7 @@ func TestOffsetsInDeletedTopicsAreAudited(t *testing.T) {
 	b.others = []groups.Commit{{Partition: id.Partition{Topic: 17}, Offset: 2}}
 	conn.Coordinate(&groups.Delete{Group: "g"}, func(groups.Answer) {})
 	b.flush()
-	for _, want := range []string{`"group":"g","before":"t:0=2"`, `"deleted_topic_id":"t16","before":"t:0=5"`} {
+	for _, want := range []string{`"group":"g","before":"others=start,t@t17:0=2"`, `"deleted_topic_id":"t16","before":"t@t16:0=5"`} {
 		if !strings.Contains(b.log.String(), want) {
 			t.Errorf("no event has %s:\n%s", want, &b.log)
 		}
@@ -133,16 +133,16 @@ func TestResetsAreAuditedButProgressIsNot(t *testing.T) {
 		{"progress", time.Minute, commitAt(-1, 8), nil, 0, ""},
 		{"more progress", time.Minute, commitAt(-1, 9), nil, 0, ""},
 		{"slow progress", time.Hour, commitAt(-1, 10), nil, 1, ""},
-		{"a rewind", 0, commitAt(-1, 2), nil, 1, `"before":"t:0=10"`},
+		{"a rewind", 0, commitAt(-1, 2), nil, 1, `"before":"t@t16:0=10"`},
 		{"a member moves on", 0, commitAt(1, 3), nil, 0, ""},
-		{"a later reset", time.Hour, commitAt(-1, 20), nil, 1, `"before":"t:0=3"`},
+		{"a later reset", time.Hour, commitAt(-1, 20), nil, 1, `"before":"t@t16:0=3"`},
 		{"a tool looks", 0, &groups.Describe{Group: "g"}, nil, 0, ""},
-		{"and resets", 0, commitAt(-1, 25), nil, 1, `"before":"t:0=20"`},
+		{"and resets", 0, commitAt(-1, 25), nil, 1, `"before":"t@t16:0=20"`},
 		{"and lists offsets", 0, &groups.FetchOffsets{Group: "g", All: true}, nil, 1, ""},
-		{"and resets again", 0, commitAt(-1, 30), nil, 1, `"before":"t:0=25"`},
+		{"and resets again", 0, commitAt(-1, 30), nil, 1, `"before":"t@t16:0=25"`},
 		{"and removes a member", 0, leave, nil, 0, "group member removed"},
 		{"a refused deletion", 0, &groups.Delete{Group: "g"}, groups.ErrUnknownGroup, 1, ""},
-		{"a lost response", 0, &groups.Delete{Group: "g"}, partitions.ErrOutcomeUnknown, 1, `"unknown","before":"t:0=30"`},
+		{"a lost response", 0, &groups.Delete{Group: "g"}, partitions.ErrOutcomeUnknown, 1, `"unknown","before":"others=start,t@t16:0=30"`},
 	} {
 		b.log.Reset()
 		b.now, b.reads, b.commitErr = b.now+step.after, 0, step.err

@@ -98,12 +98,12 @@ func (c *offsetChange) log(by *access.Identity, state *catalog.State, moves []of
 		return
 	}
 	moves = slices.DeleteFunc(moves, func(m offsetMove) bool { return state.StoredTopic(m.partition.Topic) == nil })
-	what := "group offsets set"
+	what, first := "group offsets set", ""
 	switch c.request.(type) {
 	case *groups.DeleteOffsets:
 		what = "group offsets deleted"
 	case *groups.Delete:
-		what = "group deleted"
+		what, first = "group deleted", protocol.OthersAtStart+","
 		if len(moves) == 0 && state.Queue(c.group) == nil { // a queue has its own event
 			by.TellChange(what, about...)
 		}
@@ -118,22 +118,24 @@ func (c *offsetChange) log(by *access.Identity, state *catalog.State, moves []of
 			live = append(live, m)
 		}
 	}
-	logMoves(by, state, what, about, live)
+	logMoves(by, state, what, about, first, live)
 	for _, topic := range slices.Sorted(maps.Keys(deleted)) {
-		logMoves(by, state, what, append(about, "deleted_topic_id", topic.String()), deleted[topic])
+		logMoves(by, state, what, append(about, "deleted_topic_id", topic.String()), "", deleted[topic])
 	}
 }
 
-// logMoves writes as many events as the offsets need.
-func logMoves(by *access.Identity, state *catalog.State, what string, about []any, moves []offsetMove) {
+// logMoves writes as many events as the offsets need. The first list of old offsets begins with prefix.
+func logMoves(by *access.Identity, state *catalog.State, what string, about []any, prefix string, moves []offsetMove) {
 	for some := range slices.Chunk(moves, protocol.OffsetsPerList) {
-		var before, after []protocol.OffsetCommit
-		for _, m := range some {
-			topic := string(state.StoredTopic(m.partition.Topic).Name)
-			before = append(before, protocol.OffsetCommit{Topic: topic, Partition: m.partition.Number, Offset: m.from})
-			after = append(after, protocol.OffsetCommit{Topic: topic, Partition: m.partition.Number, Offset: m.to})
+		before, after := make([]protocol.OffsetCommit, len(some)), make([]protocol.OffsetCommit, len(some))
+		for i, m := range some {
+			t := state.StoredTopic(m.partition.Topic)
+			before[i] = protocol.OffsetCommit{Topic: string(t.Name), TopicID: t.ID, Partition: m.partition.Number, Offset: m.from}
+			after[i] = before[i]
+			after[i].Offset = m.to
 		}
 		by.TellChange(what,
-			append(about, "before", protocol.FormatOffsets(before), "after", protocol.FormatOffsets(after))...)
+			append(about, "before", prefix+protocol.FormatOffsets(before), "after", protocol.FormatOffsets(after))...)
+		prefix = ""
 	}
 }

@@ -9,8 +9,12 @@ import (
 // line or a command's argument.
 const OffsetsPerList = 256
 
+// OthersAtStart is the first item in the list of a deleted group. It resets every unlisted partition that the group
+// reads to its start, because the consumers may have run as a new group meanwhile, and have skipped records there.
+const OthersAtStart = "others=start"
+
 // FormatOffsets returns offsets in the form that `troupe group reset --offsets` accepts, such as
-// "orders:0=40,1=none,refunds:0=7". A negative offset is written as "none".
+// "orders@t16:0=40,1=none,refunds@t17:0=7". A negative offset is written as "none". A topic ID of 0 is omitted.
 func FormatOffsets(offsets []OffsetCommit) string {
 	items := make([]string, len(offsets))
 	for i, o := range offsets {
@@ -19,8 +23,12 @@ func FormatOffsets(offsets []OffsetCommit) string {
 			value = strconv.FormatInt(int64(o.Offset), 10)
 		}
 		items[i] = strconv.Itoa(int(o.Partition)) + "=" + value
-		if i == 0 || offsets[i-1].Topic != o.Topic {
+		switch {
+		case i > 0 && offsets[i-1].Topic == o.Topic:
+		case o.TopicID == 0:
 			items[i] = o.Topic + ":" + items[i]
+		default:
+			items[i] = o.Topic + "@" + o.TopicID.String() + ":" + items[i]
 		}
 	}
 	return strings.Join(items, ",")

@@ -107,17 +107,17 @@ func (a *auditTrial) changeGroups() {
 	const partition = `"Group":"g","Topics":[{"Topic":"orders","Partitions":[{}]}]`
 	commit := &protocol.CommitOffsetsRequest{Group: "g", Epoch: -1,
 		Offsets: []protocol.OffsetCommit{{Topic: "orders", Offset: 2}}}
-	a.native(`"before":"orders:0=none","after":"orders:0=2"`, commit)
-	a.native(`"before":"orders:0=2","after":"orders:0=none"`, &protocol.DeleteGroupRequest{Group: "g"})
+	a.native(`"before":"orders@t16:0=none","after":"orders@t16:0=2"`, commit)
+	a.native(`"before":"others=start,orders@t16:0=2","after":"orders@t16:0=none"`, &protocol.DeleteGroupRequest{Group: "g"})
 	a.native("group offsets set", commit)
-	a.native(`"before":"orders:0=2"`, &protocol.DeleteGroupOffsetsRequest{
+	a.native(`"before":"orders@t16:0=2"`, &protocol.DeleteGroupOffsetsRequest{
 		Group: "g", Partitions: []protocol.GroupPartitions{{Topic: "orders", Partitions: []int32{0}}},
 	})
 	a.native("group offsets set", commit)
-	a.kafka(`"before":"orders:0=2","after":"orders:0=0"`, kmsg.OffsetCommit, `"Version":8,`+partition)
-	a.kafka(`"before":"orders:0=0"`, kmsg.OffsetDelete, partition)
+	a.kafka(`"before":"orders@t16:0=2","after":"orders@t16:0=0"`, kmsg.OffsetCommit, `"Version":8,`+partition)
+	a.kafka(`"before":"orders@t16:0=0"`, kmsg.OffsetDelete, partition)
 	a.kafka("group offsets set", kmsg.OffsetCommit, `"Version":8,`+partition)
-	a.kafka(`"before":"orders:0=0"`, kmsg.DeleteGroups, `"Groups":["g"]`)
+	a.kafka(`"before":"others=start,orders@t16:0=0"`, kmsg.DeleteGroups, `"Groups":["g"]`)
 
 	for _, name := range []string{"a", "b"} {
 		roundTrip[*protocol.GroupHeartbeatResponse](a.conn,

@@ -70,7 +70,7 @@ func TestUndeleteCommitsOrNamesPartitionsWithoutACommit(t *testing.T) {
 	leave()
 	done, err := a.c.UndeleteTopic(a.ctx, client.UndeleteTopicRequest{Topic: "wide"})
 	a.ok(err)
-	a.wantResets(done.Advice.Uncommitted, "running wide:1=2,2=0; stopped wide:1=2")
+	a.wantResets(done.Advice.Uncommitted, "running wide@t16:1=2,2=0; stopped wide@t16:1=2")
 	for group, want := range map[string]string{"stopped": "0=1 2=0 ", "running": "0=1 ", "assigned": "0=1 "} {
 		offsets, err := a.c.GroupOffsets(a.ctx, group, nil)
 		got := ""
@@ -101,7 +101,7 @@ func TestUndeleteShowsOnlyOffsetsThatTheUserMayDescribe(t *testing.T) {
 	ops := a.broker.Client(t, client.WithLogin("ops", "a long password"))
 	done, err := ops.UndeleteTopic(a.ctx, client.UndeleteTopicRequest{Topic: "orders", Replace: true, AllowSkips: true})
 	a.ok(err)
-	a.wantResets(done.Advice.Rewind, "open orders:0=1; secret ")
+	a.wantResets(done.Advice.Rewind, "open orders@t16:0=1; secret ")
 }
 
 func TestUndeleteNamesTheConsumersOfTheFormerName(t *testing.T) {
@@ -155,7 +155,7 @@ func TestUndeleteNamesAGroupThatFoundNoOffsets(t *testing.T) {
 	start("new")
 	done, err := a.c.UndeleteTopic(a.ctx, client.UndeleteTopicRequest{Topic: "orders"})
 	a.ok(err)
-	a.wantResets(done.Advice.Rewind, "late orders:0=1")
+	a.wantResets(done.Advice.Rewind, "late orders@t16:0=1")
 }
 
 func TestReplaceRecognizesAStoppedStreamsApplication(t *testing.T) {
@@ -201,7 +201,7 @@ func TestGroupOfALaterTopicIsAdvisedOnce(t *testing.T) {
 	a.ok(err)
 	done, err := a.c.UndeleteTopic(a.ctx, client.UndeleteTopicRequest{Topic: "orders", TopicID: kept.Topics[0].TopicID})
 	a.ok(err)
-	a.wantResets(done.Advice.Uncommitted, "billing orders:0=1")
+	a.wantResets(done.Advice.Uncommitted, "billing orders@t16:0=1")
 	done, err = a.c.UndeleteTopic(a.ctx, client.UndeleteTopicRequest{Topic: "orders", TopicID: later.TopicID, NewName: "b"})
 	a.ok(err)
 	if got := done.Advice.FormerGroups; len(got) > 0 {

@@ -69,7 +69,7 @@ func TestUndeleteReplacesATopic(t *testing.T) {
 	for _, step := range [][]string{
 		{"", "Take the name back"},
 		{"&replace=pets", "&lt;b&gt;", `value="pets" checked`, "Accept that running consumers", "--topic pets --to 2"},
-		{"&accept-skips-in=pets", "&lt;b&gt;", "troupe consume pets-replaced-t17", "--offsets pets:0=0"},
+		{"&accept-skips-in=pets", "&lt;b&gt;", "troupe consume pets-replaced-t17", "--offsets pets@t16:0=0"},
 	} {
 		form += step[0]
 		_, body, _ := request(t, http.MethodPost, s.URL+"/deleted-topics", form)

@@ -18,7 +18,7 @@ func TestGroupChangesShowTheirUndo(t *testing.T) {
 	at := serveConsole(t, b).URL
 	shown := hiddenFields(t, http.MethodPost, at+"/group/reset?name=g", "to=end")
 	expectPost(t, at+"/group/reset?name=g", "to=end&typed=g"+shown, nil, 200,
-		"group reset g --offsets jobs:0=4,1=0 --broker")
+		"group reset g --offsets jobs@t16:0=4,1=0 --broker")
 	expectPost(t, at+"/group/delete?name=g", "typed=g&undo=show", nil, 200,
-		"group reset g --offsets jobs:0=10,1=0 --broker")
+		"group reset g --offsets others=start,jobs@t16:0=10,1=0 --broker")
 }

@@ -12,13 +12,25 @@ import (
 	"troupe/partitions/id"
 )
 
-// ParseOffsets parses the result of protocol.FormatOffsets into offsets by topic and partition.
-func ParseOffsets(list string) (map[string]map[int32]id.Offset, error) {
-	all, topic := map[string]map[int32]id.Offset{}, ""
+// OffsetList is the argument of `troupe group reset --offsets`.
+type OffsetList struct {
+	Offsets       map[string]map[int32]id.Offset // by topic and partition
+	IDs           map[string]id.TopicID          // of the topics that are listed with one
+	OthersAtStart bool                           // see protocol.OthersAtStart
+}
+
+// ParseOffsets parses the result of protocol.FormatOffsets, which may follow protocol.OthersAtStart.
+func ParseOffsets(list string) (OffsetList, error) {
+	all, topic := OffsetList{Offsets: map[string]map[int32]id.Offset{}, IDs: map[string]id.TopicID{}}, ""
+	list, all.OthersAtStart = strings.CutPrefix(list, protocol.OthersAtStart+",")
 	for item := range strings.SplitSeq(list, ",") {
 		pair := strings.TrimSpace(item)
 		if name, rest, found := strings.Cut(pair, ":"); found {
-			topic, pair = name, rest
+			var err error
+			if topic, err = all.addTopic(name); err != nil {
+				return OffsetList{}, err
+			}
+			pair = rest
 		}
 		key, value, _ := strings.Cut(pair, "=")
 		partition, partitionErr := strconv.ParseUint(key, 10, 31)
@@ -28,17 +40,32 @@ func ParseOffsets(list string) (map[string]map[int32]id.Offset, error) {
 			offset, offsetErr = protocol.NoOffset, nil
 		}
 		if topic == "" || partitionErr != nil || offsetErr != nil {
-			return nil, fmt.Errorf("%q must be TOPIC:PARTITION=OFFSET, as in orders:0=40,1=none,refunds:0=7", item)
+			return OffsetList{}, fmt.Errorf("%q must be TOPIC:PARTITION=OFFSET, as in orders:0=40,1=none,refunds:0=7", item)
 		}
-		if _, repeated := all[topic][int32(partition)]; repeated {
-			return nil, fmt.Errorf("partition %d of topic %q is listed twice", partition, topic)
+		if _, repeated := all.Offsets[topic][int32(partition)]; repeated {
+			return OffsetList{}, fmt.Errorf("partition %d of topic %q is listed twice", partition, topic)
 		}
-		if all[topic] == nil {
-			all[topic] = map[int32]id.Offset{}
-		}
-		all[topic][int32(partition)] = offset
+		all.Offsets[topic][int32(partition)] = offset
 	}
 	return all, nil
+}
+
+// addTopic adds a topic that is written as NAME or NAME@ID, and returns its name.
+func (l OffsetList) addTopic(text string) (string, error) {
+	name, idText, hasID := strings.Cut(text, "@")
+	n, _ := strconv.ParseUint(strings.TrimPrefix(idText, "t"), 10, 32)
+	switch topic := id.TopicID(n); {
+	case hasID && (topic == 0 || topic.String() != idText):
+		return "", fmt.Errorf("in %q, the @ must be followed by a topic ID, such as t16", text)
+	case l.Offsets[name] != nil && l.IDs[name] != topic:
+		return "", fmt.Errorf("topic %q is listed with different IDs", name)
+	case l.Offsets[name] == nil:
+		l.Offsets[name] = map[int32]id.Offset{}
+		if hasID {
+			l.IDs[name] = topic
+		}
+	}
+	return name, nil
 }
 
 // Saved is a group's position before a change.
@@ -47,8 +74,7 @@ type Saved struct {
 	// Deleted has the offsets in topics that can still be undeleted. Several of those may share a name.
 	Deleted map[id.TopicID][]protocol.OffsetCommit
 	Hidden  bool // the group also has offsets that the user may not see
-	// WholeGroup is set before the group is deleted. Its consumers may then run as a new group until the undo,
-	// and commit in partitions that were added meanwhile.
+	// WholeGroup is set before the group is deleted: see protocol.OthersAtStart.
 	WholeGroup bool
 }
 
@@ -70,13 +96,13 @@ func Save(offsets []protocol.GroupOffset) (s Saved, err error) {
 	return s, nil
 }
 
-// Undo returns the shell lines that bring the position back: see UndoCommands. Those for deleted topics are
-// comments, because their names may stand for other topics by now.
+// Undo returns the shell lines that bring the position back. Those for deleted topics are comments. The group's
+// name must be quoted for a shell. flags is empty or starts with a space.
 func (s Saved) Undo(group, flags string) []string {
-	lines := s.commands(group, flags, s.Offsets)
+	lines := resetCommands(group, flags, s.lists())
 	for _, topic := range slices.Sorted(maps.Keys(s.Deleted)) {
 		lines = append(lines, fmt.Sprintf("# If you undelete topic %s (ID %v), also run:", s.Deleted[topic][0].Topic, topic))
-		for _, command := range s.commands(group, flags, s.Deleted[topic]) {
+		for _, command := range resetCommands(group, flags, Saved{Offsets: s.Deleted[topic]}.lists()) {
 			lines = append(lines, "#   "+command)
 		}
 	}
@@ -87,37 +113,34 @@ func (s Saved) Undo(group, flags string) []string {
 	return lines
 }
 
-func (s Saved) commands(group, flags string, offsets []protocol.OffsetCommit) (lines []string) {
-	list := UndoCommands(group, flags, offsets)
-	for i, o := range offsets {
-		if s.WholeGroup && (i == 0 || o.Topic != offsets[i-1].Topic) {
-			lines = append(lines, resetCommand(group, "--topic="+o.Topic+" --to start"+flags))
-		}
+// List returns the offsets in existing topics as one list for `troupe group reset --offsets`.
+func (s Saved) List() string {
+	list := protocol.FormatOffsets(slices.SortedFunc(slices.Values(s.Offsets), compareOffsets))
+	if s.WholeGroup && list != "" {
+		return protocol.OthersAtStart + "," + list
 	}
-	return append(lines, list...)
+	return list
 }
 
-// UndoCommands returns the shell commands that give a group its old offsets again, which it sorts. The
-// group's name must be quoted for a shell. flags is empty or starts with a space.
-func UndoCommands(group, flags string, old []protocol.OffsetCommit) []string {
-	slices.SortFunc(old, func(a, b protocol.OffsetCommit) int {
-		return cmp.Or(cmp.Compare(a.Topic, b.Topic), cmp.Compare(a.Partition, b.Partition))
-	})
-	var commands []string
-	for some := range slices.Chunk(old, protocol.OffsetsPerList) {
-		var ids []string
-		for _, o := range some {
-			ids = append(ids, o.TopicID.String())
+// lists is List in parts that each fit in a command's argument. They must be applied in order.
+func (s Saved) lists() (all []string) {
+	for some := range slices.Chunk(slices.SortedFunc(slices.Values(s.Offsets), compareOffsets), protocol.OffsetsPerList) {
+		all = append(all, Saved{Offsets: some, WholeGroup: s.WholeGroup && all == nil}.List())
+	}
+	return all
+}
+
+func compareOffsets(a, b protocol.OffsetCommit) int {
+	return cmp.Or(cmp.Compare(a.Topic, b.Topic), cmp.Compare(a.Partition, b.Partition))
+}
+
+func resetCommands(group, flags string, lists []string) (commands []string) {
+	for _, list := range lists {
+		if strings.HasPrefix(strings.TrimLeft(group, "$'"), "-") {
+			commands = append(commands, "troupe group reset --offsets "+list+flags+" -- "+group)
+		} else {
+			commands = append(commands, "troupe group reset "+group+" --offsets "+list+flags)
 		}
-		options := "--offsets " + protocol.FormatOffsets(some) + flags + " --topic-ids " + strings.Join(slices.Compact(ids), ",")
-		commands = append(commands, resetCommand(group, options))
 	}
 	return commands
-}
-
-func resetCommand(group, options string) string {
-	if strings.HasPrefix(strings.TrimLeft(group, "$'"), "-") {
-		return "troupe group reset " + options + " -- " + group
-	}
-	return "troupe group reset " + group + " " + options
 }

@@ -58,14 +58,13 @@ members, as long as none of them subscribes to the topic.`,
 func deleteGroup(ctx context.Context, s *cli.Session, broker *client.Client, group string) error {
 	// The deletion does not depend on this read, which an ACL can deny.
 	old, readErr := readPosition(ctx, broker, group, nil)
-	old.WholeGroup = true
 	if err := broker.DeleteGroup(ctx, group); err != nil {
 		return explainGroupInUse(err)
 	}
 	if readErr != nil {
 		fmt.Fprintf(s.Problems, "the old offsets are only in the broker's audit log: %v\n", readErr)
 	}
-	err := s.Resultf(map[string]any{"group": group, "deleted": true, "before": protocol.FormatOffsets(old.Offsets)},
+	err := s.Resultf(map[string]any{"group": group, "deleted": true, "before": old.List()},
 		"deleted group %s\n", view.Printable(group))
 	printUndo(s, group, old)
 	return err
@@ -100,7 +99,7 @@ func deleteGroupOffsets(ctx context.Context, s *cli.Session, broker *client.Clie
 	old.Offsets = slices.DeleteFunc(old.Offsets, func(o protocol.OffsetCommit) bool { return deleted[o.Topic] == nil })
 	if s.Output == "json" {
 		return errors.Join(err, s.JSON(map[string]any{
-			"group": group, "deleted": false, "deleted_offsets": deleted, "before": protocol.FormatOffsets(old.Offsets),
+			"group": group, "deleted": false, "deleted_offsets": deleted, "before": old.List(),
 		}))
 	}
 	if count > 0 {

@@ -79,7 +79,7 @@ func previewDeletion(ctx context.Context, s *cli.Session, broker *client.Client,
 	if err != nil {
 		return err
 	}
-	before := protocol.FormatOffsets(old.Offsets)
+	before := old.List()
 	return s.Resultf(map[string]any{"group": group, "deleted": false, "before": before},
 		"would delete %s\noffsets: %s\n", what, view.Printable(before))
 }

@@ -26,7 +26,6 @@ type groupResetFlags struct {
 	to        string
 	shift     int64
 	offsets   string
-	topicIDs  []string
 	topic     string
 	partition int32 // -1: all
 	dryRun    bool
@@ -46,7 +45,9 @@ If the new offset is outside a partition's range, the partition's start or end o
 the end that looks like a Unix time is refused.
 
 To undo a reset or a deletion, pass the old offsets to --offsets. Both commands print them, and the broker's audit log
-has them as "before". An offset of "none" is deleted, and one beyond the partition's end is an error.`,
+has them as "before". An offset of "none" is deleted, and one beyond the partition's end is an error. A topic
+with an ID, such as orders@t16, is reset to its start if it was created again. The list of a deleted group begins with
+others=start, which resets the group's unlisted partitions to their start.`,
 		Example: `  troupe group reset billing --to -1h --dry-run      # preview rewinding by one hour
   troupe group reset billing --to 2015-05-18 --topic orders
   troupe group reset billing --shift -100            # rewind each partition by 100 offsets
@@ -60,9 +61,6 @@ has them as "before". An offset of "none" is deleted, and one beyond the partiti
 					return terminal.Usagef("--offsets cannot be combined with --to, --shift, --topic or --partition")
 				}
 				return resetToList(c.Context(), s, arguments[0], r)
-			}
-			if c.Flags().Changed("topic-ids") {
-				return terminal.Usagef("--topic-ids requires --offsets")
 			}
 			if shifts == (r.to != "") {
 				return terminal.Usagef("specify either --to (start, end, an offset, a time such as 2015-05-17, " +
@@ -87,8 +85,6 @@ has them as "before". An offset of "none" is deleted, and one beyond the partiti
 	f.StringVar(&r.to, "to", "", "new position: start, end, an offset, a time, or a relative time such as -1h or -7d")
 	f.Int64Var(&r.shift, "shift", 0, "number to add to each committed offset (negative to rewind)")
 	f.StringVar(&r.offsets, "offsets", "", "`LIST` of new offsets, as TOPIC:PARTITION=OFFSET,PARTITION=OFFSET,...")
-	f.StringSliceVar(&r.topicIDs, "topic-ids", nil,
-		"with --offsets, the `IDS` of its topics; a topic that was created again is reset to its start, and a missing one is left out")
 	f.StringVar(&r.topic, "topic", "",
 		"topic to reset; the group does not need to have consumed it (default: all topics with committed offsets)")
 	f.Int32VarP(&r.partition, "partition", "p", -1, "partition to reset (requires --topic); -1 resets all partitions")
@@ -192,7 +188,7 @@ func setOffsets(ctx context.Context, broker *client.Client, group string, offset
 func printReset(s *cli.Session, group string, rows []view.ResetRow, old position.Saved, dryRun bool) error {
 	if s.Output == "json" {
 		return s.JSON(map[string]any{
-			"group": group, "reset": !dryRun, "partitions": rows, "before": protocol.FormatOffsets(old.Offsets),
+			"group": group, "reset": !dryRun, "partitions": rows, "before": old.List(),
 		})
 	}
 	done := "reset"

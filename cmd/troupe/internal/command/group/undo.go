@@ -6,7 +6,6 @@ import (
 	"fmt"
 	"maps"
 	"slices"
-	"strconv"
 	"strings"
 
 	"troupe/cmd/troupe/internal/cli"
@@ -20,22 +19,22 @@ import (
 
 // resetToList runs group reset --offsets.
 func resetToList(ctx context.Context, s *cli.Session, group string, r groupResetFlags) error {
-	wanted, err := position.ParseOffsets(r.offsets)
+	list, err := position.ParseOffsets(r.offsets)
 	if err != nil {
 		return terminal.Usagef("invalid value for --offsets: %v", err)
-	}
-	for _, text := range r.topicIDs {
-		if n, _ := strconv.ParseUint(strings.TrimPrefix(text, "t"), 10, 32); id.TopicID(n).String() != text {
-			return terminal.Usagef("invalid value %q for --topic-ids: must be a topic ID, such as t16", text)
-		}
 	}
 	return s.WithClient(ctx, func(broker *client.Client) error {
 		if err := view.RejectQueue(ctx, broker, group, "reset"); err != nil {
 			return err
 		}
+		if list.OthersAtStart {
+			if err := addUnlistedTopics(ctx, broker, group, list); err != nil {
+				return err
+			}
+		}
 		var rows []view.ResetRow
-		for _, topic := range slices.Sorted(maps.Keys(wanted)) {
-			offsets, err := offsetsForPresentTopic(ctx, s, broker, topic, wanted[topic], r.topicIDs)
+		for _, topic := range slices.Sorted(maps.Keys(list.Offsets)) {
+			offsets, err := offsetsForPresentTopic(ctx, s, broker, topic, list)
 			if err != nil {
 				return err
 			} else if len(offsets) == 0 {
@@ -51,27 +50,48 @@ func resetToList(ctx context.Context, s *cli.Session, group string, r groupReset
 	})
 }
 
-// offsetsForPresentTopic returns the listed offsets of a topic, unless ids says that they were for another of its
-// name. They would skip records there, so all its partitions start over. A missing topic has no offsets.
+// addUnlistedTopics adds the other topics that a group reads to a list, without offsets.
+func addUnlistedTopics(ctx context.Context, broker *client.Client, group string, list position.OffsetList) error {
+	now, err := readPosition(ctx, broker, group, nil)
+	for _, o := range now.Offsets {
+		if list.Offsets[o.Topic] == nil {
+			list.Offsets[o.Topic] = map[int32]id.Offset{}
+		}
+	}
+	return err
+}
+
+// atLogStart stands for a partition's start in the offsets of planTopic.
+const atLogStart id.Offset = -2
+
+// offsetsForPresentTopic returns the offsets that a list gives a topic. Those for another topic of its name
+// would skip records, so all its partitions start over instead. A missing topic with an ID has no offsets.
 func offsetsForPresentTopic(ctx context.Context, s *cli.Session, broker *client.Client, topic string,
-	listed map[int32]id.Offset, ids []string) (map[int32]id.Offset, error) {
-	if len(ids) == 0 {
+	list position.OffsetList) (map[int32]id.Offset, error) {
+	listed, listedID := list.Offsets[topic], list.IDs[topic]
+	if listedID == 0 && !list.OthersAtStart {
 		return listed, nil
 	}
 	t, err := broker.DescribeTopic(ctx, topic)
 	switch {
-	case errors.Is(err, protocol.CodeUnknownTopic):
+	case errors.Is(err, protocol.CodeUnknownTopic) && listedID != 0:
 		fmt.Fprintf(s.Problems, "topic %s no longer exists; if you undelete it, run this command again\n", view.Printable(topic))
 		return nil, nil
-	case err != nil || slices.Contains(ids, t.TopicID.String()):
-		return listed, err
+	case err != nil:
+		return nil, err
+	case listedID != 0 && listedID != t.TopicID:
+		fmt.Fprintf(s.Problems, "topic %s has the ID %v now, so the offsets of %v do not apply to it; using its start\n",
+			topic, t.TopicID, listedID)
+		listed = nil
+	case !list.OthersAtStart:
+		return listed, nil
 	}
-	fmt.Fprintf(s.Problems, "topic %s was created again, so the list does not apply to it; using its start\n", topic)
-	starts := map[int32]id.Offset{}
+	offsets := map[int32]id.Offset{}
 	for n := range t.Partitions {
-		starts[int32(n)] = 0
+		offsets[int32(n)] = atLogStart
 	}
-	return starts, nil
+	maps.Copy(offsets, listed)
+	return offsets, nil
 }
 
 // planTopic checks the offsets that --offsets lists for a topic, and returns their rows.
@@ -96,6 +116,8 @@ func planTopic(ctx context.Context, s *cli.Session, broker *client.Client, group
 	for _, p := range found {
 		to := wanted[p.Partition]
 		switch end := max(p.HighWatermark, p.LogEnd); { // Kafka's consumers commit beyond transaction markers
+		case to == atLogStart:
+			to = p.LogStart
 		case to > end:
 			return nil, fmt.Errorf("nothing was reset: %s/%d ends at offset %d, before %d; if the topic was created "+
 				"again, remove it from --offsets", topic, p.Partition, end, to)
@@ -148,9 +170,11 @@ func readPosition(ctx context.Context, broker *client.Client, group string, topi
 	if err != nil {
 		return position.Saved{}, err
 	}
-	return position.Save(slices.DeleteFunc(offsets, func(o protocol.GroupOffset) bool {
+	saved, err := position.Save(slices.DeleteFunc(offsets, func(o protocol.GroupOffset) bool {
 		return len(topics) > 0 && (o.Deleted || !slices.Contains(topics, o.Topic))
 	}))
+	saved.WholeGroup = len(topics) == 0
+	return saved, err
 }
 
 // readReplaced returns the offsets that undo a reset.
