@@ -292,21 +292,27 @@ func (r *Replica) considerCheckpoint() {
 	if len(r.writes.withheld) > 0 {
 		r.submit(Write{}, pendingWrite{}) // a checkpoint must cover only entries on disk
 	}
-	next := r.applied.checkpoint()
+	next := r.appliedCheckpoint()
 	next.FreesDisk = r.full != nil && r.trimmer.freesDisk()
 	c.pending, c.start = r.applied.index, r.applied.logStart
 	next.Aborted, r.tiering.saving = r.aborted, next.Tier
+	r.outbox.Checkpoint = next
+}
+
+// appliedCheckpoint returns the applied state, without aborted ranges.
+func (r *Replica) appliedCheckpoint() *Checkpoint {
+	c := r.applied.checkpoint()
 	if r.extendsCheckpoints() {
-		next.setGaps(r.applied.gaps)
-		r.applied.producers.saveTimes(next)
+		c.setGaps(r.applied.gaps)
+		r.applied.producers.saveTimes(c)
 	}
 	if !r.integrity() {
-		next.History = History{}
+		c.History = History{}
 	}
 	if r.stateMachine != nil {
-		next.Fold = r.stateMachine.Snapshot()
+		c.Fold = r.stateMachine.Snapshot()
 	}
-	r.outbox.Checkpoint = next
+	return c
 }
 
 // The index and term that precede the first entry of a founder's log.

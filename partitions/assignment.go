@@ -157,7 +157,7 @@ func (s *reconfiguration) stepReconfiguration() {
 		s.transferDelay = 0
 	}
 	switch {
-	case s.log.baseMissing && s.transferDelay == 0:
+	case s.log.baseMissing && s.stateMachine == nil && s.transferDelay == 0:
 		s.log.baseMissing, s.transferDelay = false, preferAfterTicks
 		s.transferToNext()
 	case s.transferDelay == 0 && s.lastVoter() != s.options.Replica && s.host.startTransfer(s.choice.replacement()):

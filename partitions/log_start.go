@@ -98,7 +98,15 @@ func (k *retainer) lostStart() bool {
 
 // restoreLostStart proposes the beginning of such a log as the log start.
 func (k *retainer) restoreLostStart() {
-	if k.lostStart() && len(k.starts) == 0 && k.host.serving() == nil {
-		_ = k.proposeStartEntry(0, k.trimmer.base.NextOffset, k.leading.clock) // the next tick tries again
+	if k.lostStart() {
+		k.proposeOwnStart(k.trimmer.base.NextOffset)
+	}
+}
+
+// proposeOwnStart proposes a higher log start from a tick, unless one is pending. After a failure, a later tick
+// tries again.
+func (k *retainer) proposeOwnStart(to id.Offset) {
+	if to > k.applied.logStart && len(k.starts) == 0 && k.host.serving() == nil {
+		_ = k.proposeStartEntry(0, to, k.leading.clock)
 	}
 }

@@ -234,7 +234,7 @@ func (r *Replica) send(m *pb.Message) {
 // a learner if it is not a member there. Raft ignores a snapshot that does not list its recipient.
 // The entries after the base replay how it joined.
 func (r *Replica) fillSnapshot(m *pb.Message) *pb.Message {
-	c, to := *r.trimmer.base, id.Replica(m.GetTo())
+	c, to := *r.trimmer.snapshotBase(), id.Replica(m.GetTo())
 	if !c.Configuration.holds(to) {
 		c.Configuration.Learners = sorted(append(slices.Clone(c.Configuration.Learners), to))
 		c.Nodes = placedSorted(append(slices.Clone(c.Nodes), Placed{Replica: to, Node: r.nodeOf(to)}))

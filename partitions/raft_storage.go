@@ -117,7 +117,7 @@ func (s *raftStorage) FirstIndex() (uint64, error) { return uint64(s.log.first),
 func (s *raftStorage) LastIndex() (uint64, error) { return uint64(s.log.last), nil }
 
 // Snapshot implements raft.Storage. It returns the base checkpoint, and the recipient then gets all
-// later entries. A leader that lacks the base transfers leadership: see stepReconfiguration.
+// later entries. A leader that lacks the base transfers leadership (see stepReconfiguration), or makes a spare one.
 func (s *raftStorage) Snapshot() (*pb.Snapshot, error) {
 	base := s.base()
 	s.log.baseMissing = base == nil

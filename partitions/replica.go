@@ -327,7 +327,7 @@ func (r *Replica) raftConfig(found Recovered) *raft.Config {
 
 func (r *Replica) raftStorage(found Recovered) *raftStorage {
 	return &raftStorage{
-		log: r.log, state: found.HardState, newest: found.Newest, base: func() *Checkpoint { return r.trimmer.base },
+		log: r.log, state: found.HardState, newest: found.Newest, base: r.trimmer.snapshotBase,
 		applied: func() id.Index { return r.applied.index }, catchUp: &r.catchUp, background: r.options.BackgroundReads,
 	}
 }
@@ -361,6 +361,7 @@ func (r *Replica) Tick(now time.Duration) {
 	if r.ready {
 		r.leading.commits.tick(r.applied.index)
 		r.retainer.restoreLostStart()
+		r.prepareSpareBase()
 	} else {
 		r.skipToSegmentsEnd()
 	}

@@ -16,8 +16,9 @@ import (
 // durable checkpoint.
 type trimming struct {
 	base    *Checkpoint
-	start   id.Offset // the log start that the last Trim targeted
-	saved   id.Index  // the newest durable checkpoint at the last Trim
+	spare   *Checkpoint // for snapshots, only while base is nil: see spare_base.go
+	start   id.Offset   // the log start that the last Trim targeted
+	saved   id.Index    // the newest durable checkpoint at the last Trim
 	pending bool
 	partial bool  // the last Trim was limited to trimBytes
 	request *Trim // the pending Trim, unless a snapshot was installed since
