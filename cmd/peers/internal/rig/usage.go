@@ -29,6 +29,17 @@ func (s *Server) proc(name string) string {
 	return fmt.Sprintf("/proc/%d/%s", s.PID(), name)
 }
 
+// ProcBytes returns a field of one of the server's files in /proc, in bytes. It is 0 for a dead server.
+func (s *Server) ProcBytes(file, field string) (value int64) {
+	text, _ := os.ReadFile(s.proc(file))
+	_, rest, _ := strings.Cut(string(text), field+":")
+	var unit string
+	if _, _ = fmt.Sscan(rest, &value, &unit); unit == "kB" {
+		value <<= 10
+	}
+	return value
+}
+
 // CPU returns the CPU seconds that the brokers have used.
 func (c *Cluster) CPU() (seconds float64) {
 	for _, b := range c.Brokers {
@@ -81,11 +92,7 @@ func (c *Cluster) ResetPeakRSS() {
 // PeakRSS returns the highest peak resident memory among the brokers, in bytes.
 func (c *Cluster) PeakRSS() (peak int64) {
 	for _, b := range c.Brokers {
-		status, _ := os.ReadFile(b.proc("status"))
-		_, rest, _ := strings.Cut(string(status), "VmHWM:")
-		var kilobytes int64
-		_, _ = fmt.Sscan(rest, &kilobytes)
-		peak = max(peak, kilobytes<<10)
+		peak = max(peak, b.ProcBytes("status", "VmHWM"))
 	}
 	return peak
 }

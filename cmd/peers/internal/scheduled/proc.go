@@ -1,23 +1,12 @@
 package scheduled
 
-import (
-	"fmt"
-	"os"
-	"strings"
-
-	"troupe/cmd/peers/internal/rig"
-)
+import "troupe/cmd/peers/internal/rig"
 
 // readProc returns a field of each broker's file in /proc, in bytes. It is 0 for a dead broker.
 func readProc(c *rig.Cluster, file, field string) []int64 {
 	values := make([]int64, len(c.Brokers))
 	for i, b := range c.Brokers {
-		text, _ := os.ReadFile(fmt.Sprintf("/proc/%d/%s", b.PID(), file))
-		_, rest, _ := strings.Cut(string(text), field+":")
-		var unit string
-		if _, _ = fmt.Sscan(rest, &values[i], &unit); unit == "kB" {
-			values[i] <<= 10
-		}
+		values[i] = b.ProcBytes(file, field)
 	}
 	return values
 }
