@@ -81,6 +81,9 @@ bench-http: bin/troupe peers ## measure writes and event streams over HTTP, and 
 	@test '$(ROWS)' = kills || command -v hey >/dev/null || GOBIN=$(CURDIR)/bin/tools go install $(HEY)
 	bin/peers http --rows $(or $(ROWS),all) --out $(RESULTS)/http $(ARGS)
 
+bench-memory: bin/troupe peers ## check that a broker of 256 or 512 MiB stays within its memory under every load (15 minutes); select with ROWS=a,b, another broker with BROKER=path, flags in ARGS=
+	bin/peers memory --troupe $(or $(BROKER),bin/troupe) --rows $(or $(ROWS),all) --out $(RESULTS)/memory $(ARGS)
+
 bench-nats: build peers ## compare with NATS JetStream, and with Kafka for 500 connections, where available; results go in RESULTS=dir
 	$(install-nats)
 	bin/peers --out $(RESULTS)

@@ -64,6 +64,7 @@ var parts = []part{
 	{"scheduled", []check{{"scheduled", "make bench-scheduled ARGS=-systems=troupe"}}},
 	{"degraded", []check{{"degraded", "make bench-degraded LENGTH=45s"}}},
 	{"capacity", []check{{"capacity", "make bench-capacity"}, {"costs", "make bench-costs"}, {"crowd", "make bench-crowd"}}},
+	{"memory", []check{{"memory", "make bench-memory"}}},
 	{"clients", interop(`kill restart overload recreate grow retention compacted transactions moves
 		idle-compacted idle-aborted idle-restored idle-repaired undelete undelete-as undelete-replace
 		undelete-running defaults`)},

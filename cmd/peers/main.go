@@ -15,6 +15,7 @@ import (
 	"troupe/cmd/peers/internal/httpapi"
 	"troupe/cmd/peers/internal/idle"
 	"troupe/cmd/peers/internal/logins"
+	"troupe/cmd/peers/internal/memory"
 	"troupe/cmd/peers/internal/migrate"
 	"troupe/cmd/peers/internal/nats"
 	"troupe/cmd/peers/internal/pgo"
@@ -38,6 +39,7 @@ var commands = map[string]func(ctx context.Context, arguments []string, out io.W
 	"idle":         idle.Run,
 	"kafka":        suite.Versus,
 	"logins":       logins.Run,
+	"memory":       memory.Run,
 	"migrate":      migrate.Run,
 	"pgo":          pgo.Run,
 	"queues":       suite.Queues,
