@@ -1,23 +1,16 @@
 package main
 
 import (
-	"bufio"
-	"crypto/x509"
-	"encoding/pem"
-	"errors"
-	"flag"
-	"net/http/httptest"
+	"fmt"
 	"os"
-	"os/exec"
 	"path/filepath"
 	"strings"
 	"testing"
+	"time"
 
 	"troupe/cmd/internal/browsertest"
 	"troupe/simulation/testenv"
 )
-
-var oidcProvider = flag.String("oidc-provider", "", "path of the installed cmd/interop/clients/oidc/provider.mjs")
 
 // TestSingleSignOnInABrowser logs in to the console through a real OpenID provider. The two are on
 // different sites, so that the browser applies its rules for cookies.
@@ -28,7 +21,7 @@ func TestSingleSignOnInABrowser(t *testing.T) {
 	browser := browsertest.Start(t, "--ignore-certificate-errors")
 	dir, address := t.TempDir(), freeAddress(t)
 	console := "http://" + strings.Replace(address, "127.0.0.1", "localhost", 1)
-	issuer := startRealProvider(t, dir, console+"/login/oidc/callback")
+	provider := startRealProvider(t, dir, console+"/login/oidc/callback")
 	secretFile := filepath.Join(dir, "client-secret")
 	if err := os.WriteFile(secretFile, []byte("console-secret\n"), 0o600); err != nil {
 		t.Fatal(err)
@@ -41,74 +34,209 @@ func TestSingleSignOnInABrowser(t *testing.T) {
 	for _, command := range []string{
 		"topic create pets", "topic create salaries", "acl allow Group:staff read topic:pets",
 		"acl allow Group:staff describe,alter cluster",
-		"cluster settings --set oidc.audience=troupe --set oidc.groups_claim=groups --set oidc.issuer=" + issuer,
+		"cluster settings --set oidc.audience=troupe --set oidc.groups_claim=groups --set oidc.issuer=" + provider.issuer,
 	} {
 		must(t, "", append(strings.Fields(command), "--broker", broker.Gateway, "--secret-file", filepath.Join(dir, "data", "secret"))...)
 	}
 
-	tab := browser.Open(t)
-	submit := func(selector, text string) {
-		tab.Focus(selector)
-		if text != "" {
-			tab.Press(text)
-		}
-		tab.Press("Enter")
-		tab.Load()
+	run := func(name string, test func(*ssoTab)) {
+		t.Run(name, func(t *testing.T) {
+			tab := &ssoTab{browser.Open(t), t, console, provider}
+			tab.Do("Network.clearBrowserCookies", nil, nil)
+			test(tab)
+		})
 	}
-	const link = `a[href^="/login/oidc"]`
-	tab.Visit(console + "/topics?q=s")
-	submit(link, "")
-	submit("[name=account]", "") // cancels
-	tab.Until(`document.querySelector("[role=alert]")?.textContent.includes("the user cancelled the login")`)
-	tab.TakeErrors() // status 403
-
-	submit(link, "")
-	submit("[name=account]", "ann")
-	tab.Load() // the page that the first one refreshes to
-	tab.Until(`location.href == "` + console + `/topics?q=s" && document.querySelector(".user span").textContent == "ann"`)
-	if text := tab.Eval("document.body.innerText"); !strings.Contains(text, "pets") || strings.Contains(text, "salaries") {
-		t.Errorf("the group may read only pets, but the page is:\n%s", text)
-	}
-
-	tab.Visit(console + "/users?user=Group:streaming")
-	tab.Focus("[name=rights]")
-	tab.Press("read")
-	submit("[name=about]", "topic:salaries")
-	tab.Visit(console + "/topics")
-	tab.Until(`document.body.innerText.includes("salaries")`)
-
-	// Reloading the page shows the login form once the ID token has expired.
-	tab.Until(`fetch("/topics", {headers: {Accept: "text/html"}}).then(r => window.ended = r.redirected) && window.ended`)
-	tab.Visit(console + "/topics")
-	submit(link, "") // the provider remembers the user
-	tab.Load()
-	submit(".user button", "")
-	tab.Until(`location.pathname == "/login"`)
+	run("login", (*ssoTab).testLogin)
+	run("rights", (*ssoTab).testRights)
+	run("no groups", (*ssoTab).testNoGroups)
+	run("cancelled", (*ssoTab).testCancelled)
+	run("another browser", (*ssoTab).testAnotherBrowser)
+	run("replay", (*ssoTab).testReplay)
+	run("logout", (*ssoTab).testLogout)
+	run("expiry", (*ssoTab).testExpiry)
 }
 
-// startRealProvider starts a provider whose tokens last 20 seconds, and returns its issuer.
-func startRealProvider(t *testing.T, dir, redirectURI string) string {
-	server := httptest.NewTLSServer(nil) // for its certificate
-	server.Close()
-	key, err := x509.MarshalPKCS8PrivateKey(server.TLS.Certificates[0].PrivateKey)
-	write := func(name, kind string, der []byte) error {
-		return os.WriteFile(filepath.Join(dir, name), pem.EncodeToMemory(&pem.Block{Type: kind, Bytes: der}), 0o600)
+// ssoTab is a tab of a browser that starts without cookies.
+type ssoTab struct {
+	*browsertest.Tab
+	t        *testing.T
+	console  string
+	provider *realProvider
+}
+
+func (tab *ssoTab) testLogin() {
+	tab.goToProvider("/topics?q=s")
+	tab.logInAs("ann")
+	tab.expect("location.href", tab.console+"/topics?q=s")
+	tab.expect("document.cookie", "")
+	tab.expect(`document.body.innerText.includes("pets")`, "true")
+}
+
+func (tab *ssoTab) testRights() {
+	tab.goToProvider("/topics")
+	tab.logInAs("ann")
+	tab.expectTopics("pets")
+
+	tab.Visit(tab.console + "/users?user=Group:streaming")
+	tab.Focus("[name=rights]")
+	tab.Press("read")
+	tab.submit("[name=about]", "topic:salaries")
+	tab.expectTopics("pets,salaries")
+}
+
+func (tab *ssoTab) testNoGroups() {
+	tab.goToProvider("/topics")
+	tab.logInAs("guest")
+	tab.expectTopics("")
+	tab.expect(`fetch("/topics/pets").then(r => r.status)`, "403")
+	tab.TakeErrors() // that status
+}
+
+func (tab *ssoTab) testCancelled() {
+	tab.goToProvider("/topics?q=s")
+	tab.submit("[name=account]", "")
+	tab.expectRefusal("the user cancelled the login")
+	tab.expect(`fetch("/topics", {headers: {Accept: "text/html"}}).then(r => new URL(r.url).pathname)`, "/login")
+
+	tab.submit(ssoLink, "") // on the page of the refusal, which keeps the destination
+	tab.logInAs("ann")
+	tab.expect("location.href", tab.console+"/topics?q=s")
+}
+
+// testAnotherBrowser delivers a valid, unused code to a browser that lacks the cookie of its attempt.
+func (tab *ssoTab) testAnotherBrowser() {
+	tab.goToProvider("/topics")
+	for _, c := range tab.cookies() {
+		tab.Do("Network.deleteCookies", map[string]any{"name": c["name"], "domain": c["domain"], "path": c["path"]}, nil)
 	}
-	issuer := "https://" + freeAddress(t)
-	node := exec.CommandContext(t.Context(), "node", *oidcProvider, issuer, dir, "20", redirectURI)
-	node.Stderr = t.Output()
-	_, stdinErr := node.StdinPipe() // it runs until its input ends
-	events, stdoutErr := node.StdoutPipe()
-	if err := errors.Join(err, stdinErr, stdoutErr, write("provider.key", "PRIVATE KEY", key),
-		write("provider.crt", "CERTIFICATE", server.Certificate().Raw), node.Start()); err != nil {
-		t.Fatal(err)
+	tab.submit("[name=account]", "ann")
+	tab.expectRefusal("another browser")
+	tab.expectNoSession()
+}
+
+func (tab *ssoTab) testReplay() {
+	// The callback's page replaces itself, so it is not in the history.
+	tab.Do("Page.addScriptToEvaluateOnNewDocument", map[string]any{
+		"source": `if (location.pathname == "/login/oidc/callback") sessionStorage.callback = location.href`}, nil)
+	tab.goToProvider("/topics")
+	attempt := tab.cookies()
+	tab.logInAs("ann")
+	callback := tab.Eval("sessionStorage.callback")
+	tab.logOut()
+
+	tab.Visit(callback)
+	tab.expectRefusal("already complete")
+	tab.expectNoSession()
+
+	// The broker stores nothing about attempts, so with the cookie it is the provider that refuses.
+	tab.setCookies(attempt)
+	tab.Visit(callback)
+	tab.expectRefusal("invalid_grant")
+	tab.expectNoSession()
+}
+
+func (tab *ssoTab) testLogout() {
+	tab.goToProvider("/topics")
+	tab.logInAs("ann")
+	session := tab.cookies()
+	tab.Do("Network.clearBrowserCookies", nil, nil)
+	tab.setCookies(session)
+	tab.Visit(tab.console + "/topics")
+	tab.expectUser("ann") // so a copy of the cookie works
+
+	tab.logOut()
+	tab.expectNoSession()
+	tab.setCookies(session)
+	tab.expectNoSession()
+}
+
+func (tab *ssoTab) testExpiry() {
+	tab.goToProvider("/topics")
+	tab.provider.setLifetime(tab.t, 15*time.Second)
+	tab.logInAs("ann")
+	tab.provider.setLifetime(tab.t, time.Hour)
+	tab.Until(`fetch("/topics", {headers: {Accept: "text/html"}}).then(r => window.ended = r.redirected) && window.ended`)
+	tab.expectNoSession()
+
+	tab.submit(ssoLink, "") // the provider remembers the user
+	tab.Load()
+	tab.expectUser("ann")
+}
+
+const ssoLink = `a[href^="/login/oidc"]`
+
+// submit types text into an element, presses Enter, and waits for the next page.
+func (tab *ssoTab) submit(selector, text string) {
+	tab.t.Helper()
+	tab.Focus(selector)
+	if text != "" {
+		tab.Press(text)
 	}
-	t.Cleanup(func() { _ = node.Wait() })
-	for lines := bufio.NewScanner(events); lines.Scan(); {
-		if lines.Text() == "done 0" {
-			return issuer
-		}
+	tab.Press("Enter")
+	tab.Load()
+}
+
+// goToProvider requests a page without a session, and follows the login page's link.
+func (tab *ssoTab) goToProvider(path string) {
+	tab.t.Helper()
+	tab.Visit(tab.console + path)
+	tab.submit(ssoLink, "")
+	tab.expect("location.origin", tab.provider.issuer)
+}
+
+// logInAs completes the provider's form.
+func (tab *ssoTab) logInAs(user string) {
+	tab.t.Helper()
+	tab.submit("[name=account]", user)
+	tab.Load() // the page that the callback's page refreshes to
+	tab.expectUser(user)
+}
+
+func (tab *ssoTab) logOut() {
+	tab.t.Helper()
+	tab.submit(".user button", "")
+	tab.expect("location.pathname", "/login")
+}
+
+// cookies returns the console's cookies, including those of attempts.
+func (tab *ssoTab) cookies() []map[string]any {
+	tab.t.Helper()
+	var got struct{ Cookies []map[string]any }
+	tab.Do("Network.getCookies", map[string]any{"urls": []string{tab.console + "/login/oidc/callback"}}, &got)
+	return got.Cookies
+}
+
+func (tab *ssoTab) setCookies(cookies []map[string]any) {
+	tab.t.Helper()
+	tab.Do("Network.setCookies", map[string]any{"cookies": cookies}, nil)
+}
+
+func (tab *ssoTab) expect(expression, want string) {
+	tab.t.Helper()
+	if got := tab.Eval(expression); got != want {
+		tab.t.Fatalf("%s is %q, want %q; the page is:\n%s", expression, got, want, tab.Eval("document.body.innerText"))
 	}
-	t.Fatal("the provider has exited")
-	return ""
+}
+
+func (tab *ssoTab) expectUser(name string) {
+	tab.t.Helper()
+	tab.expect(`document.querySelector(".user span")?.textContent`, name)
+}
+
+func (tab *ssoTab) expectTopics(list string) {
+	tab.t.Helper()
+	tab.Visit(tab.console + "/topics")
+	tab.expect(`["pets", "salaries"].filter(name => document.body.innerText.includes(name)).join()`, list)
+}
+
+func (tab *ssoTab) expectRefusal(text string) {
+	tab.t.Helper()
+	tab.expect(fmt.Sprintf(`document.querySelector("[role=alert]")?.textContent.includes(%q)`, text), "true")
+	tab.TakeErrors() // the page's status
+}
+
+func (tab *ssoTab) expectNoSession() {
+	tab.t.Helper()
+	tab.Visit(tab.console + "/topics")
+	tab.expect("location.pathname", "/login")
 }

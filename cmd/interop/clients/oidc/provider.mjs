@@ -58,7 +58,7 @@ function configuration() {
     pkce: { required: () => true },
     ttl: { ClientCredentials: () => lifetime, IdToken: () => lifetime },
     extraTokenClaims: () => ({ groups }),
-    findAccount: (_, sub) => ({ accountId: sub, claims: () => ({ sub, groups }) }),
+    findAccount: (_, sub) => ({ accountId: sub, claims: () => ({ sub, groups: sub === "guest" ? [] : groups }) }),
     // The library's own pages load fonts from the internet.
     renderError: (ctx, error) => { ctx.body = error; },
     features: {
@@ -89,6 +89,7 @@ function rotate() {
 }
 
 // logIn serves the login page, which accepts any name without a password. An empty name cancels.
+// The user "guest" is in no group.
 async function logIn(request, response) {
   const { params } = await provider.interactionDetails(request, response);
   if (request.method !== "POST") {
