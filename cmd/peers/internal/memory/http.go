@@ -6,6 +6,7 @@ import (
 	"fmt"
 	"io"
 	"net/http"
+	"regexp"
 	"strings"
 )
 
@@ -42,11 +43,15 @@ func (b *broker) call(ctx context.Context, r request, read func(io.Reader) error
 	err = fmt.Errorf("%s %s: %s: %.200s", method, req.URL.Path, resp.Status, strings.Join(strings.Fields(string(text)), " "))
 	// Only the REST API sends Retry-After with each 503 that is worth a retry.
 	advised := req.URL.Host != b.rest || resp.Header.Get("Retry-After") != ""
-	if retriableStatus(resp.StatusCode, advised) || resp.StatusCode == http.StatusConflict && bytes.Contains(text, []byte(`"LOCK_LOST"`)) {
+	if retriableStatus(resp.StatusCode, advised) || retriableBody.Match(text) {
 		return retriable(err)
 	}
 	return err
 }
+
+// retriableBody matches the errors that are retriable despite their status: a job whose lock has expired,
+// and a timeout of the schema registry.
+var retriableBody = regexp.MustCompile(`"error":"LOCK_LOST"|"error_code":50002\b`)
 
 func retriableStatus(status int, advised bool) bool {
 	return status == http.StatusRequestTimeout || status == http.StatusTooManyRequests ||

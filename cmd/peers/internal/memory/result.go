@@ -3,6 +3,7 @@ package memory
 import (
 	"fmt"
 	"io"
+	"strings"
 	"time"
 )
 
@@ -72,6 +73,6 @@ func (r result) print(out io.Writer) {
 	}
 	fmt.Fprintf(out, rowFormat, r.mix, r.limitMiB, r.procs, peaks[0], peaks[1], done, retried, int(r.elapsed.Seconds()), verdict)
 	for _, text := range problems {
-		fmt.Fprintf(out, "    %s\n", text)
+		fmt.Fprintf(out, "    %s\n", strings.ReplaceAll(text, "\n", "; "))
 	}
 }
