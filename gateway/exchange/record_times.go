@@ -53,15 +53,19 @@ func date(t id.Timestamp) string { return time.UnixMilli(int64(t)).UTC().Format(
 // Timestamps in this range are in 1970, but as seconds they would be from 2001 to 2286.
 const minSeconds, maxSeconds = 1e9, 1e10
 
-// CheckDueTime returns a *TimesError if a checked batch for a topic with a scheduled queue starts with a
-// timestamp in seconds.
+func inSeconds(t id.Timestamp) bool { return t >= minSeconds && t < maxSeconds }
+
+// CheckDueTime returns a *TimesError if a checked batch for a topic with a scheduled queue has a timestamp in seconds.
 func (a *Admission) CheckDueTime(b Broker, t *catalog.Topic, checked []byte) error {
-	h, err := batch.ParseHeader(checked)
-	if err != nil || h.FirstTimestamp < minSeconds || h.FirstTimestamp >= maxSeconds ||
-		b.Catalog().DueTimesOf(t) != catalog.DueTimesHonored {
+	if state := b.Catalog(); len(state.QueuesOf(t.ID)) == 0 || state.DueTimesOf(t) != catalog.DueTimesHonored {
+		return nil
+	}
+	rejection, err := a.findTimes(checked, inSeconds)
+	if rejection == nil {
 		return err
 	}
-	return &TimesError{Records: []int32{0}, First: h.FirstTimestamp, Count: h.Records, Now: a.Now, Earliest: maxSeconds, Seconds: true}
+	rejection.Earliest, rejection.Seconds = maxSeconds, true
+	return rejection
 }
 
 // noTimestamp is the timestamp of a record that has none. No bound applies to it.
@@ -81,15 +85,25 @@ func (a *Admission) CheckTimes(b []byte, newest id.Timestamp) error {
 	if !a.tooLate(newest) && !a.topic.BoundBehind {
 		return nil
 	}
-	return a.findTimes(b)
+	rejection, err := a.findTimes(b, func(t id.Timestamp) bool { return a.tooLate(t) || a.tooEarly(t) })
+	if rejection == nil {
+		return err
+	}
+	if rejection.First > a.Now {
+		rejection.Latest = a.Now + id.Timestamp(a.topic.MostAhead)
+	} else {
+		rejection.Earliest = a.Now - id.Timestamp(a.topic.MostBehind)
+	}
+	return rejection
 }
 
-func (a *Admission) findTimes(b []byte) (err error) {
+// findTimes returns an error, without bounds, for the records of a batch whose timestamps are invalid, or nil.
+func (a *Admission) findTimes(b []byte, invalid func(id.Timestamp) bool) (_ *TimesError, err error) {
 	rejection := &TimesError{Now: a.Now}
 	a.shared.Inflate.With(func(one *batch.Decompressor) {
 		err = one.Walk(b, a.Limits.Decompressed, a.Limits.RecordHeaders, func(r *batch.Record) bool {
-			keyless, invalid := a.Limits.RequireKey && r.Key == nil, a.tooLate(r.Timestamp) || a.tooEarly(r.Timestamp)
-			if invalid && !keyless && len(rejection.Records) < batch.MaxRecordErrors {
+			keyless := a.Limits.RequireKey && r.Key == nil
+			if invalid(r.Timestamp) && !keyless && len(rejection.Records) < batch.MaxRecordErrors {
 				if rejection.Records == nil {
 					rejection.First = r.Timestamp
 				}
@@ -100,12 +114,7 @@ func (a *Admission) findTimes(b []byte) (err error) {
 		})
 	})
 	if err != nil || rejection.Records == nil {
-		return err
+		return nil, err
 	}
-	if rejection.First > a.Now {
-		rejection.Latest = a.Now + id.Timestamp(a.topic.MostAhead)
-	} else {
-		rejection.Earliest = a.Now - id.Timestamp(a.topic.MostBehind)
-	}
-	return rejection
+	return rejection, nil
 }
