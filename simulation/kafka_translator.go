@@ -26,6 +26,14 @@ type kafkaTranslator struct {
 
 	fetchSessions map[string]*kafkaFetchSession // by host
 	readReplicas  map[id.Partition]catalog.Listener
+	// overtaken has the partitions for which a host has answered OFFSET_OUT_OF_RANGE, until the client lists their
+	// start there. That host would take a request for the end as the consumer's reset, and return the start.
+	overtaken map[hostPartition]bool
+}
+
+type hostPartition struct {
+	host      string
+	partition id.Partition
 }
 
 // speakKafka switches a client to the Kafka protocol. It must not have connected yet.
@@ -33,7 +41,7 @@ func (c *Client) speakKafka() {
 	k := c.world.newKafkaClient(c.name)
 	k.instance = c.instance
 	c.kafka = &kafkaTranslator{client: k, routes: kafkaRoutes{client: k}, fetchSessions: map[string]*kafkaFetchSession{}}
-	c.kafka.readReplicas = map[id.Partition]catalog.Listener{}
+	c.kafka.readReplicas, c.kafka.overtaken = map[id.Partition]catalog.Listener{}, map[hostPartition]bool{}
 }
 
 // topics returns the topics that the client uses. Kafka clients identify topics by name, so they
@@ -185,7 +193,11 @@ func (t *kafkaTranslator) fetch(k *call, r *protocol.FetchRequest, timeout time.
 				return
 			}
 			for n, p := range fetched {
-				resp.Partitions[parts[n]] = t.fetched(&r.Partitions[parts[n]], &p)
+				req := &r.Partitions[parts[n]]
+				if kafkaCodes[p.ErrorCode] == protocol.CodeOffsetOutOfRange {
+					t.overtaken[hostPartition{at.Host, id.Partition{Topic: req.TopicID, Number: req.Partition}}] = true
+				}
+				resp.Partitions[parts[n]] = t.fetched(req, &p)
 				t.followRedirect(r.Rack, &p, &resp.Partitions[parts[n]])
 			}
 			left--
