@@ -63,13 +63,6 @@ func (t *kafkaTranslator) listOffset(k *call, query *protocol.OffsetPartition, s
 		k.end(nil, errRefused)
 		return
 	}
-	if key := (hostPartition{at.Host, id.Partition{Topic: query.TopicID, Number: query.Partition}}); since == kafkaLatest && t.overtaken[key] {
-		t.listOffset(k, query, kafkaEarliest, epoch, timeout, func(*kmsg.ListOffsetsResponseTopicPartition) {
-			delete(t.overtaken, key)
-			t.listOffset(k, query, since, epoch, timeout, then)
-		})
-		return
-	}
 	request := kmsg.NewPtrListOffsetsRequest()
 	request.Version = t.version(4, 8) // earlier versions have no leader epoch
 	p := kmsg.NewListOffsetsRequestTopicPartition()
@@ -85,7 +78,15 @@ func (t *kafkaTranslator) listOffset(k *call, query *protocol.OffsetPartition, s
 			k.end(&protocol.ListOffsetsResponse{Partitions: []protocol.ListedOffset{{Err: rejection}}}, nil)
 			return
 		}
-		then(result)
+		key := hostPartition{at.Host, id.Partition{Topic: query.TopicID, Number: query.Partition}}
+		if since != kafkaLatest || !t.overtaken[key] {
+			then(result)
+			return
+		}
+		delete(t.overtaken, key)
+		t.listOffset(k, query, kafkaEarliest, epoch, timeout, func(*kmsg.ListOffsetsResponseTopicPartition) {
+			t.listOffset(k, query, since, epoch, timeout, then)
+		})
 	}}, timeout)
 }
 

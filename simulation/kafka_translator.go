@@ -26,8 +26,8 @@ type kafkaTranslator struct {
 
 	fetchSessions map[string]*kafkaFetchSession // by host
 	readReplicas  map[id.Partition]catalog.Listener
-	// overtaken has the partitions for which a host has answered OFFSET_OUT_OF_RANGE, until the client lists their
-	// start there. That host would take a request for the end as the consumer's reset, and return the start.
+	// overtaken has the partitions for which a host has answered OFFSET_OUT_OF_RANGE. That host takes the next
+	// request for the end as the consumer's reset, so the client lists the start, and asks again.
 	overtaken map[hostPartition]bool
 }
 
