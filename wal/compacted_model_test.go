@@ -127,6 +127,26 @@ func TestOpenWithoutBase(t *testing.T) {
 	}
 }
 
+// The checkpoint at the same entry takes the place of a lost base, and is sent to new replicas.
+func TestCopyOfALostBaseRequiresTheCompactedSegments(t *testing.T) {
+	t.Parallel()
+	k := newKeyedLog(t, Options{})
+	k.produce(8)
+	k.compact()
+	files, index := k.files(), k.log.begin-1
+	base, err := format.ParseCheckpoint(files[format.BaseName(index)], testReplica)
+	must(t, err)
+	want := base.RequiredEnd
+	base.RequiredEnd = 0
+	files[format.CheckpointName(index)] = format.AppendCheckpoint(nil, testReplica, base)
+	for _, content := range [][]byte{nil, []byte("corrupt")} {
+		k.put(with(files, map[string][]byte{format.BaseName(index): content}))
+		if d := k.reopen(); d != nil || want == 0 || k.log.Recovered().Base.RequiredEnd != want {
+			t.Errorf("base %q: damage %+v, and %+v lacks the required end %d", content, d, k.log.Recovered().Base, want)
+		}
+	}
+}
+
 // TestCompactedLookups compares FindTime, StartKeeping and Size with a model, while the log still
 // has the compacted entries and after they are trimmed.
 func TestCompactedLookups(t *testing.T) {

@@ -11,12 +11,24 @@ import (
 
 // findRequiredEnd sets the compacted end that the log relies on.
 func (o *opening) findRequiredEnd() (err error) {
-	if o.base != nil {
+	if o.base != nil && o.base.Index != o.checkpoints.damagedBase {
 		o.requiredEnd = o.base.RequiredEnd
 		return nil
 	}
 	o.requiredEnd, err = offlineLogs{}.InferRequiredEnd(o.directory, o.owner, o.names, o.newest)
 	return err
+}
+
+// completeBase is called once the manifest is read. An ordinary checkpoint that takes the place of a damaged or
+// missing base file does not say where the dropped records are, so a new replica would get none of them.
+func (o *opening) completeBase() {
+	if o.base == nil || o.base.Index == o.checkpoints.dropped() && o.base.Index != o.checkpoints.damagedBase {
+		return
+	}
+	if end := min(o.base.NextOffset, max(o.requiredEnd, o.manifest.Through)); end > o.newest.LogStart {
+		o.base.RequiredEnd = max(o.base.RequiredEnd, end)
+		o.requiredEnd = max(o.requiredEnd, end)
+	}
 }
 
 // InferRequiredEnd replaces the RequiredEnd of a base checkpoint that is corrupt or missing: the

@@ -95,6 +95,7 @@ func (o *opening) open() (*Log, error) {
 	if o.compacted, err = o.readManifest(); err != nil {
 		return nil, err
 	}
+	o.completeBase()
 	terms := termFinder{opening: o}
 	if err := terms.find(); err != nil {
 		return nil, err
