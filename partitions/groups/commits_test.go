@@ -142,7 +142,7 @@ func TestClocksBehindMakeNothingOld(t *testing.T) {
 }
 
 func TestWhatNobodyNeedsGoes(t *testing.T) {
-	h := newHost(t, Limits{Kept: time.Hour})
+	h := newHost(t, Limits{Kept: time.Hour, IdleGroups: 1})
 	h.logStart = 9
 	h.c.Know(topics(18, 16, 17))
 	ask[*Committed](h, committing("a", Commit{Partition: first, Offset: 5}, Commit{Partition: other, Offset: 6}))

@@ -10,9 +10,9 @@ import (
 	"troupe/partitions/id"
 )
 
-// Unless offsets.retention.minutes is set, a group that has been idle for Limits.Kept expires only if its
-// offsets are of no use, because each is below its partition's log start. The coordinator looks the log
-// starts up in rounds, one partition at a time.
+// Unless offsets.retention.minutes is set, a group that has been idle for Limits.Kept stays while it has offsets. If
+// each is below its partition's log start, the group is overtaken: it would still resume at the retained records, but
+// stays only within half of the limits below. The coordinator looks the log starts up in rounds, one partition at a time.
 //
 // The other idle groups are bounded by Limits.IdleGroups and Limits.IdleBytes, and leave a quarter of the
 // limits on all groups free. Beyond that the longest idle ones expire, but never unannounced: a group counts
@@ -95,18 +95,41 @@ func (c *Coordinator) expireIdle() {
 	idle, l := &c.sweep.idle, &c.limits
 	logStarts := idle.logStarts
 	idle.unprobed, idle.ask, idle.logStarts = nil, false, nil
-	var kept []*Group
+	var kept, overtaken []*Group
 	others := groupTotal{len(c.machine.groups) - len(c.removing), c.measured.bytes}
 	for _, g := range c.expirable(l.Kept - l.Kept/noticesPerKept) {
 		others.remove(c.machine.sizeOf(g))
-		if c.emptyFor(g, l.Kept) && !mayResume(g, logStarts) {
-			c.expireGroup(g)
-		} else {
+		switch {
+		case !c.emptyFor(g, l.Kept) || mayResume(g, logStarts):
 			kept = append(kept, g)
+		case len(g.Commits) == 0 || isMirrorGroup(g.Name):
+			c.expireGroup(g)
+		default:
+			overtaken = append(overtaken, g)
 		}
 	}
-	slices.SortStableFunc(kept, func(a, b *Group) int { return cmp.Compare(a.Emptied, b.Emptied) })
-	c.limitIdle(kept, groupTotal{l.Groups - l.Groups/4 - others.groups, l.Bytes - l.Bytes/4 - others.bytes})
+	room := groupTotal{l.Groups - l.Groups/4 - others.groups, l.Bytes - l.Bytes/4 - others.bytes}
+	kept = append(kept, c.limitOvertaken(overtaken, kept, room)...)
+	slices.SortStableFunc(kept, longestIdleFirst)
+	c.limitIdle(kept, room)
+}
+
+func longestIdleFirst(a, b *Group) int { return cmp.Compare(a.Emptied, b.Emptied) }
+
+// limitOvertaken expires the longest idle of the overtaken groups, until they and the kept ones use at most half of
+// each limit, and returns the rest. So overtaken groups cause no notice.
+func (c *Coordinator) limitOvertaken(overtaken, kept []*Group, room groupTotal) []*Group {
+	half := groupTotal{min(c.limits.IdleGroups, room.groups) / 2, min(c.limits.IdleBytes, room.bytes) / 2}
+	var all groupTotal
+	for _, g := range slices.Concat(overtaken, kept) {
+		all.add(c.machine.sizeOf(g))
+	}
+	slices.SortStableFunc(overtaken, longestIdleFirst)
+	for ; len(overtaken) > 0 && all.exceeds(half); overtaken = overtaken[1:] {
+		all.remove(c.machine.sizeOf(overtaken[0]))
+		c.expireGroup(overtaken[0])
+	}
+	return overtaken
 }
 
 // limitIdle applies the limits to the idle groups, which are ordered longest idle first. room is what the

@@ -20,19 +20,24 @@ func (h *host) atRisk() string {
 	return all[i].Group
 }
 
-func TestOffsetsStayWhileTheGroupCouldResume(t *testing.T) {
-	h := newHost(t, Limits{Kept: 7 * time.Minute})
+func TestOvertakenGroupsStayWithinHalfOfTheLimit(t *testing.T) {
+	h := newHost(t, Limits{Kept: 7 * time.Minute, IdleGroups: 4})
 	h.c.Know(atNewestLevel("t:2"))
 	ask[*Committed](h, committing("ahead", Commit{Partition: first, Offset: 5}, Commit{Partition: second, Offset: 9}))
-	ask[*Committed](h, committing("behind", Commit{Partition: first, Offset: 5}))
+	for _, group := range []string{"older", "newer"} {
+		h.pass(time.Second)
+		h.makeIdle(group)
+	}
 	h.logStart = 9
 	h.pass(6 * time.Minute)
-	h.expectGroups("ahead", "behind")
+	h.expectGroups("ahead", "newer", "older")
 	h.pass(20 * time.Minute)
-	h.expectGroups("ahead")
+	h.expectGroups("ahead", "newer")
 	h.logStart = 10
-	h.pass(2 * sweepInterval)
-	h.expectGroups()
+	h.pass(20 * time.Minute)
+	if h.expectGroups("ahead", "newer"); h.atRisk() != "" {
+		t.Errorf("%s is named although there is room", h.atRisk())
+	}
 }
 
 // makeIdle commits an offset at which each group could resume.

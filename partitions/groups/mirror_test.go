@@ -8,7 +8,7 @@ import (
 )
 
 func TestMigrationProgressExpiresOnlyAfterConfirmation(t *testing.T) {
-	h := newHost(t, Limits{Kept: time.Minute})
+	h := newHost(t, Limits{Kept: time.Minute, IdleGroups: 1})
 	h.logStart = 9
 	advance := func(phase catalog.RestorePhase) {
 		state := atNewestLevel("t:2")

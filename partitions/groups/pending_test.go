@@ -231,7 +231,7 @@ func TestMembershipIsNotCheckedAtTheMarker(t *testing.T) {
 }
 
 func TestPendingOffsetsKeepTheirGroup(t *testing.T) {
-	h := newHost(t, Limits{Kept: time.Minute})
+	h := newHost(t, Limits{Kept: time.Minute, IdleGroups: 1})
 	h.logStart = 9
 	h.c.Know(topics(18, 16, 17))
 	expect(t, "pend", h.pend(inTransaction(1, first, 5), 10), nil)

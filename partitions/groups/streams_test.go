@@ -457,7 +457,7 @@ func TestEmptyGroupChangesItsKindAndKeepsItsOffsets(t *testing.T) {
 
 // KAFKA-19372: the offsets of an empty streams group never expired.
 func TestEmptyStreamsGroupExpires(t *testing.T) {
-	h := newHost(t, Limits{Kept: time.Minute})
+	h := newHost(t, Limits{Kept: time.Minute, IdleGroups: 1})
 	h.logStart = 9
 	h.c.Know(streamsCatalog("t:2 c:2"))
 	a := h.thread("a")
