@@ -72,7 +72,7 @@ func (f *StateMachine) create(name string) *Group {
 
 // deleteGroup deletes a group with its commits.
 func (f *StateMachine) deleteGroup(g *Group) {
-	f.rememberHorizon(g)
+	f.keepFormer(g)
 	f.deleteCommits(g, 0, len(g.Commits))
 	delete(f.groups, g.Name)
 	delete(f.subscriptions, g.Name)

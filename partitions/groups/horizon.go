@@ -14,7 +14,7 @@ import (
 // the clients' metadata.
 const discoveryMillis = 10 * 60 * 1000
 
-// keptHorizon is a stored horizon. It lasts as long as its group, so resets, deletions of offsets and purges
+// keptHorizon is a stored horizon. It lasts at least as long as its group, so resets, deletions of offsets and purges
 // cannot move it.
 type keptHorizon struct {
 	time id.Timestamp
@@ -62,7 +62,7 @@ func (f *StateMachine) keepHorizon(g *Group, began id.Timestamp) {
 func (f *StateMachine) beforeCommit(g *Group) {
 	if len(g.Members) == 0 {
 		f.keepHorizon(g, 0)
-		f.inheritHorizon(g)
+		f.inheritFormer(g)
 	} else if kept, found := f.horizons[g.Name]; found && !kept.committed {
 		f.horizons[g.Name] = keptHorizon{time: kept.time, committed: true, resumes: true}
 	}

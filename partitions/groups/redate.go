@@ -14,21 +14,26 @@ func (f *StateMachine) Redate(at id.Timestamp) {
 		}
 	}
 	for _, all := range f.subscriptions { // any order: independent
-		for i := range all {
-			all[i].Since = min(all[i].Since, at)
-			for n, d := range all[i].Deletions {
-				all[i].Deletions[n].At = min(d.At, at)
-			}
-		}
+		redateSubscriptions(all, at)
 	}
 	for name, horizon := range f.horizons { // any order: independent
 		horizon.time = min(horizon.time, at)
 		f.horizons[name] = horizon
 	}
-	for i, former := range f.formerHorizons {
-		f.formerHorizons[i].time = min(former.time, at)
+	for i, former := range f.former {
+		f.former[i].horizon = min(former.horizon, at)
+		redateSubscriptions(former.subscriptions, at)
 	}
 	for _, t := range f.pending.transactions { // any order: independent
 		t.Started = min(t.Started, at)
+	}
+}
+
+func redateSubscriptions(all []Subscription, at id.Timestamp) {
+	for i := range all {
+		all[i].Since = min(all[i].Since, at)
+		for n, d := range all[i].Deletions {
+			all[i].Deletions[n].At = min(d.At, at)
+		}
 	}
 }

@@ -21,8 +21,8 @@ import (
 // version 4 followed by the racks of each group: see rack_codec.go. With a streams group the version is
 // 6, which is laid out as version 5: see streams_codec.go. With a subscription or a kept horizon the
 // version is 7, which is version 6 followed by the bytes of codeSubscriptions. With a member that is away
-// the version is 8, which is version 7 followed by the bytes of codeAway for each group. With the horizon of a
-// deleted group the version is 9, which is version 8 followed by the bytes of codeFormerHorizons.
+// the version is 8, which is version 7 followed by the bytes of codeAway for each group. With what remains of a
+// deleted group the version is 9, which is version 8 followed by the bytes of codeFormer.
 
 const (
 	plainSnapshotVersion   = 1
@@ -38,7 +38,7 @@ const (
 
 // snapshotVersion returns the oldest version that can hold the groups.
 func (f *StateMachine) snapshotVersion() byte {
-	if len(f.formerHorizons) > 0 {
+	if len(f.former) > 0 {
 		return snapshotVersion
 	}
 	for _, g := range f.groups { // any order: one is enough
@@ -102,7 +102,7 @@ func (f *StateMachine) Snapshot() []byte {
 		codeAway(c, all[i].Members)
 	}
 	if version >= snapshotVersion {
-		f.codeFormerHorizons(c)
+		f.codeFormer(c)
 	}
 	return c.Written()
 }
@@ -152,7 +152,7 @@ func (f *StateMachine) Restore(snapshot []byte) error {
 		codeAway(c, all[i].Members)
 	}
 	if snapshot[0] >= snapshotVersion {
-		restored.codeFormerHorizons(c)
+		restored.codeFormer(c)
 	}
 	if !c.Whole() || restored.snapshotVersion() != snapshot[0] {
 		return fmt.Errorf("cannot decode group snapshot of %d bytes: %w", len(snapshot), partitions.ErrMalformed)

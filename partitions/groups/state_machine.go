@@ -28,8 +28,8 @@ type StateMachine struct {
 	// horizons has a key for groups that have run, or whose commits have changed, since their first subscription.
 	// Each key is a group that exists, and no time is 0.
 	horizons map[string]keptHorizon
-	// formerHorizons is in the order of deletion. It has no name twice, and no time is 0.
-	formerHorizons []formerHorizon
+	// former is in the order of deletion, and has no name twice.
+	former []formerGroup
 	// clock is the newest record timestamp. It never decreases, so that the writes of a leader with
 	// a slow clock do not look old to the next leader.
 	clock id.Timestamp

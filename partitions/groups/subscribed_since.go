@@ -26,7 +26,7 @@ type Subscription struct {
 	Since      id.Timestamp
 	Partitions int32 // that the topic had then; 0 if it counts from its creation
 	// Deletions has the partitions whose offset was ever deleted, in order. Each counts from that time instead,
-	// so that the group does not read it again.
+	// so that the group does not read it again. After the deletion of the whole group, the time is 1: see keepFormer.
 	Deletions []Deletion
 }
 
