@@ -63,12 +63,12 @@ func (t *kafkaTranslator) listOffset(k *call, query *protocol.OffsetPartition, s
 		k.end(nil, errRefused)
 		return
 	}
-	request := kmsg.NewPtrListOffsetsRequest()
-	request.Version = t.version(4, 8) // earlier versions have no leader epoch
-	p := kmsg.NewListOffsetsRequestTopicPartition()
-	p.Partition, p.Timestamp, p.CurrentLeaderEpoch = query.Partition, since, epoch
-	request.Topics = []kmsg.ListOffsetsRequestTopic{{Topic: query.Topic, Partitions: []kmsg.ListOffsetsRequestTopicPartition{p}}}
-	t.send(at, &kafkaCall{request: request, done: func(r kmsg.Response, err error) {
+	key := hostPartition{at.Host, id.Partition{Topic: query.TopicID, Number: query.Partition}}
+	outOfRange := t.outOfRange[key]
+	if since == kafkaLatest && outOfRange > 0 {
+		t.send(at, &kafkaCall{request: t.listRequest(query, kafkaEarliest, epoch), done: func(kmsg.Response, error) {}}, timeout)
+	}
+	t.send(at, &kafkaCall{request: t.listRequest(query, since, epoch), done: func(r kmsg.Response, err error) {
 		if err != nil {
 			k.end(nil, err)
 			return
@@ -78,16 +78,21 @@ func (t *kafkaTranslator) listOffset(k *call, query *protocol.OffsetPartition, s
 			k.end(&protocol.ListOffsetsResponse{Partitions: []protocol.ListedOffset{{Err: rejection}}}, nil)
 			return
 		}
-		key := hostPartition{at.Host, id.Partition{Topic: query.TopicID, Number: query.Partition}}
-		if since != kafkaLatest || !t.overtaken[key] {
-			then(result)
+		if since == kafkaLatest && t.outOfRange[key] != outOfRange { // a fetch has failed meanwhile
+			t.listOffset(k, query, since, epoch, timeout, then)
 			return
 		}
-		delete(t.overtaken, key)
-		t.listOffset(k, query, kafkaEarliest, epoch, timeout, func(*kmsg.ListOffsetsResponseTopicPartition) {
-			t.listOffset(k, query, since, epoch, timeout, then)
-		})
+		then(result)
 	}}, timeout)
+}
+
+func (t *kafkaTranslator) listRequest(query *protocol.OffsetPartition, since int64, epoch int32) *kmsg.ListOffsetsRequest {
+	request := kmsg.NewPtrListOffsetsRequest()
+	request.Version = t.version(4, 8) // earlier versions have no leader epoch
+	p := kmsg.NewListOffsetsRequestTopicPartition()
+	p.Partition, p.Timestamp, p.CurrentLeaderEpoch = query.Partition, since, epoch
+	request.Topics = []kmsg.ListOffsetsRequestTopic{{Topic: query.Topic, Partitions: []kmsg.ListOffsetsRequestTopicPartition{p}}}
+	return request
 }
 
 // kafkaCodes maps Kafka's error codes to what its clients take them to mean. All but

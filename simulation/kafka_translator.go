@@ -26,9 +26,9 @@ type kafkaTranslator struct {
 
 	fetchSessions map[string]*kafkaFetchSession // by host
 	readReplicas  map[id.Partition]catalog.Listener
-	// overtaken has the partitions for which a host has answered OFFSET_OUT_OF_RANGE. That host takes the next
-	// request for the end as the consumer's reset, so the client lists the start, and asks again.
-	overtaken map[hostPartition]bool
+	// outOfRange counts the fetches that got OFFSET_OUT_OF_RANGE. After one, a host takes a request for the end as
+	// the consumer's reset, unless it directly follows one for the start.
+	outOfRange map[hostPartition]int
 }
 
 type hostPartition struct {
@@ -41,7 +41,7 @@ func (c *Client) speakKafka() {
 	k := c.world.newKafkaClient(c.name)
 	k.instance = c.instance
 	c.kafka = &kafkaTranslator{client: k, routes: kafkaRoutes{client: k}, fetchSessions: map[string]*kafkaFetchSession{}}
-	c.kafka.readReplicas, c.kafka.overtaken = map[id.Partition]catalog.Listener{}, map[hostPartition]bool{}
+	c.kafka.readReplicas, c.kafka.outOfRange = map[id.Partition]catalog.Listener{}, map[hostPartition]int{}
 }
 
 // topics returns the topics that the client uses. Kafka clients identify topics by name, so they
@@ -195,7 +195,7 @@ func (t *kafkaTranslator) fetch(k *call, r *protocol.FetchRequest, timeout time.
 			for n, p := range fetched {
 				req := &r.Partitions[parts[n]]
 				if kafkaCodes[p.ErrorCode] == protocol.CodeOffsetOutOfRange {
-					t.overtaken[hostPartition{at.Host, id.Partition{Topic: req.TopicID, Number: req.Partition}}] = true
+					t.outOfRange[hostPartition{at.Host, id.Partition{Topic: req.TopicID, Number: req.Partition}}]++
 				}
 				resp.Partitions[parts[n]] = t.fetched(req, &p)
 				t.followRedirect(r.Rack, &p, &resp.Partitions[parts[n]])

@@ -76,7 +76,13 @@ func (s *Session) offsetCommit(c *call, r *kmsg.OffsetCommitRequest) {
 	case metadata > groups.DefaultLimits.GroupBytes: // as in detach
 		then(q.Refuse(groups.ErrGroupFull).(*groups.Committed))
 	default:
-		coordinate(c, r.Group, q, then)
+		exchange.ResumeOvertaken(s.cfg.Broker, q, func(err error) {
+			if err != nil {
+				then(q.Refuse(err).(*groups.Committed))
+				return
+			}
+			coordinate(c, r.Group, q, then)
+		})
 	}
 }
 

@@ -55,16 +55,16 @@ func (s *Session) listOffsets(c *call, r *kmsg.ListOffsetsRequest) {
 	for i := range r.Topics {
 		req, result := &r.Topics[i], &resp.Topics[i]
 		for j := range req.Partitions {
-			if reset {
-				req.Partitions[j].Timestamp = earliestTime
-			}
-			s.listOffset(c, seen, req.Topic, &req.Partitions[j], &result.Partitions[j], all.Done)
+			s.listOffset(c, seen, req.Topic, &req.Partitions[j], &result.Partitions[j], reset, all.Done)
 		}
 	}
 }
 
 func (s *Session) listOffset(c *call, seen exchange.CatalogView, name string, req *kmsg.ListOffsetsRequestTopicPartition,
-	result *kmsg.ListOffsetsResponseTopicPartition, done func()) {
+	result *kmsg.ListOffsetsResponseTopicPartition, reset bool, done func()) {
+	if reset {
+		req.Timestamp = earliestTime
+	}
 	result.Default()
 	result.Partition, result.Timestamp, result.Offset, result.LeaderEpoch = req.Partition, -1, -1, -1
 	query, known := offsetQuery(req.Timestamp, c.version)
@@ -105,8 +105,8 @@ func (s *Session) listOffset(c *call, seen exchange.CatalogView, name string, re
 			}
 			return
 		}
-		if req.Timestamp != latestTime {
-			s.overtaken.chose(p)
+		if reset {
+			s.overtaken.set(p, false)
 		}
 		if query.At == partitions.OffsetAtTime && !a.Found() {
 			return // no record is that recent

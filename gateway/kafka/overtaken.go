@@ -18,9 +18,11 @@ import (
 //
 // It is safe for concurrent use.
 type overtaken struct {
-	used       atomic.Bool // whether partitions has any; spares fetches the lock
-	mu         sync.Mutex
-	partitions map[id.Partition]bool // at most those of the cluster; all values are true
+	used atomic.Bool // whether partitions has any; spares fetches the lock
+	mu   sync.Mutex
+	// partitions has at most those of the cluster. A value is set if the client's last listing was not of the end.
+	// A request for the end is then the second half of a query for the partition's range.
+	partitions map[id.Partition]bool
 }
 
 // note records the results of a fetch.
@@ -40,35 +42,36 @@ func (o *overtaken) set(p id.Partition, below bool) {
 	if !below {
 		delete(o.partitions, p)
 	} else if o.partitions == nil {
-		o.partitions = map[id.Partition]bool{p: true}
-	} else {
-		o.partitions[p] = true
+		o.partitions = map[id.Partition]bool{p: false}
+	} else if _, found := o.partitions[p]; !found {
+		o.partitions[p] = false
 	}
 	o.used.Store(len(o.partitions) > 0)
 }
 
-// chose records that the client has got an offset other than the end, so that it needs no help.
-func (o *overtaken) chose(p id.Partition) {
-	if o.used.Load() {
-		o.set(p, false)
-	}
-}
-
-// resets reports whether a request is the reset after such fetches. One that also names other partitions is not:
-// the application wants to know their ends.
+// resets records a request, and reports whether it is the reset after such fetches. One that also names other
+// partitions is not: the application wants to know their ends. If it is, the caller must call set for each partition
+// that it answers.
 func (o *overtaken) resets(seen exchange.CatalogView, r *kmsg.ListOffsetsRequest) bool {
 	if !o.used.Load() {
 		return false
 	}
 	o.mu.Lock()
 	defer o.mu.Unlock()
+	resets := true
 	for _, t := range r.Topics {
 		topic, err := seen.Resolve(t.Topic, 0)
-		for _, p := range t.Partitions {
-			if err != nil || p.Timestamp != latestTime || !o.partitions[id.Partition{Topic: topic.ID, Number: p.Partition}] {
-				return false
+		if err != nil {
+			return false
+		}
+		for _, req := range t.Partitions {
+			p := id.Partition{Topic: topic.ID, Number: req.Partition}
+			inRangeQuery, found := o.partitions[p]
+			if found {
+				o.partitions[p] = req.Timestamp != latestTime
 			}
+			resets = resets && found && !inRangeQuery && req.Timestamp == latestTime
 		}
 	}
-	return true
+	return resets
 }

@@ -52,11 +52,12 @@ func TestResetAfterRetentionSkipsNoRetainedRecord(t *testing.T) {
 		requests []kmsg.Request
 		want     []int64 // the listed offsets of partition 0
 	}{
-		"reset to the end":     {[]kmsg.Request{end, fetch(1), end, end}, []int64{5, 2, 5}},
-		"reset to the start":   {[]kmsg.Request{fetch(1), list(earliestTime, 0), end}, []int64{2, 5}},
-		"seek":                 {[]kmsg.Request{fetch(1), fetch(5), end}, []int64{5}},
-		"beyond the end":       {[]kmsg.Request{fetch(9), end}, []int64{5}},
-		"lag before the reset": {[]kmsg.Request{fetch(1), list(latestTime, 0, 1), end}, []int64{5, 2}},
+		"reset to the end":       {[]kmsg.Request{end, fetch(1), end, end}, []int64{5, 2, 5}},
+		"reset to the start":     {[]kmsg.Request{fetch(1), list(earliestTime, 0), end}, []int64{2, 5}},
+		"range before the reset": {[]kmsg.Request{fetch(1), list(earliestTime, 0), end, end, end}, []int64{2, 5, 2, 5}},
+		"seek":                   {[]kmsg.Request{fetch(1), fetch(5), end}, []int64{5}},
+		"beyond the end":         {[]kmsg.Request{fetch(9), end}, []int64{5}},
+		"lag before the reset":   {[]kmsg.Request{fetch(1), list(latestTime, 0, 1), end}, []int64{5, 2}},
 	} {
 		s, shared, frames := newTestSession(trimmedBroker{newStubBroker(t, nil)})
 		var got []int64

@@ -152,3 +152,26 @@ func TestGroupSkipsNoNewTopic(t *testing.T) {
 		})
 	}
 }
+
+// KafkaJS commits -1 after OFFSET_OUT_OF_RANGE, and also when its user resets a group to the end.
+func TestCommitOfLatestResumesAnOvertakenGroup(t *testing.T) {
+	b := troupetest.Start(t, troupetest.WithTopic("t", 1))
+	member := franz(t, []string{b.KafkaAddr()}, kgo.ConsumerGroup("g"), kgo.ConsumeTopics("t"), kgo.DisableAutoCommit())
+	for range 3 {
+		if err := member.ProduceSync(t.Context(), &kgo.Record{Topic: "t"}).FirstErr(); err != nil {
+			t.Fatal(err)
+		}
+	}
+	franzReads(t, member, 3)
+	if _, err := b.Client(t).DeleteRecords(t.Context(), "t", map[int32]id.Offset{0: 2}); err != nil {
+		t.Fatal(err)
+	}
+	for old, want := range map[int64]int64{1: 2, 2: -1} {
+		for _, offset := range []int64{old, -1} {
+			member.CommitOffsetsSync(t.Context(), map[string]map[int32]kgo.EpochOffset{"t": {0: {Epoch: -1, Offset: offset}}}, nil)
+		}
+		if got := fetchedOffsets(t, member, 0); got[0] != want {
+			t.Errorf("after a commit of %d, the offset is %d, want %d", old, got[0], want)
+		}
+	}
+}
