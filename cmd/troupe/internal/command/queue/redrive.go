@@ -176,7 +176,9 @@ func missingOriginalsError(r client.RedriveResult, missing client.Missing) error
 			"--discard-missing to skip such records", terminal.Plural(n, "record")))
 	case missing == client.MissingCopy:
 		problems = append(problems, fmt.Sprintf("cannot redrive %s: the original is gone, and the dead letter has "+
-			"no usable copy; use --discard-missing to skip such records", terminal.Plural(n, "record")))
+			"no usable copy, or the queue does not read its topic; if the topic was created again, add it with "+
+			"`troupe queue alter --add-topic` and repeat this, or else use --discard-missing to skip such records",
+			terminal.Plural(n, "record")))
 	default:
 		problems = append(problems, fmt.Sprintf("cannot redrive %s: the original is gone from the log; use --copy "+
 			"to recreate such records from their dead letters, or --discard-missing to skip them",
