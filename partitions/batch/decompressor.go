@@ -6,6 +6,7 @@ import (
 	"errors"
 	"fmt"
 	"io"
+	"slices"
 
 	"github.com/klauspost/compress/gzip"
 	"github.com/klauspost/compress/snappy"
@@ -96,7 +97,7 @@ func readUpTo(dst []byte, r io.Reader, c Codec, limit int) ([]byte, error) {
 			return dst, tooLarge(c, limit)
 		}
 		if len(dst) == cap(dst) {
-			dst = append(dst, 0)[:len(dst)]
+			dst = grow(dst, 1, from+limit+1)
 		}
 		n, err := r.Read(dst[len(dst):min(cap(dst), from+limit+1)])
 		dst = dst[:len(dst)+n]
@@ -109,6 +110,15 @@ func readUpTo(dst []byte, r io.Reader, c Codec, limit int) ([]byte, error) {
 			return dst, fmt.Errorf("%v: %w: %w", c, err, ErrMalformed)
 		}
 	}
+}
+
+// grow returns dst with room for n more bytes. It will need at most limit in all. A buffer that is too large to be
+// kept grows in few steps, because append would leave garbage of five times its size.
+func grow(dst []byte, n, limit int) []byte {
+	if len(dst)+n <= keptScratch {
+		return slices.Grow(dst, n)
+	}
+	return append(make([]byte, 0, max(len(dst)+n, min(3*len(dst), limit))), dst...)
 }
 
 // readSnappy reads either a raw block or the framing of Java producers.
@@ -144,7 +154,7 @@ func readSnappyBlock(dst, src []byte, limit int) ([]byte, error) {
 	}
 	from := len(dst)
 	if cap(dst)-from < size {
-		dst = append(make([]byte, 0, from+size), dst...)
+		dst = grow(dst, size, from+limit)
 	}
 	if _, err := snappy.Decode(dst[from:from+size:from+size], src); err != nil {
 		return dst, fmt.Errorf("snappy: %w: %w", err, ErrMalformed)
