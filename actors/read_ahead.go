@@ -10,8 +10,6 @@ import (
 )
 
 const (
-	// readAheadBytes limits the ranges that a broker holds for fetches that have not arrived yet.
-	readAheadBytes = 32 << 20
 	// maxReadAhead limits one range.
 	maxReadAhead = 8 << 20
 	// minReadAheadCost is the least that a range is charged, because its buffers may also hold queue entries.
@@ -35,7 +33,7 @@ const (
 type readAhead struct {
 	mu    sync.Mutex
 	next  map[readPosition]*nextRead
-	bytes int // the cost of those in next that have begun; at most readAheadBytes
+	bytes int // the cost of those in next that have begun; at most Limits.ReadAheadBytes
 	ticks int
 }
 
@@ -95,10 +93,10 @@ func (a *readAhead) add(n *nextRead) {
 }
 
 // begin reports whether a read is still expected and within the limit. If so, the caller runs it.
-func (a *readAhead) begin(n *nextRead) bool {
+func (a *readAhead) begin(n *nextRead, limit int) bool {
 	a.mu.Lock()
 	defer a.mu.Unlock()
-	if a.next[n.position] != n || n.begun || a.bytes+n.cost() > readAheadBytes {
+	if a.next[n.position] != n || n.begun || a.bytes+n.cost() > limit {
 		return false
 	}
 	n.begun = true
@@ -163,7 +161,7 @@ type continuedLease struct {
 // Release implements partitions.Lease.
 func (l *continuedLease) Release() {
 	l.Lease.Release()
-	if s := l.next.shared; s.ahead.begin(l.next) {
+	if s := l.next.shared; s.ahead.begin(l.next, s.limits.ReadAheadBytes) {
 		s.seams.Pool.Run(WorkBackground, l.next.finish)
 	}
 }

@@ -153,11 +153,11 @@ func TestReadAheadIsBounded(t *testing.T) {
 	begun := 0
 	for i := range maxNextReads + 1 {
 		n := &nextRead{position: readPosition{offset: id.Offset(i)}, read: partitions.Read{MaxBytes: maxReadAhead}}
-		if a.add(n); a.begin(n) {
+		if a.add(n); a.begin(n, DefaultLimits.ReadAheadBytes) {
 			begun++
 		}
 	}
-	if len(a.next) != maxNextReads || begun != readAheadBytes/maxReadAhead {
+	if len(a.next) != maxNextReads || begun != 32<<20/maxReadAhead {
 		t.Errorf("%d positions, %d ranges", len(a.next), begun)
 	}
 }

@@ -12,7 +12,7 @@ type Machine struct {
 type Sizes struct {
 	Connections    int
 	ParkedFetches  int
-	ClientBytes    int64 // for requests and responses in flight
+	ClientBytes    int64 // for the requests and responses of all ports
 	Decompressions int
 
 	Reads       int // concurrent reads of logs
@@ -20,10 +20,12 @@ type Sizes struct {
 	Uploads     int // each holds a tiered segment in memory
 	Downloads   int
 
-	TailCacheBytes  int64
+	TailCacheBytes  int64 // scheduled queues get as much again for their next records
 	IndexCacheBytes int64
 	TierCacheBytes  int64
 	CatchUpBytes    int64 // read for lagging followers, and not yet acknowledged
+	ReadAheadBytes  int64 // read for fetches that have not arrived yet
+	OpenBytes       int64 // for the segments of the logs that are being opened
 
 	// These workers only compute, so they depend on Machine.Threads alone.
 	Actors        int
@@ -47,7 +49,12 @@ const (
 const (
 	minConnections = 4096
 	maxConnections = 1 << 18
-	// readBytes is the memory for each concurrent read. A read returns a whole batch, before a budget has counted it.
+	// Below fullShareBytes of memory, all budgets and caches shrink in proportion, so that their sum keeps its share.
+	// Caches stop shrinking at minShareBytes.
+	fullShareBytes = 1 << 30
+	minShareBytes  = 128 << 20
+	// readBytes is the memory for each concurrent read, and for each decompression. Both return a whole batch, before
+	// a budget has counted it.
 	readBytes = 112 << 20
 	// actorsPerThread exceeds 1, because an actor occasionally waits for a lock.
 	actorsPerThread = 4
@@ -64,21 +71,27 @@ func For(m Machine) Sizes {
 	// Most connections are idle, and need no core. A third of the files is left for logs.
 	connections := int(min(memory/(unitBytes/minConnections), int64(m.Files)*2/3, maxConnections))
 	connections = max(connections, minConnections)
+	share := func(full int64) int64 {
+		return full * (min(max(memory, minShareBytes), fullShareBytes) >> 20) / (fullShareBytes >> 20)
+	}
+	batches := func(full int) int { return int(max(2, min(int64(full), memory/readBytes))) }
 	return Sizes{
 		Connections:    connections,
 		ParkedFetches:  4 * connections,
 		ClientBytes:    min(units*256<<20, memory/4),
-		Decompressions: max(4, int(units)*unitCores),
+		Decompressions: batches(max(4, int(units)*unitCores)),
 
-		Reads:       max(2, min(8*transfers, int(memory/readBytes))),
+		Reads:       batches(8 * transfers),
 		Compactions: transfers,
 		Uploads:     2 * transfers,
-		Downloads:   16 * transfers,
+		Downloads:   int(share(int64(16 * transfers))),
 
-		TailCacheBytes:  min(units*64<<20, memory/8),
-		IndexCacheBytes: units * 16 << 20,
-		TierCacheBytes:  int64(transfers) * 80 << 20,
-		CatchUpBytes:    int64(transfers) * 32 << 20,
+		TailCacheBytes:  share(units * 64 << 20),
+		IndexCacheBytes: share(units * 16 << 20),
+		TierCacheBytes:  share(int64(transfers) * 80 << 20),
+		CatchUpBytes:    share(int64(transfers) * 32 << 20),
+		ReadAheadBytes:  share(32 << 20),
+		OpenBytes:       share(min(units, 4) * 256 << 20),
 
 		Actors:       max(2, m.Threads) * actorsPerThread,
 		ReplySenders: max(1, m.Threads),

@@ -34,3 +34,14 @@ func TestBudgetsFitInHalfOfTheMemory(t *testing.T) {
 		}
 	}
 }
+
+func TestBudgetsOfASmallBrokerFitInThreeFifths(t *testing.T) {
+	for memory := int64(230 << 20); memory < unitBytes; memory += 10 << 20 {
+		s := For(Machine{Cores: 16, Threads: 16, MemoryBytes: memory, Files: 1 << 20})
+		total := s.ClientBytes + 2*s.TailCacheBytes + s.IndexCacheBytes + s.TierCacheBytes*5/4 + s.CatchUpBytes +
+			s.ReadAheadBytes + int64(s.Downloads)<<20
+		if total > memory*3/5 || int64(max(s.Reads, s.Decompressions))*readBytes > memory {
+			t.Fatalf("budgets of %d MiB in %d MiB: %+v", total>>20, memory>>20, s)
+		}
+	}
+}

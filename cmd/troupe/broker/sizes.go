@@ -25,5 +25,6 @@ func (b *service) logSizes() {
 		"compactions", s.Compactions, "uploads", s.Uploads, "downloads", s.Downloads,
 		"tail_cache", bytes(s.TailCacheBytes), "index_cache", bytes(s.IndexCacheBytes),
 		"tier_cache", bytes(s.TierCacheBytes), "catch_up_memory", bytes(s.CatchUpBytes),
+		"read_ahead", bytes(s.ReadAheadBytes), "open_memory", bytes(s.OpenBytes),
 		"actor_workers", s.Actors, "reply_senders", s.ReplySenders, "logins", s.Logins, "schema_workers", s.SchemaWorkers)
 }
