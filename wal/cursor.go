@@ -118,10 +118,10 @@ func (c *cursor) memory(n int) []byte {
 		return c.lease.take(n)
 	}
 	if c.shared == nil {
-		return make([]byte, n)
+		return allocate(n)
 	}
 	if cap(*c.shared) < n {
-		*c.shared = make([]byte, n)
+		*c.shared = allocate(n)
 	}
 	return (*c.shared)[:n]
 }

@@ -17,6 +17,7 @@ const (
 	maxBufferBits = 27 // 128 MiB, which holds the largest batch
 )
 
+// bufferPools has the free buffers of each class. Those of large buffers stay empty: see largeBuffers.
 var bufferPools [4*(maxBufferBits-minBufferBits) + 1]sync.Pool
 
 // readBuffer is a pooled buffer, and the head of a list of those that one read has used.
@@ -42,12 +43,17 @@ type lease struct{ buffers *readBuffer }
 // take returns n bytes with arbitrary content.
 func (l *lease) take(n int) []byte {
 	if n > 1<<maxBufferBits {
-		return make([]byte, n)
+		return allocate(n)
 	}
 	class, size := bufferClass(n)
-	b, _ := bufferPools[class].Get().(*readBuffer)
+	var b *readBuffer
+	if size > largeBufferBytes {
+		b = largeBuffers.get(n)
+	} else {
+		b, _ = bufferPools[class].Get().(*readBuffer)
+	}
 	if b == nil {
-		b = &readBuffer{bytes: make([]byte, size), class: class}
+		b = &readBuffer{bytes: allocate(size), class: class}
 	}
 	b.next, l.buffers = l.buffers, b
 	return b.bytes[:n:n]
@@ -57,7 +63,11 @@ func (l *lease) take(n int) []byte {
 func (l *lease) Release() {
 	for b := l.buffers; b != nil; b = l.buffers {
 		l.buffers, b.next = b.next, nil
-		bufferPools[b.class].Put(b)
+		if len(b.bytes) > largeBufferBytes {
+			largeBuffers.put(b)
+		} else {
+			bufferPools[b.class].Put(b)
+		}
 	}
 }
 

@@ -7,7 +7,6 @@ import (
 	"math"
 	"os"
 	"sort"
-	"sync"
 
 	"troupe/partitions"
 	"troupe/partitions/id"
@@ -105,17 +104,16 @@ func (l *Log) bounded(i int, budget *scanBudget) (v view, ok bool, err error) {
 // minScanCost is what the scan of a small segment is charged for opening its file, in bytes.
 const minScanCost = 32 << 10
 
-var scanBuffers = sync.Pool{New: func() any { return new([]byte) }}
-
 // scanSegment reads a whole segment, records its bounds, and returns it with its sparse index.
 func (l *Log) scanSegment(v view, cache bool) (_ view, err error) {
-	buffer := scanBuffers.Get().(*[]byte)
-	defer scanBuffers.Put(buffer)
+	var buffers lease // of the pools for fetches, so that the read of a large batch reuses the memory of its scan
+	defer buffers.Release()
 	// A read-only log may end in bytes that were not accepted, so read only v.size bytes.
-	if *buffer, err = l.readStart(v, *buffer); err != nil && !errors.Is(err, os.ErrNotExist) {
+	buffer, err := l.readStart(v, buffers.take(int(v.size)))
+	if err != nil && !errors.Is(err, os.ErrNotExist) {
 		return view{}, err
 	}
-	if v.index, err = scan(l.owner, SegmentBytes{First: v.first, Bytes: *buffer}, v.want); err != nil {
+	if v.index, err = scan(l.owner, SegmentBytes{First: v.first, Bytes: buffer}, v.want); err != nil {
 		return view{}, fmt.Errorf("segment %s: %w", format.SegmentName(v.first), err)
 	}
 	v.bounds, v.known = v.index.bounds, true
