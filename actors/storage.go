@@ -359,6 +359,9 @@ func (s *storage) open(o openRequest) (d done) {
 		return failed(err)
 	}
 	d.log = log
+	if l, ok := log.(replayedLog); ok {
+		defer l.ReserveReplay()()
+	}
 	current, err := s.spec.start(s.shared, log, o)
 	if err != nil {
 		s.release(log.Close)
@@ -367,6 +370,10 @@ func (s *storage) open(o openRequest) (d done) {
 	d.report, d.rests = opened{instance: o.instance, current: current}, current.quarantine == nil
 	return d
 }
+
+// replayedLog is an optional interface of a log. ReserveReplay blocks until the broker has the memory for a replica to
+// apply the log's entries.
+type replayedLog interface{ ReserveReplay() (release func()) }
 
 func (s *storage) close(o closeRequest) done {
 	s.saveQuarantine()

@@ -60,6 +60,8 @@ type Options struct {
 	JournalAge time.Duration
 	// IndexCacheBytes bounds the memory for positions within closed segments: 16 MiB by default.
 	IndexCacheBytes int
+	// OpenBytes bounds the memory of the segments that are read while logs are opened and replayed: 256 MiB by default.
+	OpenBytes int
 	// Steps, if it is set, intercepts every storage step.
 	Steps Steps
 	// Measure, if it is set, replaces the file system's own figures of its space. It is for simulations.
@@ -126,6 +128,7 @@ type Directory struct {
 	replayed     journal.Recovered // set while the directory is opened
 
 	indexCache indexCache
+	openMemory openMemory
 	abandoned  abandonedLogs
 	background backgroundCalls
 
@@ -177,6 +180,7 @@ func OpenDirectory(path string, options Options) (*Directory, error) {
 	}
 	d.pacer, d.staggered = device.NewPacer(), staggered
 	d.indexCache.maxBytes = cmp.Or(options.IndexCacheBytes, indexCacheBytes)
+	d.openMemory.init(cmp.Or(options.OpenBytes, openBytes))
 	var err error
 	if d.lock, err = fsys.LockDirectory(path, options.Holder); err != nil {
 		return nil, err

@@ -457,6 +457,8 @@
 //   - Lookups: segment_table.go finds a segment by entry, size or time in logarithmic time,
 //     index_file.go stores the bounds of closed segments, and find_time.go uses both. index.go
 //     locates an entry within a segment, and index_cache.go limits the memory for that.
+//   - Memory: open_memory.go bounds what the logs that are being opened hold together, and
+//     large_buffers.go the garbage of large reads.
 //   - Queues: queue_entries.go lets lookups skip long runs of queue entries, and retention.go
 //     leaves them out of retention.bytes.
 //   - Compaction: compacted*.go store and read compacted segments.

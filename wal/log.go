@@ -47,6 +47,7 @@ type Log struct {
 	tail        fsys.Tail
 	slots       *hardstate.File
 	checkpoints *checkpoints
+	memory      *openMemory // nil: no limit
 	// checkpointed is the index of the last checkpoint that was loaded or passed to SaveCheckpoint.
 	checkpointed id.Index
 	// poison is the first failure of a write or fsync. After it memory, page cache and disk may all differ.

@@ -34,6 +34,7 @@ type opening struct {
 	awake        *awakeLogs
 	level        *featureLevel
 	indexCache   *indexCache
+	memory       *openMemory      // nil: no limit
 	journal      *journal.Journal // nil: none
 	pacer        *device.Pacer    // nil: none
 	// hasFailure is set if this process has recorded a failure for the log. failure.durable is
@@ -88,6 +89,7 @@ func (o *opening) open() (*Log, error) {
 		return nil, err
 	}
 	o.readDerived()
+	defer o.reserveSurvey()()
 	if err := o.survey(); err != nil {
 		return nil, err
 	}
@@ -318,7 +320,7 @@ func (o *opening) recover(damage *partitions.Damage, terms []partitions.TermStar
 // log builds a Log from what was found, without the means to write.
 func (o *opening) log() *Log {
 	l := &Log{
-		sys: o.sys, directory: o.directory, owner: o.owner, segmentBytes: o.segmentBytes, awake: o.awake,
+		sys: o.sys, directory: o.directory, owner: o.owner, segmentBytes: o.segmentBytes, awake: o.awake, memory: o.memory,
 		recovered: o.recovered, checkpoints: o.checkpoints, state: o.recovered.HardState,
 		phase: o.slot.Phase, level: o.level, journal: o.journal, pacer: o.pacer, openedIn: o.journal.Generation(),
 		last: o.verdict.Last, durable: o.verdict.Last,

@@ -160,7 +160,7 @@ func (d *Directory) beginOpen(p id.Partition, r id.Replica) (*opening, error) {
 	}
 	o := &opening{
 		sys: d.options.system, directory: d.replica(p, r), owner: r, segmentBytes: d.segmentBytes(r), spare: d.spare, awake: d.awake,
-		level: &d.level, indexCache: &d.indexCache, journal: d.journal, pacer: d.pacer,
+		level: &d.level, indexCache: &d.indexCache, memory: &d.openMemory, journal: d.journal, pacer: d.pacer,
 	}
 	o.failure, o.hasFailure = d.failures[r]
 	o.firstOpen = !d.opened[r]

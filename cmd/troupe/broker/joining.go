@@ -39,6 +39,7 @@ func (b *service) openAndJoin(ctx context.Context) error {
 			Random:    rand.New(rand.NewPCG(rand.Uint64(), rand.Uint64())),
 			Holder:    fmt.Sprintf("process %d, clients at %s", os.Getpid(), b.listener.Addr()),
 			AwakeLogs: b.files.logs, Displaced: b.http.metrics.Displaced.Inc, IndexCacheBytes: int(b.sizes.IndexCacheBytes),
+			OpenBytes: int(b.sizes.OpenBytes),
 		})
 		if err != nil {
 			return CannotOpen(b.config.Data.Directory, err)
