@@ -30,12 +30,37 @@ func (k *knownBatches) note(p id.Partition, batches [][]byte) {
 	if len(batches) == 0 || len(batches[0]) <= ordinaryBatchBytes {
 		return
 	}
-	h, err := batch.ParseHeader(batches[0])
-	list := []knownBatch{{p, h.BaseOffset, h.NextOffset(), len(batches[0])}}
-	if old := k.all(); err == nil && !slices.Contains(old, list[0]) {
-		list = append(list, old[:min(len(old), maxKnownBatches-1)]...)
-		k.list.Store(&list)
+	if h, err := batch.ParseHeader(batches[0]); err == nil {
+		k.add(knownBatch{p, h.BaseOffset, h.NextOffset(), len(batches[0])})
 	}
+}
+
+func (k *knownBatches) add(b knownBatch) {
+	if old := k.all(); !slices.Contains(old, b) {
+		k.list.Store(new(append([]knownBatch{b}, old[:min(len(old), maxKnownBatches-1)]...)))
+	}
+}
+
+// bytesAt returns the size of the batch that has an offset, or 0 if that is unknown.
+func (k *knownBatches) bytesAt(p id.Partition, offset id.Offset) int {
+	for _, b := range k.all() {
+		if b.partition == p && b.first <= offset && offset < b.next {
+			return b.bytes
+		}
+	}
+	return 0
+}
+
+// NoteLargeRecord remembers the size of a record that had to be decompressed to learn it.
+func (s *Shared) NoteLargeRecord(p id.Partition, offset id.Offset, bytes int) {
+	if bytes > ordinaryBatchBytes {
+		s.inflated.add(knownBatch{p, offset, offset + 1, bytes})
+	}
+}
+
+// LargeRecordBytes returns the size from NoteLargeRecord, or 0 if that is unknown.
+func (s *Shared) LargeRecordBytes(p id.Partition, offset id.Offset) int {
+	return s.inflated.bytesAt(p, offset)
 }
 
 func (k *knownBatches) all() []knownBatch {
@@ -49,11 +74,9 @@ func (k *knownBatches) all() []knownBatch {
 // left, the fetch ends without a read.
 func (f *Fetch) reserveKnown() {
 	more := 0
-	for _, b := range f.parking.shared.large.all() {
-		for i := range f.Parts {
-			if p := &f.Parts[i]; p.Partition == b.partition && p.Err == nil && b.first <= p.Offset && p.Offset < b.next {
-				more = max(more, b.bytes-f.Reserved)
-			}
+	for i := 0; i < len(f.Parts) && f.parking.shared.large.all() != nil; i++ {
+		if p := &f.Parts[i]; p.Err == nil {
+			more = max(more, f.parking.shared.large.bytesAt(p.Partition, p.Offset)-f.Reserved)
 		}
 	}
 	switch {

@@ -14,6 +14,7 @@ type Shared struct {
 
 	transcoders transcoders
 	large       knownBatches
+	inflated    knownBatches // single records of compressed batches
 	schemaIDs   schemaIDCache
 
 	throttleMillis int

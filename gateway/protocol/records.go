@@ -31,19 +31,36 @@ const MaxHeaders = 1024
 // and cannot fail, and a request with many tiny records costs no more memory than its frame.
 type Records struct {
 	n   int
-	raw []byte // n records, one after the other
+	raw []byte  // n records, one after the other
+	one *Record // replaces raw in the result of OneRecord
 }
+
+// OneRecord returns a list that refers to a record's memory. It saves the copy of a large record.
+func OneRecord(rec Record) Records { return Records{n: 1, one: &rec} }
 
 // Len returns the number of records.
 func (s *Records) Len() int { return s.n }
 
-// Bytes returns the encoded size.
-func (s *Records) Bytes() int { return len(s.raw) }
+// Bytes returns the encoded size. For the result of OneRecord, that is without the few bytes of framing.
+func (s *Records) Bytes() int {
+	if s.one == nil {
+		return len(s.raw)
+	}
+	n := len(s.one.Key) + len(s.one.Value)
+	for _, h := range s.one.Headers {
+		n += len(h.Name) + len(h.Value)
+	}
+	return n
+}
 
 // All returns an iterator over the records. Keys, values and header values share memory with the
 // list, and the Headers slice is reused for the next record.
 func (s *Records) All() iter.Seq[Record] {
 	return func(yield func(Record) bool) {
+		if s.one != nil {
+			yield(*s.one)
+			return
+		}
 		r := newReader(s.raw)
 		defer r.release()
 		var rec Record
@@ -72,18 +89,23 @@ func (b *RecordsWriter) Append(rec Record) {
 	w := b.w
 	const framing = 64 // so that the bytes after a large value do not double the buffer
 	w.buf.Grow(len(rec.Key) + len(rec.Value) + framing)
+	rec.encode(w, (*writer).copied)
+	b.n++
+}
+
+// encode writes the record, and its byte strings with bin.
+func (rec *Record) encode(w *writer, bin func(*writer, []byte)) {
 	w.array(5)
-	w.copied(rec.Key)
-	w.copied(rec.Value)
+	bin(w, rec.Key)
+	bin(w, rec.Value)
 	w.array(len(rec.Headers))
 	for _, h := range rec.Headers {
 		w.array(2)
 		w.str(h.Name)
-		w.copied(h.Value)
+		bin(w, h.Value)
 	}
 	w.int(int64(rec.Timestamp))
 	w.int(int64(rec.Offset))
-	b.n++
 }
 
 // Len returns the number of records so far.
@@ -97,6 +119,9 @@ func (b *RecordsWriter) Records() Records { return Records{n: b.n, raw: b.w.buf.
 
 func (w *writer) putRecords(s Records) {
 	w.putList("records", s.n)
+	if s.one != nil {
+		s.one.encode(w, (*writer).bin)
+	}
 	w.raw(s.raw)
 }
 
