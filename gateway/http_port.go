@@ -4,6 +4,7 @@ import (
 	"fmt"
 	"net/http"
 	"sync"
+	"time"
 
 	"troupe/gateway/access"
 	"troupe/gateway/exchange"
@@ -40,6 +41,14 @@ func (p *HTTPPort) NewServer(h http.Handler) *http.Server {
 // Meter returns the server's meter. The handler reports its connections and requests to it.
 func (p *HTTPPort) Meter() Meter { return p.server.meter }
 
+// Memory returns the budget that the port shares with all others.
+func (p *HTTPPort) Memory() *exchange.Budget { return p.server.shared.Bytes }
+
+// MemoryShort reports whether a client of any port waits for memory, or has lacked it within the given time.
+func (p *HTTPPort) MemoryShort(within time.Duration) bool {
+	return p.server.shortage.within(within) || p.Memory().Waiting() > 0
+}
+
 // Authenticate returns the identity of a request. If it returns nil, it has added any challenge to the
 // response's header, and status and message say why.
 func (p *HTTPPort) Authenticate(response http.Header, r *http.Request) (_ *access.Identity, status int, message string) {
@@ -65,13 +74,15 @@ func (p *HTTPPort) Connect(client *access.Identity, address string) (_ exchange.
 		return exchange.ConnConfig{}, nil, &exchange.LimitError{Limit: "connections_per_user",
 			Sentence: fmt.Sprintf("user %s has reached the limit of %d connections", quote(user), limit)}
 	}
-	tracked := s.clients.NewConn(address)
+	// A client's HTTP requests do not queue behind its frames, which can wait for memory and would always win.
+	tracked, account := s.clients.NewConn(address), s.shared.Bytes.Account("HTTP "+accountName(user, address))
 	config := exchange.ConnConfig{
 		Broker: exchange.Audited(s.broker, client), Limits: s.limits, Shared: s.shared, Client: address,
 		Identity: client, Quota: s.quotas.NewConn(), Activity: tracked, Protocol: "http", Rotation: p.rotation,
-		ReserveLate: true,
+		Account: account, ReserveLate: true,
 	}
 	return config, func() {
+		account.Close()
 		tracked.Close()
 		s.users.remove(user)
 	}, nil

@@ -12,14 +12,17 @@ type memoryAccount struct {
 // hold returns the hold of the next request. A login moves the connection to the user's account.
 func (a *memoryAccount) hold(c *connection) *exchange.Hold {
 	if user := c.client.User(); a.inner == nil || user != a.user {
-		name := "address " + c.address
-		if user != "" {
-			name = "user " + user
-		}
 		a.close()
-		a.user, a.inner = user, c.server.shared.Bytes.Account(name)
+		a.user, a.inner = user, c.server.shared.Bytes.Account(accountName(user, c.address))
 	}
 	return a.inner.Hold()
+}
+
+func accountName(user, address string) string {
+	if user != "" {
+		return "user " + user
+	}
+	return "address " + address
 }
 
 func (a *memoryAccount) close() {

@@ -31,6 +31,7 @@ func (a *response) encode() (protocol.Frame, []protocol.Code) {
 		frame := protocol.EncodeThrottledResponse(a.correlation, message, a.quota.ThrottleMillis())
 		n, limit := frame.Len(), a.session.limits.FrameBytes
 		if n <= limit {
+			a.message = message
 			if a.row.errors == nil {
 				return frame, nil
 			}
@@ -44,9 +45,14 @@ func (a *response) encode() (protocol.Frame, []protocol.Code) {
 			"%v: the response would be %d bytes, which exceeds the frame limit of %d; request less data at a time",
 			message.API(), n, limit)
 	}
+	a.message, a.e = nil, e
 	a.trackError(e.Code, nil)
 	return protocol.EncodeError(a.correlation, e), []protocol.Code{e.Code}
 }
+
+// MessageOf returns the message that a session's reply has encoded, or nil if that was an error. It saves a
+// client without a socket the copy of the frame.
+func MessageOf(r Reply) protocol.Message { return r.Request.(*response).message }
 
 // call is one request until it gets its reply. Handlers' closures hold copies of it, which need no
 // allocation of their own up to 128 bytes.

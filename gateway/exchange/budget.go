@@ -6,8 +6,8 @@ import (
 	"troupe/partitions"
 )
 
-// Budget bounds the memory that the requests of all connections use: frames from their first byte
-// on, and responses.
+// Budget bounds the memory that the requests of all connections use, on every port: frames and HTTP
+// bodies from their first byte on, and responses.
 //
 // A frame waits for memory, and its socket is not read meanwhile. A native request without memory
 // for its response fails with THROTTLED; a Kafka request waits: see budget_turns.go. Memory goes
@@ -20,15 +20,18 @@ import (
 // from others. But partly read frames could then deadlock, each waiting for more. Therefore one
 // frame at a time may exceed the budget and finish. Requests whose batches grow by recompression
 // could deadlock in the same way, and have a reserve for that: see tryReserve. The total never
-// exceeds limit plus spare, the reserve, the eighth that responses can always use, and one frame.
+// exceeds limit plus spare, the reserve, the eighth that responses can always use, and one frame
+// or body.
 //
-// Fetched records may use only a part of the limit: see budget_records.go.
+// Fetched records may use only a part of the limit, and so may bodies: see budget_records.go and
+// budget_bodies.go.
 type Budget struct {
 	limit int
 	spare int    // bytes beyond limit for clients that hold little
 	Short func() // called without the lock when a reservation fails
 
 	anonymous *Account // for holds without an account
+	bodies    *Account // for the bodies of all HTTP requests
 
 	mu        sync.Mutex
 	used      int
@@ -57,6 +60,7 @@ type Hold struct {
 	account *Account
 	frame   *[]byte            // from Frame, until RecycleFrame; only the request's current owner uses it
 	leases  []partitions.Lease // of the batches that a fetch has read, until RecycleBatches
+	nested  bool               // see Nested
 	// budget.mu guards the rest.
 	bytes     int
 	reserved  int  // its part of budget.reserved
@@ -90,7 +94,7 @@ const (
 // NewBudget returns a budget of limit bytes.
 func NewBudget(limit int) *Budget {
 	b := &Budget{limit: limit, spare: limit / spareShare, Short: func() {}, accounts: map[string]*Account{}}
-	b.anonymous = &Account{budget: b}
+	b.anonymous, b.bodies = &Account{budget: b}, &Account{budget: b}
 	b.requestTurns = newTurnQueue(b.takeRequest)
 	b.responseTurns, b.recordTurns = newTurnQueue(b.takeResponse), newTurnQueue(b.takeRecords)
 	return b
@@ -148,7 +152,7 @@ func (b *Budget) Waiting() int {
 func (h *Hold) Try(n int) bool {
 	b := h.account.budget
 	b.mu.Lock()
-	ok := b.admits(h, n) && (!h.fetches || b.fitsRecords(h, n))
+	ok := (h.nested || b.admits(h, n)) && (!h.fetches || b.fitsRecords(h, n))
 	if ok {
 		h.add(n)
 	}
@@ -239,7 +243,7 @@ func (h *Hold) add(n int) {
 	}
 }
 
-func (b *Budget) fits(n int) bool { return b.used+n <= b.limit }
+func (b *Budget) fits(n int) bool { return b.used-b.bodyExcess()+n <= b.limit }
 
 // admits reports whether h may take n bytes without overtaking a frame.
 func (b *Budget) admits(h *Hold, n int) bool {
@@ -253,13 +257,13 @@ func (b *Budget) holdsLittle(h *Hold, n int) bool {
 
 // fitsSpare reports whether h's client holds so little that it may take n bytes beyond the limit.
 func (b *Budget) fitsSpare(h *Hold, n int) bool {
-	return b.holdsLittle(h, n) && b.used-min(b.responses, b.spare)+n <= b.limit+b.spare
+	return b.holdsLittle(h, n) && b.used-b.bodyExcess()-min(b.responses, b.spare)+n <= b.limit+b.spare
 }
 
 // hasWaiterBefore reports whether a frame is waiting whose client has priority over a.
 func (b *Budget) hasWaiterBefore(a *Account) bool {
 	for _, w := range b.waiting {
-		if w.hold.account.held <= a.held {
+		if w.hold.account.held <= a.held && b.inShare(w) {
 			return true
 		}
 	}
@@ -281,7 +285,7 @@ func (b *Budget) next(eligible func(*waiter) bool) *waiter {
 // may exceed the budget. Requests that were read go before them, and large responses after them.
 func (b *Budget) grant() {
 	b.requestTurns.grant()
-	for w := b.next(anyWaiter); w != nil && (b.fits(w.more) || b.fitsSpare(w.hold, w.more)); w = b.next(anyWaiter) {
+	for w := b.next(b.inShare); w != nil && (b.fits(w.more) || b.fitsSpare(w.hold, w.more)); w = b.next(b.inShare) {
 		b.give(w)
 	}
 	begun := b.next(func(w *waiter) bool { return b.overdrawn == w.hold || b.overdrawn == nil && w.hold.bytes > 0 })
@@ -292,8 +296,6 @@ func (b *Budget) grant() {
 	b.responseTurns.grant()
 	b.recordTurns.grant()
 }
-
-func anyWaiter(*waiter) bool { return true }
 
 // give reserves a waiting frame's memory and wakes it.
 func (b *Budget) give(w *waiter) {

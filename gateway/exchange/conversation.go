@@ -38,6 +38,8 @@ type ConnConfig struct {
 	// Rotation returns the state for requests to a queue's topics, if sessions share it. A session that
 	// lasts for one request would otherwise favor the partitions that answer first. It may be nil.
 	Rotation func(queue string, topics []*catalog.Topic) *Rotation
+	// Account is charged for the requests of a session without a socket. It may be nil.
+	Account *Account
 	// ReserveLate makes a fetch reserve memory for its batches when it has read them, as it does after a
 	// wait. It is for sessions of which thousands fetch a few records at the same moment.
 	ReserveLate bool

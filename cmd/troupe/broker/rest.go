@@ -31,8 +31,7 @@ func (b *service) serveREST(served chan<- error) string {
 	server := rest.NewServer(rest.Options{
 		Broker: b.http.broker(), Port: b.server.NewHTTPPort(b.policy(address), b.encryption(address).Plain),
 		Hosts: b.allowedHosts(), Origins: b.config.REST.Origins(), CreateTopics: b.config.Kafka.CreateTopics,
-		Connections: b.config.Gateway.Limits.Connections, ClientBytes: b.config.Gateway.Limits.InflightBytesInAll,
-		Rejoining: b.node.Rejoining,
+		Connections: b.config.Gateway.Limits.Connections, Rejoining: b.node.Rejoining,
 	})
 	b.restServer = server
 	context.AfterFunc(b.unfenced, func() { server.Close() })

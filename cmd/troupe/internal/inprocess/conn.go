@@ -19,8 +19,9 @@ type Conn struct {
 	session *gateway.Session
 	last    uint64              // the last correlation ID
 	replies chan exchange.Reply // capacity 1, as there is one request at a time
-	held    func()              // frees the last reply, or is nil
-	broken  error               // why a request has closed the connection, or nil
+	newHold func() *exchange.Hold
+	held    *exchange.Hold // of the last reply, or nil
+	broken  error          // why a request has closed the connection, or nil
 
 	mu     sync.Mutex
 	closed bool // replies are no longer awaited
@@ -30,6 +31,9 @@ type Conn struct {
 // Open starts a session and performs the handshake.
 func Open(ctx context.Context, t exchange.ConnConfig, hello *protocol.HelloRequest) (*Conn, error) {
 	c := &Conn{replies: make(chan exchange.Reply, 1)}
+	if c.newHold = t.Shared.Bytes.Hold; t.Account != nil {
+		c.newHold = t.Account.Hold
+	}
 	t.Send, t.Run = c.deliver, func(f func()) { go f() }
 	c.session = gateway.Begin(t)
 	if err := c.Request(ctx, hello, new(protocol.HelloResponse)); err != nil {
@@ -54,19 +58,48 @@ func (c *Conn) deliver(r exchange.Reply) {
 // *protocol.Error. After any other error, such as a canceled context, the connection is unusable.
 func (c *Conn) Request(ctx context.Context, req, resp protocol.Message) error {
 	defer c.Release()
-	return c.RequestAndHold(ctx, req, resp)
+	return c.roundTrip(ctx, c.newHold(), req, resp, false)
 }
+
+// RequestFor is Request for a caller that holds memory in body, or nil. It is then never refused for lack of more.
+func (c *Conn) RequestFor(ctx context.Context, body *exchange.Hold, req, resp protocol.Message) error {
+	if body == nil {
+		return c.Request(ctx, req, resp)
+	}
+	defer c.Release()
+	return c.roundTrip(ctx, body.Nested(), req, resp, false)
+}
+
+// RequestAndHold is Request without a copy of the response's records. They count against the broker's budget until
+// Release or the next request, and may be overwritten after Recycle.
+func (c *Conn) RequestAndHold(ctx context.Context, req, resp protocol.Message) error {
+	return c.roundTrip(ctx, c.newHold(), req, resp, true)
+}
+
+// Holding reports whether a response counts against the broker's budget.
+func (c *Conn) Holding() bool { return c.held != nil }
+
+// Grow adds n bytes to the memory of the response that is held, and reports whether the budget allows that.
+func (c *Conn) Grow(n int) bool { return c.held.Try(n) }
 
 // Release returns the memory of the last response to the broker's budget.
 func (c *Conn) Release() {
 	if c.held != nil {
-		c.held()
+		c.held.Release()
 		c.held = nil
 	}
 }
 
-// RequestAndHold is Request, but the response counts against the broker's budget until Release or the next request.
-func (c *Conn) RequestAndHold(ctx context.Context, req, resp protocol.Message) error {
+// Recycle is Release for a caller that no longer refers to the response. Later reads reuse its buffers.
+func (c *Conn) Recycle() {
+	if c.held != nil {
+		c.held.RecycleBatches()
+	}
+	c.Release()
+}
+
+// roundTrip sends a request whose memory is charged to hold. If share is set, resp may refer to the broker's memory.
+func (c *Conn) roundTrip(ctx context.Context, hold *exchange.Hold, req, resp protocol.Message, share bool) error {
 	if c.Release(); c.broken != nil {
 		return c.broken
 	}
@@ -79,29 +112,50 @@ func (c *Conn) RequestAndHold(ctx context.Context, req, resp protocol.Message) e
 			c.Meter.Answered(answered)
 		}(time.Now())
 	}
-	if _, err := c.session.Receive(payload); err != nil {
+	if _, err := c.session.Take(payload, hold, time.Time{}); err != nil {
 		c.Close()
 		c.broken = fmt.Errorf("cannot send request to the broker: %w", err)
 		return c.broken
 	}
 	select {
 	case r := <-c.replies:
-		c.held = r.Done
+		c.held = r.Hold
 		frame, codes := r.Encode()
 		answered.Bytes, answered.Errors = frame.Len(), codes
-		header, body, err := protocol.ParseResponse(frame.Payload())
-		switch {
-		case err != nil:
-			return fmt.Errorf("cannot read the broker's response: %w", err)
-		case header.Err != nil:
-			return header.Err
+		if share && handOver(gateway.MessageOf(r), resp) {
+			return nil
 		}
-		return body.Decode(resp)
+		return decode(frame, resp)
 	case <-ctx.Done():
 		c.Close()
 		c.broken = ctx.Err()
 		return c.broken
 	}
+}
+
+// handOver sets resp to a response that has records, and reports whether it is one.
+func handOver(response, resp protocol.Message) bool {
+	switch response := response.(type) {
+	case *protocol.FetchResponse:
+		*resp.(*protocol.FetchResponse) = *response
+	case *protocol.AcquireResponse:
+		*resp.(*protocol.AcquireResponse) = *response
+	default:
+		return false
+	}
+	return true
+}
+
+// decode sets resp to a copy of the frame's message, or returns the frame's error.
+func decode(frame protocol.Frame, resp protocol.Message) error {
+	header, body, err := protocol.ParseResponse(frame.Payload())
+	switch {
+	case err != nil:
+		return fmt.Errorf("cannot read the broker's response: %w", err)
+	case header.Err != nil:
+		return header.Err
+	}
+	return body.Decode(resp)
 }
 
 // EndWaits makes the current request and all later ones complete with what is available. It may be

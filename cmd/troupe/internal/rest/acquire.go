@@ -79,10 +79,16 @@ func (c *call) queueExists() bool {
 	return q != nil && q.Topics.Len() > 0
 }
 
-// acquireOnce returns the deliveries that have records, and the error of any other partition.
+// acquireOnce returns the deliveries that have records, and the error of any other partition. The session holds
+// their memory.
 func (c *call) acquireOnce(req *protocol.AcquireRequest) (deliveries []protocol.Delivery, err error) {
 	var resp protocol.AcquireResponse
-	if err := c.session.Request(context.WithoutCancel(c.r.Context()), req, &resp); err != nil {
+	defer func() {
+		if len(deliveries) == 0 {
+			c.session.Release()
+		}
+	}()
+	if err := c.session.RequestAndHold(context.WithoutCancel(c.r.Context()), req, &resp); err != nil {
 		return nil, err
 	}
 	failed := resp.Err
@@ -120,6 +126,10 @@ type handout struct {
 	cluster id.Cluster
 	records []handedRecord
 	bytes   int // of records
+	// held is the memory that bytes may reach: at first that of the batches, which the records replace. grow adds to it.
+	held    int
+	grow    func(n int) bool
+	refused bool // grow has failed
 	// sent and left are those in records and the others, as acknowledgements that return them.
 	sent, left []protocol.Ack
 }
@@ -131,19 +141,27 @@ type handedRecord struct {
 
 // deliver responds with the records, and returns those to the queue that the client does not get.
 func (c *call) deliver(deliveries []protocol.Delivery, blocked []blockedPartition) (err error) {
-	h := handout{cluster: c.Broker.Catalog().Cluster}
+	h := handout{cluster: c.Broker.Catalog().Cluster, grow: c.session.Grow}
+	for i := range deliveries {
+		for _, b := range deliveries[i].Batches {
+			h.held += len(b)
+		}
+	}
 	for i := range deliveries {
 		c.session.config.Shared.Inflate.With(func(d *batch.Decompressor) {
 			err = cmp.Or(h.add(d, &deliveries[i], c.session.config.Limits.DecompressedBytes), err)
 		})
 		deliveries[i].Batches = nil
 	}
+	if max(h.bytes, h.held) <= smallBytes {
+		c.session.Release()
+	}
 	switch expired := c.checkSession(); {
 	case expired != nil:
 		err = expired
 	case len(h.sent) == 0 && err != nil:
-	case !c.response.resize(h.bytes):
-		err = c.responses.exceeded()
+	case len(h.sent) == 0 && h.refused:
+		err = errNoMemory("requests and responses", c.memory.Limit())
 	case c.r.Context().Err() != nil:
 		err = c.r.Context().Err()
 	default:
@@ -174,7 +192,7 @@ func (c *call) sendHandout(records []handedRecord, blocked []blockedPartition) (
 	return cmp.Or(err, http.NewResponseController(c.w).Flush())
 }
 
-// add appends a delivery's records, until the response has maxAcquireBytes.
+// add appends a delivery's records, until the response has maxAcquireBytes or no more memory.
 func (h *handout) add(inflate *batch.Decompressor, d *protocol.Delivery, maxDecompressed int) (err error) {
 	deliveries := map[id.Offset]int32{}
 	for _, a := range d.Acquired {
@@ -186,12 +204,12 @@ func (h *handout) add(inflate *batch.Decompressor, d *protocol.Delivery, maxDeco
 		Topic: d.Topic, Partition: d.Partition, QueueID: d.QueueID, Lock: d.Lock, Count: 1, Type: protocol.AckReturn,
 	}
 	visit := func(r *batch.Record) bool {
-		if count, ok := deliveries[r.Offset]; ok && h.bytes < maxAcquireBytes {
+		if count, ok := deliveries[r.Offset]; ok && h.bytes < maxAcquireBytes && h.reserve(r) {
 			delete(deliveries, r.Offset)
 			ack.Offset = r.Offset
 			h.append(d, ack, count, r)
 		}
-		return len(deliveries) > 0 && h.bytes < maxAcquireBytes
+		return len(deliveries) > 0 && h.bytes < maxAcquireBytes && !h.refused
 	}
 	for _, b := range d.Batches {
 		if err = inflate.Walk(b, maxDecompressed, protocol.MaxHeaders, visit); err != nil {
@@ -204,6 +222,16 @@ func (h *handout) add(inflate *batch.Decompressor, d *protocol.Delivery, maxDeco
 		h.left = append(h.left, ack)
 	}
 	return err
+}
+
+// reserve takes the memory for a copy of a record, in steps, and reports whether it succeeded.
+func (h *handout) reserve(r *batch.Record) bool {
+	if more := h.bytes + batch.RecordBound(r.Key, r.Value, r.Headers) - h.held; more > smallBytes && !h.refused {
+		if h.refused = !h.grow(more); !h.refused {
+			h.held += more
+		}
+	}
+	return !h.refused
 }
 
 // append copies a record, which may be in the decompressor's memory.
@@ -228,7 +256,7 @@ func (c *call) giveBack(acks []protocol.Ack) {
 	}
 	// The broker acts for itself, because the client's login may have ended.
 	config, ctx := c.session.config, context.WithoutCancel(c.r.Context())
-	config.Identity, config.Quota, config.Activity = access.Anybody(), nil, nil
+	config.Identity, config.Quota, config.Activity, config.Account = access.Anybody(), nil, nil, nil
 	if conn, err := inprocess.Open(ctx, config, new(protocol.HelloRequest)); err == nil {
 		defer conn.Close()
 		_ = conn.Request(ctx, &protocol.AcknowledgeRequest{Queue: c.name, Acks: acks}, new(protocol.AcknowledgeResponse))

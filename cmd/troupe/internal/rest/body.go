@@ -11,7 +11,6 @@ import (
 	"net/http"
 	"os"
 	"strings"
-	"time"
 	"unicode/utf8"
 
 	"troupe/gateway/charset"
@@ -70,19 +69,6 @@ func (c *call) unpack(packed []byte) (body []byte, err error) {
 		return err
 	})
 	return body, err
-}
-
-// reserve waits until the request holds n bytes for its body, or its time for that is over.
-func (c *call) reserve(n int) error {
-	for b := (backoff{}); !c.body.resize(n); {
-		if b.deadline.IsZero() {
-			b.deadline = time.Now().Add(c.bodies.timeout)
-		}
-		if !c.sleep(&b) {
-			return c.bodies.exceeded()
-		}
-	}
-	return nil
 }
 
 // readAll reads up to limit bytes into a buffer that starts with room for first. It takes the memory for the buffer

@@ -29,12 +29,12 @@ type call struct {
 	partition string // the partition in the path, or ""
 	query     url.Values
 
-	body, response hold
-	contentType    string
-	out            []byte // the part of the response that is not written yet
-	started        bool   // the response's header has been written
-	bodyEnded      bool   // the request's body has been read, or cannot be
-	reads          bool   // see endWaitsOnStop
+	body        bodyMemory
+	contentType string
+	out         []byte // the part of the response that is not written yet
+	started     bool   // the response's header has been written
+	bodyEnded   bool   // the request's body has been read, or cannot be
+	reads       bool   // see endWaitsOnStop
 }
 
 func (c *call) serve() error {
@@ -61,12 +61,11 @@ func (c *call) serve() error {
 }
 
 func (c *call) finish() {
-	c.body.resize(0)
-	c.response.resize(0)
+	c.body.shrink(0)
 	if c.session == nil {
 		return
 	}
-	if c.session.Release(); c.session.Ended() {
+	if c.session.Recycle(); c.session.Ended() {
 		c.conn.endSession()
 	}
 }
@@ -76,7 +75,7 @@ func (c *call) request(req, resp protocol.Message) error {
 	if err := c.awaitQuota(); err != nil {
 		return err
 	}
-	return c.session.Request(c.r.Context(), req, resp)
+	return c.session.RequestFor(c.r.Context(), c.body.hold, req, resp)
 }
 
 func (c *call) awaitQuota() error {

@@ -11,5 +11,6 @@
 //   - A cursor never skips a record that was committed. If records are gone, the read fails.
 //   - A browser is served only for an allowed origin.
 //
-// Start reading at server.go and routes.go, then write.go and read.go. limits.go has all bounds.
+// Start reading at server.go and routes.go, then write.go and read.go. limits.go has all bounds, and
+// memory.go charges requests to the broker's budget.
 package rest

@@ -67,11 +67,6 @@ func unsupportedf(format string, args ...any) *failure {
 	return failf(http.StatusUnsupportedMediaType, "UNSUPPORTED_MEDIA_TYPE", format, args...)
 }
 
-func (b *budget) exceeded() *failure {
-	return failf(http.StatusTooManyRequests, "THROTTLED", "the %s in progress exceed this broker's limit of %d MiB; "+
-		"retry later", b.of, b.limit>>20)
-}
-
 func (f *failure) Error() string { return f.Message }
 
 func (f *failure) retriable() bool {

@@ -184,9 +184,8 @@ func (in *input) finish(r *record, from recordjson.Parsed) error {
 		return tooLargef("the records exceed the limit of %d MiB; send fewer at a time", maxRecordsBytes>>20)
 	}
 	if more := in.bytes - in.paid; more > smallBytes {
-		if in.paid = in.bytes; !in.body.resize(in.body.bytes + more) {
-			return in.bodies.exceeded()
-		}
+		in.paid = in.bytes
+		return in.reserveWithin(in.body.bytes+more, 0) // the body that could make room may wait for this parser
 	}
 	return nil
 }

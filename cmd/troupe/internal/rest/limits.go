@@ -1,9 +1,6 @@
 package rest
 
-import (
-	"sync/atomic"
-	"time"
-)
+import "time"
 
 // The bounds, as listed in docs/reference/REST.md.
 const (
@@ -18,10 +15,9 @@ const (
 	// maxRejecting bounds the connections beyond maxConnections that get a response before they are closed.
 	maxRejecting = 256
 
-	// maxBytesInAll bounds the request bodies, and separately the responses, that are above smallBytes.
-	// Options.ClientBytes may lower it.
-	maxBytesInAll = 128 << 20
-	smallBytes    = 32 << 10
+	// smallBytes is the size up to which a body or a response is not charged to the broker's budget, so that
+	// clients with large ones cannot stop the others.
+	smallBytes = 32 << 10
 
 	maxWait = 20 * time.Second // of a long poll
 	// retryTimeout is how long a request waits for a partition that has no leader or is busy.
@@ -42,41 +38,3 @@ const (
 	// maxQuotaPause is the longest that a request is delayed for a quota. Beyond it, it gets a 429.
 	maxQuotaPause = time.Second
 )
-
-// budget counts the bytes that requests hold, up to a limit. One request at a time may exceed that. Otherwise a
-// large one could never be served, and requests that each hold a part of what they need would all fail.
-type budget struct {
-	of        string // for messages
-	limit     int64
-	timeout   time.Duration // how long a request waits for memory
-	used      atomic.Int64
-	overdrawn atomic.Pointer[hold] // the one that may exceed the limit, until it is empty
-	refusals  atomic.Int64
-}
-
-// hold is one request's part of a budget.
-type hold struct {
-	of    *budget
-	bytes int
-}
-
-// resize changes the hold to n bytes, and reports whether the budget allows that. Small holds are free,
-// so that clients with large ones cannot stop the others.
-func (h *hold) resize(n int) bool {
-	if n <= smallBytes {
-		n = 0
-	}
-	b, more := h.of, int64(n-h.bytes)
-	if more == 0 {
-		return true
-	}
-	if b.used.Add(more) > b.limit && more > 0 && b.overdrawn.Load() != h && !b.overdrawn.CompareAndSwap(nil, h) {
-		b.used.Add(-more)
-		b.refusals.Add(1)
-		return false
-	}
-	if h.bytes = n; n == 0 {
-		b.overdrawn.CompareAndSwap(h, nil)
-	}
-	return true
-}

@@ -25,8 +25,6 @@ type reader struct {
 	*call
 	at       cursor
 	maxBytes int32
-	// needed is the memory that the last fetch lacked. The next one takes it first, so as not to read in vain.
-	needed int
 	// reported is what a stream's last blocked event has listed.
 	reported []blockedPartition
 }
@@ -35,6 +33,7 @@ type reader struct {
 type group struct {
 	partitions []protocol.FetchedPartition // without those that have failed
 	records    int
+	bytes      int // of the records
 	// stalled is why a partition cannot be read now, or nil. The others may still have records.
 	stalled error
 }
@@ -166,18 +165,14 @@ func (r *reader) advance(g group) (moved bool) {
 
 // fetch reads from all partitions, and waits if none has records. It does not move the cursor.
 //
-// A large record stays in the broker's budget until it is sent, so that other readers are refused before they copy it.
+// The records stay in the broker's budget until the next fetch, unless they are few. They are invalid after it.
 func (r *reader) fetch(wait time.Duration) (g group, err error) {
-	r.session.Release()
+	r.session.Recycle()
 	defer func() {
-		if g.records == 0 || r.response.bytes <= 2*pageBytes {
+		if g.bytes <= smallBytes {
 			r.session.Release()
 		}
 	}()
-	if !r.response.resize(r.needed) {
-		return group{stalled: r.responses.exceeded()}, nil
-	}
-	r.needed = 0
 	if t := r.Broker.Catalog().Topics.At(r.at.topic); t != nil {
 		if err := r.at.cover(len(t.Partitions)); err != nil {
 			return g, err
@@ -186,9 +181,6 @@ func (r *reader) fetch(wait time.Duration) (g group, err error) {
 	req := &protocol.FetchRequest{
 		MinBytes: 1, MaxBytes: r.maxBytes, WaitMillis: ceilMillis(wait), Form: protocol.FormRecords,
 		Partitions: make([]protocol.FetchPartition, len(r.at.partitions)),
-	}
-	if r.responses.used.Load() > r.responses.limit/2 {
-		req.MaxBytes = smallBytes / 2 // so that clients that do not read cannot stop this one
 	}
 	// Each fetch begins with another partition, or one with a backlog could fill every response.
 	first := rand.N(len(req.Partitions))
@@ -203,9 +195,6 @@ func (r *reader) fetch(wait time.Duration) (g group, err error) {
 		return g, err
 	}
 	if err := r.session.RequestAndHold(r.r.Context(), req, &resp); temporary(err) {
-		if errors.Is(err, protocol.CodeThrottled) {
-			r.responses.refusals.Add(1) // a stalled reader may hold the memory
-		}
 		return group{stalled: err}, nil
 	} else if err != nil {
 		return g, err
@@ -234,7 +223,6 @@ func ceilMillis(d time.Duration) int32 { return int32(max(d+time.Millisecond-1, 
 
 // accept sorts the partitions of a response into those that can be read, and errors.
 func (r *reader) accept(partitions []protocol.FetchedPartition) (g group, err error) {
-	bytes := 0
 	for _, p := range partitions {
 		switch {
 		case p.Err == nil:
@@ -255,13 +243,7 @@ func (r *reader) accept(partitions []protocol.FetchedPartition) (g group, err er
 		if p.Downloading {
 			g.stalled = cmp.Or(g.stalled, errDownloading)
 		}
-		g.partitions, g.records, bytes = append(g.partitions, p), g.records+p.Records.Len(), bytes+p.Records.Bytes()
-	}
-	if !r.response.resize(bytes) {
-		if g.records == 1 {
-			r.needed = bytes
-		}
-		return group{stalled: r.responses.exceeded()}, nil
+		g.partitions, g.records, g.bytes = append(g.partitions, p), g.records+p.Records.Len(), g.bytes+p.Records.Bytes()
 	}
 	return g, nil
 }

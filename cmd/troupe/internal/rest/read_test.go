@@ -254,7 +254,7 @@ func TestStalledReaderSkipsNothingAndDelaysNoOther(t *testing.T) {
 	}
 	readAll(p.stream(""))
 	readAll(stalled)
-	(&hold{of: &h.responses}).resize(maxBytesInAll + 1) // as if many readers had stalled
+	h.takeRecords(h.memory.Limit() * 3 / 4) // as if many readers had stalled
 	if got := p.page(""); len(got.Records) == 0 {
 		t.Error("a page is empty")
 	}
@@ -266,7 +266,8 @@ func TestStalledReaderGivesUpItsMemory(t *testing.T) {
 		p.want(200, "", post, strings.Repeat("\x01", 1_000_000))
 	}
 	h := p.server.Handler.(*handler)
-	h.responses.used.Add(maxBytesInAll) // room for one request
+	h.takeRecords(h.memory.Limit() * 3 / 4)
+	h.memory.Account("HTTP address 127.0.0.1").Hold().Try(h.memory.Limit()/32 - 3<<19) // room for one request
 	stalled := p.stream("")
 	stalled.next("cursor")
 	if got := p.page("wait=20"); len(got.Records) != 1 {

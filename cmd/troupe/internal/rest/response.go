@@ -77,36 +77,6 @@ func (c *call) setWriteDeadline(t time.Time) {
 	_ = http.NewResponseController(c.w).SetWriteDeadline(t) // if it fails, so does the write
 }
 
-// evictIfStalled fails a blocked write once other clients lack the memory that the call holds, until stop is
-// called.
-func (c *call) evictIfStalled() (stop func()) {
-	held := &c.response
-	if held.bytes == 0 {
-		held = &c.body // the response to a write grows with its records
-	}
-	if held.bytes == 0 {
-		return func() {}
-	}
-	done, ended, refusals := make(chan struct{}), make(chan struct{}), held.of.refusals.Load()
-	timer := time.AfterFunc(shortWriteTimeout, func() {
-		defer close(ended)
-		for held.of.refusals.Load() == refusals {
-			select {
-			case <-done:
-				return
-			case <-time.After(shortWriteTimeout / 4):
-			}
-		}
-		c.setWriteDeadline(time.Now())
-	})
-	return func() {
-		if !timer.Stop() {
-			close(done)
-			<-ended
-		}
-	}
-}
-
 // send writes a whole response.
 func (c *call) send(status int, body []byte) error {
 	c.w.Header()["Content-Length"] = []string{strconv.Itoa(len(body))}
@@ -144,7 +114,7 @@ func (c *call) fail(f *failure) {
 	discard := !c.bodyEnded && (c.r.ContentLength < 0 || c.r.ContentLength > smallBytes)
 	if discard {
 		c.w.Header().Set("Connection", "close")
-		c.body.resize(0)
+		c.body.shrink(0)
 	}
 	control := http.NewResponseController(c.w)
 	if c.reply(f.status, f) == nil && discard && control.Flush() == nil &&

@@ -7,6 +7,7 @@ import (
 	"runtime"
 	"sync"
 	"sync/atomic"
+	"time"
 
 	"troupe/gateway"
 	"troupe/gateway/exchange"
@@ -24,9 +25,6 @@ type Options struct {
 	CreateTopics bool
 	// Connections lowers the limit on connections, if it is positive.
 	Connections int
-	// ClientBytes is the memory for requests and responses on the other ports. If it is positive, this port
-	// allows at most half as much for each.
-	ClientBytes int
 	// Rejoining reports whether the broker was readmitted, and its catalog does not show that yet. It may be nil.
 	Rejoining func() bool
 }
@@ -36,7 +34,8 @@ type handler struct {
 	Options
 	stopping context.Context // done when the server shuts down; it ends streams and long polls
 
-	bodies, responses budget
+	memory     *exchange.Budget // of all ports
+	memoryWait time.Duration    // maxMemoryWait, except in tests
 	// parsers has a token for each large body or schema that is being converted to records.
 	parsers chan struct{}
 
@@ -60,12 +59,7 @@ func NewServer(o Options) *http.Server {
 	}
 	stopping, stop := context.WithCancel(context.Background())
 	h := &handler{Options: o, stopping: stopping, parsers: make(chan struct{}, max(2, runtime.GOMAXPROCS(0)/2))}
-	limit := int64(maxBytesInAll)
-	if o.ClientBytes > 0 {
-		limit = min(limit, int64(o.ClientBytes/2))
-	}
-	h.bodies = budget{of: "request bodies", limit: limit, timeout: maxMemoryWait}
-	h.responses = budget{of: "responses", limit: limit}
+	h.memory, h.memoryWait = o.Port.Memory(), maxMemoryWait
 	server := o.Port.NewServer(h)
 	server.ConnContext, server.ConnState = h.connected, h.connectionChanged
 	server.Protocols = new(http.Protocols)
@@ -106,7 +100,6 @@ func (h *handler) connectionChanged(conn net.Conn, state http.ConnState) {
 func (h *handler) ServeHTTP(w http.ResponseWriter, r *http.Request) {
 	c := &call{
 		handler: h, w: w, r: r, conn: r.Context().Value(connectionKey{}).(*connection), contentType: jsonType,
-		body: hold{of: &h.bodies}, response: hold{of: &h.responses},
 	}
 	defer c.finish()
 	header := w.Header()

@@ -295,17 +295,16 @@ func TestSlowAndLargeBodies(t *testing.T) {
 	p.want(413, "12 MiB", post, zipped(strings.Repeat("x", maxBodyBytes+1)), "Content-Encoding: gzip")
 	p.want(400, "unexpected EOF", post+"?format=lines", zipped("first\nsecond\n")[:20], "Content-Encoding: gzip")
 
-	h.bodies.timeout = 0
-	others := hold{of: &h.bodies}
-	others.resize(maxBytesInAll + 1)
+	h.memoryWait = 0
+	others := h.takeBodies(h.memory.BodyLimit() + 1)
 	p.want(429, "128 MiB", post, strings.Repeat("x", 2*smallBytes))
 	p.want(429, "128 MiB", post+"?format=lines", strings.Repeat("x\n", 500)) // records take more than their text
 	p.want(429, "128 MiB", "POST /topics/t", `{"records":[{}`+strings.Repeat(",{}", 500)+"]}", v2JSON)
 	p.want(200, `"offset":0`, post, "small bodies pass, and nothing else was written")
-	others.resize(0)
+	others.Release()
 	p.want(200, "", post, strings.Repeat("x", 2*smallBytes))
 	p.want(200, "", "GET /", "") // on the same connection, so the write has finished
-	if held := h.bodies.used.Load(); held != 0 {
+	if held := h.memory.Used(); held != 0 {
 		t.Errorf("%d bytes are still held", held)
 	}
 }

@@ -71,7 +71,7 @@ func (w *write) load(body []byte, count int, expensive bool, convert func() ([]r
 	}
 	return w.parse(expensive || len(body) > smallBytes, func() (err error) {
 		w.records, err = convert()
-		w.body.resize(w.body.bytes - (count-len(w.records))*recordMemory)
+		w.body.shrink(w.body.bytes - (count-len(w.records))*recordMemory)
 		return err
 	})
 }
@@ -323,7 +323,7 @@ func (w *write) sendRound() []*lane {
 	}
 	var resp protocol.ProduceResponse
 	// A client that has only closed its sending side still gets the result.
-	err := w.session.Request(context.WithoutCancel(w.r.Context()), req, &resp)
+	err := w.session.RequestFor(context.WithoutCancel(w.r.Context()), w.body.hold, req, &resp)
 	all, ok := errors.AsType[*protocol.Error](err)
 	if errors.Is(err, access.ErrSessionExpired) {
 		all = protocol.NewError(protocol.CodeLoginRequired, "%v", access.ErrSessionExpired)

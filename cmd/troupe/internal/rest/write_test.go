@@ -271,7 +271,7 @@ func TestStalledWriterGivesUpItsMemory(t *testing.T) {
 	h := p.server.Handler.(*handler)
 	// Its response exceeds the sockets' buffers, and it leaves no room for another large body.
 	body := `{"records":[{}` + strings.Repeat(",{}", maxWriteRecords-1) + "]}"
-	h.bodies.used.Add(maxBytesInAll)
+	h.takeBodies(h.memory.BodyLimit() - 1<<20) // room for its text, but not for its records
 	stalled := p.open("POST /topics/t", body, v2JSON)
 	defer stalled.Body.Close()
 	if stalled.StatusCode != http.StatusOK {
@@ -290,7 +290,7 @@ func TestStalledWriterGivesUpItsMemory(t *testing.T) {
 func TestSmallBrokerServesLargeRequestsInTurn(t *testing.T) {
 	t.Parallel()
 	b := troupetest.Start(t, troupetest.WithTopic("t", 1))
-	p := listen(t, b.Inside(), func(o *Options) { o.ClientBytes = 2 << 20 })
+	p := listen(t, b.Inside(), withBudget(4<<20))
 	body := strings.Repeat(strings.Repeat("x", 999_999)+"\n", 3)
 	p.want(200, `"offset":2`, post+"?format=lines", body)
 	p.want(200, `"offset":0`, get, "")
@@ -299,11 +299,10 @@ func TestSmallBrokerServesLargeRequestsInTurn(t *testing.T) {
 		writers.Go(func() { p.want(200, "", post+"?format=lines", zipped(body), "Content-Encoding: gzip") })
 	}
 	writers.Wait()
-	bodies := &p.server.Handler.(*handler).bodies
-	bodies.timeout = 0
-	for other := (hold{of: bodies}); !other.resize(len(body)); { // until the last writer has finished
-	}
-	p.want(429, "limit of 1 MiB", post+"?format=lines", body)
+	h := p.server.Handler.(*handler)
+	h.memoryWait = 0
+	h.takeBodies(len(body))
+	p.want(429, "allows 2 MiB", post+"?format=lines", body)
 }
 
 func TestRecordTime(t *testing.T) {
@@ -409,7 +408,7 @@ func FuzzBody(f *testing.F) {
 	f.Add([]byte(`{"acks":[{"receipt":"t:0:1:2:3:c1","type":"release","delay_ms":1}]}`))
 	f.Add([]byte("\ufeff{\"key\":1,\"value\":\"v\",\"headers\":[{\"key\":\"a\"}]}\r\n"))
 	f.Fuzz(func(t *testing.T, body []byte) {
-		in := &input{call: &call{r: httptest.NewRequest("POST", "/", nil), body: hold{of: new(budget)}}}
+		in := &input{call: &call{r: httptest.NewRequest("POST", "/", nil), handler: &handler{memory: exchange.NewBudget(1 << 30)}}}
 		in.r.Header.Set("Content-Type", jsonLinesTypes[0])
 		for _, err := range []error{
 			second(parseV2(body, true, anyPartition, 0)), second(parseV2(body, false, 0, 0)), second(parseAcks(body)),
