@@ -12,6 +12,7 @@ import (
 	"troupe/partitions/id"
 	"troupe/wal/internal/device"
 	"troupe/wal/internal/format"
+	"troupe/wal/internal/fsys"
 )
 
 // cursor reads the entries in part of a segment file, with read-ahead.
@@ -118,10 +119,10 @@ func (c *cursor) memory(n int) []byte {
 		return c.lease.take(n)
 	}
 	if c.shared == nil {
-		return allocate(n)
+		return fsys.Allocate(n)
 	}
 	if cap(*c.shared) < n {
-		*c.shared = allocate(n)
+		*c.shared = fsys.Allocate(n)
 	}
 	return (*c.shared)[:n]
 }

@@ -4,6 +4,8 @@ import (
 	"runtime"
 	"runtime/debug"
 	"testing"
+
+	"troupe/wal/internal/fsys"
 )
 
 func TestLargeBuffersAreSharedUntilACollection(t *testing.T) {
@@ -29,14 +31,33 @@ func TestLargeAllocationWaitsForACollectionAtTheLimit(t *testing.T) {
 	forced := func(n int) uint32 {
 		var before, after runtime.MemStats
 		runtime.ReadMemStats(&before)
-		allocate(n)
+		fsys.Allocate(n)
 		runtime.ReadMemStats(&after)
 		return after.NumForcedGC - before.NumForcedGC
 	}
 	defer debug.SetMemoryLimit(debug.SetMemoryLimit(1 << 40))
-	below := forced(2 * largeBufferBytes)
-	debug.SetMemoryLimit(largeBufferBytes)
-	if small, large := forced(largeBufferBytes), forced(2*largeBufferBytes); below != 0 || small != 0 || large != 1 {
+	below := forced(2 * fsys.LargeBufferBytes)
+	debug.SetMemoryLimit(fsys.LargeBufferBytes)
+	if small, large := forced(fsys.LargeBufferBytes), forced(2*fsys.LargeBufferBytes); below != 0 || small != 0 || large != 1 {
 		t.Errorf("%d collections below the limit; at the limit %d for a small buffer and %d for a large one", below, small, large)
 	}
+}
+
+func TestLargeWriteLeavesNothingInPools(t *testing.T) {
+	defer debug.SetGCPercent(debug.SetGCPercent(-1))
+	live := func() int {
+		var stats runtime.MemStats
+		runtime.GC() // pools survive one collection
+		runtime.ReadMemStats(&stats)
+		return int(stats.HeapAlloc)
+	}
+	l, s := newBench(t, Options{}).open(), newStory()
+	e := s.batch(20 << 20)
+	live()
+	before := live()
+	s.commit(t, l, e)
+	if kept := live() - before; kept > 10<<20 {
+		t.Errorf("%d MiB are kept", kept>>20)
+	}
+	runtime.KeepAlive(e)
 }

@@ -116,6 +116,12 @@ func (b *buffers) reset() {
 	b.bytes, b.places = 0, b.places[:0]
 }
 
+// release returns the buffers to their pool, which has some for each processor.
+func (b *buffers) release() {
+	fsys.DropLargeBuffer(&b.batch)
+	bufferPool.Put(b)
+}
+
 // place is where an entry will be once its write has succeeded.
 type place struct {
 	index id.Index
@@ -160,7 +166,7 @@ func (l *Log) append(writes []partitions.Write) error {
 	defer l.index.store()
 	b := bufferPool.Get().(*buffers)
 	b.reset() // a panic may have left it half-filled
-	defer bufferPool.Put(b)
+	defer b.release()
 	next := l.last + 1
 	for _, w := range writes {
 		if w.Snapshot != nil {

@@ -6,6 +6,7 @@ import (
 
 	"troupe/partitions"
 	"troupe/partitions/id"
+	"troupe/wal/internal/fsys"
 )
 
 // Reading into new memory costs more than the read: the runtime zeroes it, the kernel faults its
@@ -43,17 +44,17 @@ type lease struct{ buffers *readBuffer }
 // take returns n bytes with arbitrary content.
 func (l *lease) take(n int) []byte {
 	if n > 1<<maxBufferBits {
-		return allocate(n)
+		return fsys.Allocate(n)
 	}
 	class, size := bufferClass(n)
 	var b *readBuffer
-	if size > largeBufferBytes {
+	if size > fsys.LargeBufferBytes {
 		b = largeBuffers.get(n)
 	} else {
 		b, _ = bufferPools[class].Get().(*readBuffer)
 	}
 	if b == nil {
-		b = &readBuffer{bytes: allocate(size), class: class}
+		b = &readBuffer{bytes: fsys.Allocate(size), class: class}
 	}
 	b.next, l.buffers = l.buffers, b
 	return b.bytes[:n:n]
@@ -63,7 +64,7 @@ func (l *lease) take(n int) []byte {
 func (l *lease) Release() {
 	for b := l.buffers; b != nil; b = l.buffers {
 		l.buffers, b.next = b.next, nil
-		if len(b.bytes) > largeBufferBytes {
+		if len(b.bytes) > fsys.LargeBufferBytes {
 			largeBuffers.put(b)
 		} else {
 			bufferPools[b.class].Put(b)

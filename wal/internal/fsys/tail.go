@@ -13,6 +13,7 @@ import (
 	"slices"
 	"sync"
 	"unsafe"
+	"weak"
 
 	tidwall "github.com/tidwall/wal"
 
@@ -200,6 +201,7 @@ func (t *tidwallTail) reclaim() {
 // loan is the memory that the library uses during one write.
 type loan struct {
 	bytes     []byte
+	large     weak.Pointer[[]byte] // for a large write, so that the pool does not keep that memory for each processor
 	positions []tidwallPosition
 	part      tidwall.Batch
 	prefixes  [maxVectorEntries][binary.MaxVarintLen64]byte
@@ -207,6 +209,22 @@ type loan struct {
 }
 
 var loans = sync.Pool{New: func() any { return new(loan) }}
+
+// buffer returns memory for n bytes from a position on.
+func (l *loan) buffer(at, n int) []byte {
+	if n <= LargeBufferBytes {
+		if cap(l.bytes) < at+n {
+			l.bytes = make([]byte, at+2*n)
+		}
+		return l.bytes
+	}
+	b := l.large.Value()
+	if b == nil || len(*b) < at+n {
+		b = new(Allocate(at + n))
+		l.large = weak.Make(b)
+	}
+	return *b
+}
 
 // WriteBatch appends the entries of b, which it leaves unchanged. It passes them to the library in
 // one part for each segment, because the library would allocate a buffer for a new segment.
@@ -265,14 +283,12 @@ func (t *tidwallTail) writeLarge(l *loan, b Frames) (rest Frames, err error) {
 func (t *tidwallTail) write(l *loan, entries, encoded int) error {
 	// New bytes always begin at the same position of the buffer, which stays in the CPU's cache.
 	at := max(1<<bits.Len(uint(t.segmentBytes-1)), t.size)
-	if cap(l.bytes) < at+encoded {
-		l.bytes = make([]byte, at+2*encoded)
-	}
+	buffer := l.buffer(at, encoded)
 	if cap(l.positions) < entries {
 		l.positions = make([]tidwallPosition, 2*entries)
 	}
 	last := (*t.segments)[0]
-	last.ebuf, last.epos = l.bytes[at-t.size:at], l.positions[:0]
+	last.ebuf, last.epos = buffer[at-t.size:at], l.positions[:0]
 	defer t.reclaim()
 	defer func() { l.part = tidwall.Batch{} }()
 	return t.Log.WriteBatch(&l.part)
@@ -285,6 +301,16 @@ func NextEntryBuffer(b *tidwall.Batch, n int) []byte {
 		return nil
 	}
 	fields := batchFields(b)
+	if have := len(fields.datas); n > LargeBufferBytes && cap(fields.datas) < have+n {
+		fields.datas = append(Allocate(have + n)[:0], fields.datas...)
+	}
 	fields.datas = slices.Grow(fields.datas, n)
 	return fields.datas[len(fields.datas):]
+}
+
+// DropLargeBuffer frees the memory of a batch that has held a large entry.
+func DropLargeBuffer(b *tidwall.Batch) {
+	if _, err := segmentsOffset(); err == nil && cap(batchFields(b).datas) > 2*LargeBufferBytes {
+		*b = tidwall.Batch{}
+	}
 }
