@@ -9,11 +9,11 @@ import (
 )
 
 // A fetch learns the size of a batch only by reading it. If many consumers read a large one and then find no
-// memory for it, their copies outrun the garbage collector. So the broker remembers the last few that it has read,
+// memory for it, their copies outrun the garbage collector. So the broker remembers the last ones that it has read,
 // and a fetch reserves their memory first.
 
 // maxKnownBatches bounds knownBatches.
-const maxKnownBatches = 16
+const maxKnownBatches = 512
 
 type knownBatch struct {
 	partition   id.Partition
@@ -21,9 +21,14 @@ type knownBatch struct {
 	bytes       int
 }
 
-// knownBatches has the last batches above ordinaryBatchBytes, newest first. Of two that are noted at once, one may
-// be lost.
-type knownBatches struct{ list atomic.Pointer[[]knownBatch] }
+// knownBatches has the last batches above ordinaryBatchBytes. Of two that are noted at once, one may be lost.
+type knownBatches struct{ current atomic.Pointer[batchList] } // nil until there is one
+
+// batchList is immutable, so that fetches need no lock.
+type batchList struct {
+	all         []knownBatch // newest first
+	byPartition map[id.Partition][]knownBatch
+}
 
 // note remembers the first batch of a response, if it is large.
 func (k *knownBatches) note(p id.Partition, batches [][]byte) {
@@ -36,15 +41,28 @@ func (k *knownBatches) note(p id.Partition, batches [][]byte) {
 }
 
 func (k *knownBatches) add(b knownBatch) {
-	if old := k.all(); !slices.Contains(old, b) {
-		k.list.Store(new(append([]knownBatch{b}, old[:min(len(old), maxKnownBatches-1)]...)))
+	var old []knownBatch
+	if list := k.current.Load(); list != nil {
+		old = list.all
 	}
+	if slices.Contains(old, b) {
+		return
+	}
+	list := &batchList{append([]knownBatch{b}, old[:min(len(old), maxKnownBatches-1)]...), map[id.Partition][]knownBatch{}}
+	for _, b := range list.all {
+		list.byPartition[b.partition] = append(list.byPartition[b.partition], b)
+	}
+	k.current.Store(list)
 }
 
 // bytesAt returns the size of the batch that has an offset, or 0 if that is unknown.
 func (k *knownBatches) bytesAt(p id.Partition, offset id.Offset) int {
-	for _, b := range k.all() {
-		if b.partition == p && b.first <= offset && offset < b.next {
+	list := k.current.Load()
+	if list == nil {
+		return 0
+	}
+	for _, b := range list.byPartition[p] {
+		if b.first <= offset && offset < b.next {
 			return b.bytes
 		}
 	}
@@ -63,18 +81,11 @@ func (s *Shared) LargeRecordBytes(p id.Partition, offset id.Offset) int {
 	return s.inflated.bytesAt(p, offset)
 }
 
-func (k *knownBatches) all() []knownBatch {
-	if list := k.list.Load(); list != nil {
-		return *list
-	}
-	return nil
-}
-
 // reserveKnown reserves the memory for the largest known batch that the fetch is about to read. If there is none
 // left, the fetch ends without a read.
 func (f *Fetch) reserveKnown() {
 	more := 0
-	for i := 0; i < len(f.Parts) && f.parking.shared.large.all() != nil; i++ {
+	for i := range f.Parts {
 		if p := &f.Parts[i]; p.Err == nil {
 			more = max(more, f.parking.shared.large.bytesAt(p.Partition, p.Offset)-f.Reserved)
 		}

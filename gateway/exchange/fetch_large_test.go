@@ -113,6 +113,20 @@ func TestLargeBatchIsNotReadAgainWithoutMemory(t *testing.T) {
 	}
 }
 
+func TestManyLargeBatchesAreNotReadAgainWithoutMemory(t *testing.T) {
+	large := batchOf(t, batch.None, make([]byte, 20<<20), 1)
+	b, shared := &endlessBroker{state: &catalog.State{}, batches: slices.Repeat([][]byte{large}, 100)}, newTestParking().shared
+	shared.Bytes.Account("others").Hold().Try(shared.Bytes.limit - 10<<20)
+	for n := range int32(2 * len(b.batches)) {
+		part := FetchPart{Partition: id.Partition{Topic: 1, Number: n % 100}, MostBytes: 1 << 20}
+		r := FetchRequest{MaxBytes: 1 << 20, Hold: shared.Bytes.Hold(), Parts: []FetchPart{part}}
+		Start(b, NewParking(shared, Limits{}.WithDefaults()), r, func(*Fetch, error) {})
+	}
+	if reads := b.read / len(large); reads != len(b.batches) {
+		t.Errorf("%d reads of %d batches", reads, len(b.batches))
+	}
+}
+
 // The first fetch of a topic that allows large batches reads no more than a window of ordinary ones.
 func TestWindowFollowsMaxMessageBytes(t *testing.T) {
 	fold := catalog.NewStateMachine()
