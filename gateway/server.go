@@ -72,6 +72,9 @@ func NewServer(broker Broker, limits Limits, log *slog.Logger) *Server {
 	return s
 }
 
+// Memory returns the budget for requests and responses. The broker's HTTP ports draw from it too.
+func (s *Server) Memory() *exchange.Budget { return s.shared.Bytes }
+
 // Tell sets the meter for the clients of all listeners. It may be called once, before Serve.
 func (s *Server) Tell(m Meter) { s.meter = m }
 

@@ -71,7 +71,7 @@ func TestWaitingRequestsAreBounded(t *testing.T) {
 		f.registry.Close()
 		waiting.Wait()
 		synctest.Wait()
-		if n, bytes := len(f.registry.pending), f.registry.pendingBytes.Load(); n != 0 || bytes != 0 {
+		if n, bytes := len(f.registry.pending), f.registry.memory.Load().Used(); n != 0 || bytes != 0 {
 			t.Errorf("%d requests with %d bytes are still pending", n, bytes)
 		}
 	})

@@ -25,6 +25,7 @@ type call struct {
 	subject, version, id string // from the path; "" if the route has none
 	query                url.Values
 	body                 []byte
+	held                 *exchange.BodyMemory
 
 	cleanups []func() // run by finish
 }

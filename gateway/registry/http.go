@@ -8,11 +8,13 @@ import (
 	"io"
 	"net"
 	"net/http"
+	"slices"
 	"strconv"
 	"sync/atomic"
 	"time"
 
 	"troupe/gateway/access"
+	"troupe/gateway/exchange"
 	"troupe/gateway/internal/httpport"
 )
 
@@ -22,9 +24,9 @@ const (
 	// keepAliveConnections is the number of connections above which each is closed after its response.
 	keepAliveConnections = maxConnections * 3 / 4
 	writeTimeout         = 2 * time.Minute
-	// maxSendingBytes bounds the responses above smallBodyBytes that clients have not read yet.
-	maxSendingBytes = 128 << 20
-	smallBodyBytes  = 32 << 10
+	// stallTimeout is how long a client may take to accept smallBodyBytes of a larger response.
+	stallTimeout   = 10 * time.Second
+	smallBodyBytes = exchange.SmallBodyBytes
 )
 
 const contentType = "application/vnd.schemaregistry.v1+json"
@@ -44,7 +46,6 @@ type httpHandler struct {
 	logins      httpport.Logins
 	crossOrigin http.CrossOriginProtection
 	connections atomic.Int64
-	sending     atomic.Int64 // bytes of large responses
 }
 
 // NewServer returns an HTTP server for the REST API. Its listener must provide TLS.
@@ -73,13 +74,12 @@ func (h *httpHandler) countConnection(conn net.Conn, state http.ConnState) {
 
 // ServeHTTP implements http.Handler.
 func (h *httpHandler) ServeHTTP(w http.ResponseWriter, r *http.Request) {
-	status, body := h.respond(w, r)
-	if size := int64(len(body)); size > smallBodyBytes {
-		defer h.sending.Add(-size)
-		if h.sending.Add(size) > maxSendingBytes {
-			status, body = h.reject(errorf(codeTooManyRequests, "the responses in progress exceed the limit of %d MiB; "+
-				"retry later", maxSendingBytes>>20))
-		}
+	memory := h.memory.Load().BodyMemory()
+	defer memory.Shrink(0)
+	status, body := h.respond(w, r, &memory)
+	memory.Shrink(cap(body))
+	if err := h.reserve(&memory, len(body)); err != nil {
+		status, body = h.reject(err)
 	}
 	header := w.Header()
 	header.Set("Content-Type", contentType)
@@ -92,10 +92,24 @@ func (h *httpHandler) ServeHTTP(w http.ResponseWriter, r *http.Request) {
 		header.Set("Connection", "close")
 	}
 	w.WriteHeader(status)
-	_, _ = w.Write(body) // fails only if the client has gone
+	writeBody(w, body)
 }
 
-func (h *httpHandler) respond(w http.ResponseWriter, r *http.Request) (int, []byte) {
+// writeBody sends a response, unless the client has gone or stops reading.
+func writeBody(w http.ResponseWriter, body []byte) {
+	began := time.Now()
+	for part := range slices.Chunk(body, smallBodyBytes) {
+		if len(body) > smallBodyBytes { // it holds memory of the broker's budget
+			timeout := min(stallTimeout, writeTimeout-time.Since(began))
+			_ = http.NewResponseController(w).SetWriteDeadline(time.Now().Add(timeout)) // a recorder in a test has none
+		}
+		if _, err := w.Write(part); err != nil {
+			return
+		}
+	}
+}
+
+func (h *httpHandler) respond(w http.ResponseWriter, r *http.Request, memory *exchange.BodyMemory) (int, []byte) {
 	if refusal := h.logins.CheckTLS(r); refusal != nil {
 		return h.reject(refusalError(refusal))
 	}
@@ -107,7 +121,7 @@ func (h *httpHandler) respond(w http.ResponseWriter, r *http.Request) (int, []by
 	if refusal != nil {
 		return h.reject(refusalError(refusal))
 	}
-	body, err := h.readBody(w, r)
+	body, err := h.readBody(w, r, memory)
 	if err != nil {
 		return h.reject(err)
 	}
@@ -116,12 +130,12 @@ func (h *httpHandler) respond(w http.ResponseWriter, r *http.Request) (int, []by
 		method = http.MethodGet
 	}
 	// A change continues if its client disconnects, so that it reaches the audit log.
-	return h.serve(client, method, r.URL, body)
+	return h.serve(memory, client, method, r.URL, body)
 }
 
 // readBody reserves memory for a large body before it reads the rest of it, and the max size if
 // the length is unknown.
-func (h *httpHandler) readBody(w http.ResponseWriter, r *http.Request) ([]byte, error) {
+func (h *httpHandler) readBody(w http.ResponseWriter, r *http.Request, memory *exchange.BodyMemory) ([]byte, error) {
 	if r.ContentLength == 0 {
 		return nil, nil
 	}
@@ -133,11 +147,12 @@ func (h *httpHandler) readBody(w http.ResponseWriter, r *http.Request) ([]byte, 
 		if size < 0 {
 			size = maxBodyBytes
 		}
-		release, limitErr := h.reserveBody(size)
-		if limitErr != nil {
-			return nil, limitErr
+		if size > maxBodyBytes {
+			return nil, errBodyTooLarge
 		}
-		defer release()
+		if err := h.reserve(memory, int(size)); err != nil {
+			return nil, err
+		}
 		_, err = body.ReadFrom(from)
 	}
 	switch {

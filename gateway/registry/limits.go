@@ -12,15 +12,13 @@ import (
 const (
 	// maxBodyBytes leaves room for the JSON escapes in a schema of the max size.
 	maxBodyBytes = 4 << 20
-	// maxPendingBytes bounds the bodies of all requests in progress.
-	maxPendingBytes = 32 << 20
 	// maxPendingRequests bounds the requests that wait for the coordinator or for a worker.
 	maxPendingRequests = 512
 	// maxListBytes bounds the schemas in the response of GET /schemas.
 	maxListBytes = 32 << 20
 	// maxLists is the max number of concurrent GET /schemas requests.
 	maxLists = 2
-	// maxCacheBytes bounds the cache of schemas.
+	// maxCacheBytes bounds the cache of schemas. ShareMemory may lower it.
 	maxCacheBytes = 64 << 20
 
 	// coordinatorTimeout is how long one request to the coordinator is retried. It covers a failover,

@@ -52,7 +52,8 @@ type Registry struct {
 
 	// Semaphores.
 	pending, workers, lists chan struct{}
-	pendingBytes            atomic.Int64
+
+	memory atomic.Pointer[exchange.Budget]
 }
 
 // New returns the registry of a broker. meter may be nil.
@@ -63,6 +64,7 @@ func New(broker Broker, meter Meter, log *slog.Logger) *Registry {
 		lists: make(chan struct{}, maxLists),
 	}
 	r.cache = newCache(broker, r.meter, maxCacheBytes)
+	r.memory.Store(exchange.NewBudget(defaultMemoryBytes))
 	r.closed, r.close = context.WithCancel(context.Background())
 	return r
 }
@@ -78,21 +80,11 @@ func (r *Registry) CallRegistry(client *access.Identity, method, path string, bo
 			done(r.reject(errorf(http.StatusBadRequest, "invalid path %.200q", path)))
 			return
 		}
-		done(r.serve(client, method, target, body))
+		memory := r.memory.Load().BodyMemory()
+		status, response := r.serve(&memory, client, method, target, body)
+		memory.Shrink(0)
+		done(status, response)
 	}()
-}
-
-// reserveBody accounts for the memory of a request's body.
-func (r *Registry) reserveBody(size int64) (release func(), err error) {
-	if size > maxBodyBytes {
-		return nil, errBodyTooLarge
-	}
-	if r.pendingBytes.Add(size) > maxPendingBytes && size > 0 {
-		r.pendingBytes.Add(-size)
-		return nil, errorf(codeTooManyRequests, "the requests in progress exceed the limit of %d MiB; retry later",
-			maxPendingBytes>>20)
-	}
-	return func() { r.pendingBytes.Add(-size) }, nil
 }
 
 // otherOperation is the operation, in metrics, of requests that match no route or are rejected before routing.
@@ -106,15 +98,17 @@ func (r *Registry) reject(err error) (int, []byte) {
 }
 
 // serve executes a request of an admitted client.
-func (r *Registry) serve(client *access.Identity, method string, target *url.URL,
+func (r *Registry) serve(memory *exchange.BodyMemory, client *access.Identity, method string, target *url.URL,
 	body []byte) (status int, response []byte) {
 	began := time.Now()
-	release, err := r.reserveBody(int64(len(body)))
-	if err != nil {
-		return r.reject(err)
+	if len(body) > maxBodyBytes {
+		return r.reject(errBodyTooLarge)
+	} else if len(body) > smallSchemaBytes {
+		if err := r.reserve(memory, parsedFactor*len(body)); err != nil {
+			return r.reject(err)
+		}
 	}
-	defer release()
-	c := &call{Registry: r, client: client, state: r.broker.Catalog(), query: target.Query(), body: body}
+	c := &call{Registry: r, client: client, state: r.broker.Catalog(), query: target.Query(), body: body, held: memory}
 	defer c.finish()
 	route, err := c.findRoute(method, target.EscapedPath())
 	if err != nil {

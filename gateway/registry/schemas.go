@@ -284,6 +284,9 @@ func (c *call) describeVersions(versions []schemas.Version, aliases map[string][
 		return nil, errorf(http.StatusRequestEntityTooLarge, "the response would exceed the limit of %d MiB; "+
 			"request fewer schemas with offset and limit, or subjectPrefix", maxListBytes>>20)
 	}
+	if err := c.reserve(c.held, encodedFactor*size); err != nil {
+		return nil, err
+	}
 	all := make([]*schemaResponse, 0, len(versions))
 	for _, v := range versions {
 		if s := loaded[v.ID]; s != nil {

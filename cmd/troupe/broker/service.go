@@ -233,6 +233,10 @@ func (b *service) run(ctx context.Context) error {
 	b.server = gateway.NewServer(b.http.broker(), b.config.Gateway.Limits, b.log)
 	b.server.LimitUserConnections(b.config.Gateway.ConnectionsPerUser)
 	b.server.ShareLogins(&b.clients.rates)
+	b.registry.ShareMemory(b.server.Memory())
+	if b.http.console != nil {
+		b.http.console.ShareMemory(b.server.Memory())
+	}
 	b.server.Tell(b.files.clientsOf(b.http.metrics.Gateway))
 	b.http.metrics.WatchQuotas(b.server.QuotaUsage)
 	self := b.directory.Identity().Node

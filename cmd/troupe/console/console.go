@@ -11,6 +11,7 @@ import (
 	"strconv"
 	"strings"
 	"sync"
+	"sync/atomic"
 	"time"
 
 	"troupe/gateway/access"
@@ -56,7 +57,7 @@ type Options struct {
 // Console serves the pages.
 type Console struct {
 	options     Options
-	shared      *exchange.Shared
+	memory      atomic.Pointer[memory]
 	limits      exchange.Limits
 	pages       chan struct{} // one slot per page being rendered
 	streams     chan struct{} // one per live page
@@ -87,7 +88,7 @@ const (
 	maxPages         = 16
 	maxStreams       = 64
 	maxScans         = 4
-	maxResponseBytes = 64<<20 + batch.MaxBytes // memory for the broker's responses
+	maxResponseBytes = 64<<20 + batch.MaxBytes // memory for the broker's responses, until ShareMemory
 )
 
 // New returns a console.
@@ -104,8 +105,8 @@ func New(o Options) *Console {
 		RecordHeaders: o.Limits.RecordHeaders, Topics: o.Limits.Topics, TopicPartitions: o.Limits.TopicPartitions,
 		Partitions: o.Limits.Partitions,
 	}.WithDefaults()
-	return &Console{
-		options: o, limits: limits, shared: exchange.NewShared(limits, 2),
+	c := &Console{
+		options: o, limits: limits,
 		pages: make(chan struct{}, maxPages), streams: make(chan struct{}, maxStreams), scans: make(chan struct{}, maxScans), pace: newPace(o.Written),
 		logins: logins{all: map[string]*login{}}, open: &access.Policy{Open: true},
 		submissions: submissions{byKey: map[submissionKey]*submission{}},
@@ -113,6 +114,8 @@ func New(o Options) *Console {
 		sortTime: defaultSortTime, exportLimits: defaultExportLimits,
 		schemaWork: newPace(nil), registryTimeouts: defaultRegistryTimeouts,
 	}
+	c.ShareMemory(exchange.NewBudget(maxResponseBytes))
+	return c
 }
 
 // Private protects an endpoint that describes the cluster to programs. It requires a login once clients

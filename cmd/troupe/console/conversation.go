@@ -27,13 +27,14 @@ func (c *conversation) request(ctx context.Context, req, resp protocol.Message) 
 // download tiered records takes half a second for each.
 const maxFetchTries = 20
 
-// fetch reads from one partition, without waiting for new records.
+// fetch reads from one partition, without waiting for new records. The result counts against the broker's
+// budget until the next request.
 func (c *conversation) fetch(ctx context.Context, wanted protocol.FetchPartition, maxBytes int32,
 	form protocol.Form) (*protocol.FetchedPartition, error) {
 	req := &protocol.FetchRequest{MaxBytes: maxBytes, Form: form, Partitions: []protocol.FetchPartition{wanted}}
 	for try := 1; ; try++ {
 		resp := new(protocol.FetchResponse)
-		if err := c.request(ctx, req, resp); err != nil {
+		if err := c.conn.RequestAndHold(ctx, req, resp); err != nil {
 			return nil, err
 		}
 		if p := &resp.Partitions[0]; p.Err == nil || p.Err.Code != protocol.CodeNotReady || try == maxFetchTries {
@@ -42,4 +43,7 @@ func (c *conversation) fetch(ctx context.Context, wanted protocol.FetchPartition
 	}
 }
 
-func (c *conversation) close() { c.conn.Close() }
+func (c *conversation) close() {
+	c.conn.Release()
+	c.conn.Close()
+}

@@ -79,7 +79,7 @@ func (t *tail) fetch() error {
 	}
 	sent, before := time.Now(), t.found
 	if len(req.Partitions) > 0 {
-		if err := t.request(t.r.Context(), req, resp); err != nil {
+		if err := t.conn.RequestAndHold(t.r.Context(), req, resp); err != nil {
 			return err
 		}
 	}

@@ -151,10 +151,8 @@ func (v *visit) run(p page) {
 	}
 	v.slot = v.pages
 	defer v.release()
-	config := exchange.ConnConfig{
-		Broker: exchange.Audited(v.broker, v.identity), Limits: v.limits, Shared: v.shared, Client: v.peer(v.r).Host,
-		Identity: v.identity,
-	}
+	config := v.connConfig(exchange.Audited(v.broker, v.identity), v.identity)
+	config.Client = v.peer(v.r).Host
 	v.registry.config = config
 	defer v.registry.close()
 	conversation, err := openConversation(ctx, config)

@@ -5,6 +5,7 @@ import (
 	"context"
 	"errors"
 	"fmt"
+	"slices"
 	"strconv"
 	"strings"
 
@@ -73,7 +74,11 @@ func (v *visit) download() error {
 	v.w.Header().Set("Content-Disposition", fmt.Sprintf(`attachment; filename="%s-%d"`, name, r.Offset))
 	v.w.Header().Set("Content-Length", strconv.Itoa(len(sent)))
 	v.release()
-	_, _ = v.w.Write(sent) // the browser may be gone
+	for part := range slices.Chunk(sent, exportChunk) { // a browser that stops reading must not keep the broker's memory
+		if send(v.w, string(part)) != nil {
+			break
+		}
+	}
 	return nil
 }
 
@@ -106,9 +111,9 @@ func (v *visit) fetchRecord(topic, ref string) (int32, *batch.Record, error) {
 		if r.Offset != wanted.Offset {
 			break
 		}
-		found := &batch.Record{Offset: r.Offset, Timestamp: r.Timestamp, Key: bytes.Clone(r.Key), Value: bytes.Clone(r.Value)}
+		found := &batch.Record{Offset: r.Offset, Timestamp: r.Timestamp, Key: detach(r.Key), Value: detach(r.Value)}
 		for _, h := range r.Headers {
-			found.Headers = append(found.Headers, batch.RecordHeader{Key: h.Name, Value: bytes.Clone(h.Value)})
+			found.Headers = append(found.Headers, batch.RecordHeader{Key: strings.Clone(h.Name), Value: detach(h.Value)})
 		}
 		return wanted.Partition, found, nil
 	}
@@ -116,4 +121,12 @@ func (v *visit) fetchRecord(topic, ref string) (int32, *batch.Record, error) {
 		return 0, nil, p.Err
 	}
 	return 0, nil, errNoRecord
+}
+
+// detach copies a part of a record, so that it does not keep its batch in memory. A large part is most of that batch.
+func detach(b []byte) []byte {
+	if len(b) > 1<<20 {
+		return b
+	}
+	return bytes.Clone(b)
 }

@@ -70,7 +70,7 @@ func (s *sampler) sample(ctx context.Context, clock func() time.Time) {
 func (s *sampler) measure(ctx context.Context, b exchange.Broker, f func(context.Context, *conversation) error) error {
 	ctx, cancel := context.WithTimeout(ctx, sampleInterval)
 	defer cancel()
-	session, err := openConversation(ctx, exchange.ConnConfig{Broker: b, Limits: s.limits, Shared: s.shared, Identity: access.Anybody()})
+	session, err := openConversation(ctx, s.connConfig(b, access.Anybody()))
 	if err != nil {
 		return err
 	}

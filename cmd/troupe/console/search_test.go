@@ -136,11 +136,11 @@ func TestClosedPageEndsSearch(t *testing.T) {
 	timeout, look := time.NewTimer(testTimeout), time.NewTicker(10*time.Millisecond)
 	defer timeout.Stop()
 	defer look.Stop()
-	for len(c.streams)+len(c.scans) > 0 || c.shared.Parked() > 0 || c.shared.Bytes.Used() > 0 {
+	for len(c.streams)+len(c.scans) > 0 || c.memory.Load().shared.Parked() > 0 || c.memory.Load().shared.Bytes.Used() > 0 {
 		select {
 		case <-look.C:
 		case <-timeout.C:
-			t.Fatalf("%d pages are still served, %d fetches wait, %d bytes are held", len(c.streams)+len(c.scans), c.shared.Parked(), c.shared.Bytes.Used())
+			t.Fatalf("%d pages are still served, %d fetches wait, %d bytes are held", len(c.streams)+len(c.scans), c.memory.Load().shared.Parked(), c.memory.Load().shared.Bytes.Used())
 		}
 	}
 }

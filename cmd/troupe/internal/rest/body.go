@@ -53,7 +53,7 @@ func (c *call) readBody() ([]byte, error) {
 // unpack decompresses a body. Its last four bytes say how much memory to take first, unless it has several members.
 func (c *call) unpack(packed []byte) (body []byte, err error) {
 	const maxRatio = 1032 // of the deflate format
-	size, held := 0, c.body.bytes
+	size, held := 0, c.body.Bytes()
 	if len(packed) >= 4 {
 		size = min(int(binary.LittleEndian.Uint32(packed[len(packed)-4:])), maxRatio*len(packed), maxBodyBytes)
 	}

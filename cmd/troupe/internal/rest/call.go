@@ -8,6 +8,7 @@ import (
 	"time"
 
 	"troupe/cmd/internal/task"
+	"troupe/gateway/exchange"
 	"troupe/gateway/protocol"
 )
 
@@ -29,7 +30,7 @@ type call struct {
 	partition string // the partition in the path, or ""
 	query     url.Values
 
-	body        bodyMemory
+	body        exchange.BodyMemory
 	contentType string
 	out         []byte // the part of the response that is not written yet
 	started     bool   // the response's header has been written
@@ -61,7 +62,7 @@ func (c *call) serve() error {
 }
 
 func (c *call) finish() {
-	c.body.shrink(0)
+	c.body.Shrink(0)
 	if c.session == nil {
 		return
 	}
@@ -75,7 +76,7 @@ func (c *call) request(req, resp protocol.Message) error {
 	if err := c.awaitQuota(); err != nil {
 		return err
 	}
-	return c.session.RequestFor(c.r.Context(), c.body.hold, req, resp)
+	return c.session.RequestFor(c.r.Context(), c.body.Hold(), req, resp)
 }
 
 func (c *call) awaitQuota() error {

@@ -185,7 +185,7 @@ func (in *input) finish(r *record, from recordjson.Parsed) error {
 	}
 	if more := in.bytes - in.paid; more > smallBytes {
 		in.paid = in.bytes
-		return in.reserveWithin(in.body.bytes+more, 0) // the body that could make room may wait for this parser
+		return in.reserveWithin(in.body.Bytes()+more, 0) // the body that could make room may wait for this parser
 	}
 	return nil
 }

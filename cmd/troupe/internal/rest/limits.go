@@ -1,6 +1,10 @@
 package rest
 
-import "time"
+import (
+	"time"
+
+	"troupe/gateway/exchange"
+)
 
 // The bounds, as listed in docs/reference/REST.md.
 const (
@@ -17,7 +21,7 @@ const (
 
 	// smallBytes is the size up to which a body or a response is not charged to the broker's budget, so that
 	// clients with large ones cannot stop the others.
-	smallBytes = 32 << 10
+	smallBytes = exchange.SmallBodyBytes
 
 	maxWait = 20 * time.Second // of a long poll
 	// retryTimeout is how long a request waits for a partition that has no leader or is busy.

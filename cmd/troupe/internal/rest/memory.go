@@ -3,42 +3,17 @@ package rest
 import (
 	"net/http"
 	"time"
-
-	"troupe/gateway/exchange"
 )
 
 // This port has no budget of its own. A body is charged to the broker's from its first large buffer until the
 // response is sent. A response's records stay in the hold of the native request that has read them.
 
-// bodyMemory is what a request holds for its body, and for the records that are made of it.
-type bodyMemory struct {
-	hold  *exchange.Hold // nil while the body is small
-	bytes int            // in hold
-}
-
-// shrink lowers the memory to n bytes.
-func (m *bodyMemory) shrink(n int) {
-	switch {
-	case m.hold == nil || n >= m.bytes:
-	case n <= smallBytes:
-		m.hold.Release()
-		*m = bodyMemory{}
-	default:
-		m.hold.GiveBack(m.bytes - n)
-		m.bytes = n
-	}
-}
-
 // reserve waits until the request holds n bytes for its body, or its time for that is over.
 func (c *call) reserve(n int) error { return c.reserveWithin(n, c.memoryWait) }
 
 func (c *call) reserveWithin(n int, wait time.Duration) error {
-	if n <= max(smallBytes, c.body.bytes) {
+	if n <= smallBytes {
 		return nil
-	}
-	hold := c.body.hold
-	if hold == nil {
-		hold = c.memory.Body()
 	}
 	block := func(granted <-chan struct{}) {
 		select {
@@ -47,10 +22,9 @@ func (c *call) reserveWithin(n int, wait time.Duration) error {
 		case <-c.r.Context().Done():
 		}
 	}
-	if !hold.AwaitBody(n-c.body.bytes, block) {
+	if !c.body.Reserve(n, block) {
 		return errNoMemory("request bodies", c.memory.BodyLimit())
 	}
-	c.body = bodyMemory{hold, n}
 	return nil
 }
 
@@ -63,7 +37,7 @@ func errNoMemory(of string, limit int) *failure {
 // stop is called.
 func (c *call) evictIfStalled() (stop func()) {
 	// The response to a write grows with its records, so the body's memory counts too.
-	if c.body.bytes == 0 && (c.session == nil || !c.session.Holding()) {
+	if c.body.Bytes() == 0 && (c.session == nil || !c.session.Holding()) {
 		return func() {}
 	}
 	done, ended := make(chan struct{}), make(chan struct{})

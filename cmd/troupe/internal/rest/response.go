@@ -114,7 +114,7 @@ func (c *call) fail(f *failure) {
 	discard := !c.bodyEnded && (c.r.ContentLength < 0 || c.r.ContentLength > smallBytes)
 	if discard {
 		c.w.Header().Set("Connection", "close")
-		c.body.shrink(0)
+		c.body.Shrink(0)
 	}
 	control := http.NewResponseController(c.w)
 	if c.reply(f.status, f) == nil && discard && control.Flush() == nil &&

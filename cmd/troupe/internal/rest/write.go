@@ -66,12 +66,12 @@ const recordMemory = 256
 // their batches. See parse for expensive.
 func (w *write) load(body []byte, count int, expensive bool, convert func() ([]record, error)) error {
 	count = min(count, maxWriteRecords)
-	if err := w.reserve(max(w.body.bytes, len(body)) + len(body) + count*recordMemory); err != nil {
+	if err := w.reserve(max(w.body.Bytes(), len(body)) + len(body) + count*recordMemory); err != nil {
 		return err
 	}
 	return w.parse(expensive || len(body) > smallBytes, func() (err error) {
 		w.records, err = convert()
-		w.body.shrink(w.body.bytes - (count-len(w.records))*recordMemory)
+		w.body.Shrink(w.body.Bytes() - (count-len(w.records))*recordMemory)
 		return err
 	})
 }
@@ -323,7 +323,7 @@ func (w *write) sendRound() []*lane {
 	}
 	var resp protocol.ProduceResponse
 	// A client that has only closed its sending side still gets the result.
-	err := w.session.RequestFor(context.WithoutCancel(w.r.Context()), w.body.hold, req, &resp)
+	err := w.session.RequestFor(context.WithoutCancel(w.r.Context()), w.body.Hold(), req, &resp)
 	all, ok := errors.AsType[*protocol.Error](err)
 	if errors.Is(err, access.ErrSessionExpired) {
 		all = protocol.NewError(protocol.CodeLoginRequired, "%v", access.ErrSessionExpired)

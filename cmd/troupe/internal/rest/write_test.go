@@ -408,7 +408,8 @@ func FuzzBody(f *testing.F) {
 	f.Add([]byte(`{"acks":[{"receipt":"t:0:1:2:3:c1","type":"release","delay_ms":1}]}`))
 	f.Add([]byte("\ufeff{\"key\":1,\"value\":\"v\",\"headers\":[{\"key\":\"a\"}]}\r\n"))
 	f.Fuzz(func(t *testing.T, body []byte) {
-		in := &input{call: &call{r: httptest.NewRequest("POST", "/", nil), handler: &handler{memory: exchange.NewBudget(1 << 30)}}}
+		memory := exchange.NewBudget(1 << 30)
+		in := &input{call: &call{r: httptest.NewRequest("POST", "/", nil), handler: &handler{memory: memory}, body: memory.BodyMemory()}}
 		in.r.Header.Set("Content-Type", jsonLinesTypes[0])
 		for _, err := range []error{
 			second(parseV2(body, true, anyPartition, 0)), second(parseV2(body, false, 0, 0)), second(parseAcks(body)),
