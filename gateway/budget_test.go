@@ -1,6 +1,7 @@
 package gateway
 
 import (
+	"slices"
 	"testing"
 	"testing/synctest"
 	"time"
@@ -49,6 +50,24 @@ func TestFramesWaitForTheBudgetOfAll(t *testing.T) {
 		other.send(&protocol.PingRequest{})
 		if _, a := other.receive(); a.err != nil {
 			t.Error(a.err)
+		}
+	})
+}
+
+// A large frame that has filled the budget gets its small response. Its client would otherwise send it again and
+// again.
+func TestFrameThatFillsTheBudgetIsNotThrottled(t *testing.T) {
+	synctest.Test(t, func(t *testing.T) {
+		s, dial := serve(t, newFakeBroker(t, topic("a", 1)), Limits{InflightBytesInAll: 400_000})
+		largest := 0
+		s.shared.Bytes.AwaitHeap = func(n int) { largest = max(largest, n) }
+		l, large := dial().hello(), batchOf(t, "v", 100_000, testStart)
+		go l.send(produceTo("a", 0, slices.Repeat(large, 4)))
+		if _, a := l.receive(); a.err != nil {
+			t.Errorf("got %v", a.err)
+		}
+		if largest <= exchange.LargeAllocation {
+			t.Error("a large buffer was allocated without a look at the heap")
 		}
 	})
 }

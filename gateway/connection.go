@@ -258,13 +258,15 @@ func (c *connection) readFrame(from *bufio.Reader, held *exchange.Hold, begun de
 		return payload, until, err
 	}
 	payload, err := protocol.ReadFrameWithin(from, c.session.FrameLimit(), func(more int) error {
-		if held.Try(more) {
+		reserved := held.Try(more)
+		if reserved && more <= exchange.LargeAllocation {
 			return nil
 		}
 		waitStart := time.Now()
-		if !held.Wait(more, c.stopped) {
+		if !reserved && !held.Wait(more, c.stopped) {
 			return errClosing
 		}
+		c.server.shared.Bytes.MakeRoom(2 * more) // the buffer doubles
 		until.at = until.at.Add(time.Since(waitStart))
 		return c.setReadDeadline(until)
 	})

@@ -97,7 +97,7 @@ func (s *Session) Greeted() bool {
 // reserve reserves the bytes that a response may take before any work is done for it. If memory is
 // short, it rejects the request and returns false.
 func (c *call) reserve(bytes int) bool {
-	if c.hold.Try(bytes) {
+	if c.hold.TryResponse(bytes) {
 		c.reserved += bytes
 		return true
 	}

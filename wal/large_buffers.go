@@ -4,6 +4,8 @@ import (
 	"slices"
 	"sync"
 	"weak"
+
+	"troupe/wal/internal/fsys"
 )
 
 // A read learns the size of a batch only from the log, so no budget has counted a large one when its buffer is
@@ -38,4 +40,14 @@ func (f *freeBuffers) put(b *readBuffer) {
 	f.mu.Lock()
 	defer f.mu.Unlock()
 	f.free = append(f.free, weak.Make(b))
+}
+
+// AwaitHeap waits for a collection if n more bytes would exceed Go's memory limit. Logs do that before they allocate a
+// large buffer, and so should the code that fills them.
+func AwaitHeap(n int) { fsys.AwaitHeap(n) }
+
+// release returns the buffers of an Append to their pool, without any large one.
+func (b *buffers) release() {
+	fsys.DropLargeBuffer(&b.batch)
+	bufferPool.Put(b)
 }

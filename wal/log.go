@@ -116,12 +116,6 @@ func (b *buffers) reset() {
 	b.bytes, b.places = 0, b.places[:0]
 }
 
-// release returns the buffers to their pool, which has some for each processor.
-func (b *buffers) release() {
-	fsys.DropLargeBuffer(&b.batch)
-	bufferPool.Put(b)
-}
-
 // place is where an entry will be once its write has succeeded.
 type place struct {
 	index id.Index

@@ -32,6 +32,7 @@ func (m *BodyMemory) Reserve(n int, block Block) bool {
 	if !hold.AwaitBody(n-m.bytes, block) {
 		return false
 	}
+	m.budget.MakeRoom(n - m.bytes)
 	m.hold, m.bytes = hold, n
 	return true
 }

@@ -21,7 +21,7 @@ import (
 // frame at a time may exceed the budget and finish. Requests whose batches grow by recompression
 // could deadlock in the same way, and have a reserve for that: see tryReserve. The total never
 // exceeds limit plus spare, the reserve, the eighth that responses can always use, and one frame
-// or body.
+// or body. TryResponse may add an eighth to each frame.
 //
 // Fetched records may use only a part of the limit, and so may bodies: see budget_records.go and
 // budget_bodies.go.
@@ -29,6 +29,8 @@ type Budget struct {
 	limit int
 	spare int    // bytes beyond limit for clients that hold little
 	Short func() // called without the lock when a reservation fails
+	// AwaitHeap is called by MakeRoom, and may block until the heap has room for n bytes. It may be nil.
+	AwaitHeap func(n int)
 
 	anonymous *Account // for holds without an account
 	bodies    *Account // for the bodies of all HTTP requests
@@ -140,6 +142,17 @@ func (b *Budget) Used() int {
 	return b.used
 }
 
+// LargeAllocation is the size up to which MakeRoom does nothing.
+const LargeAllocation = 1 << 20
+
+// MakeRoom precedes an allocation of n reserved bytes, by a goroutine that may block. The budget does not count
+// garbage, and large buffers can outrun the collector.
+func (b *Budget) MakeRoom(n int) {
+	if n > LargeAllocation && b.AwaitHeap != nil {
+		b.AwaitHeap(n)
+	}
+}
+
 // Waiting returns how many frames and requests are waiting for memory.
 func (b *Budget) Waiting() int {
 	b.mu.Lock()
@@ -149,10 +162,16 @@ func (b *Budget) Waiting() int {
 
 // Try reserves n more bytes without waiting, and reports whether it succeeded. Waiting frames of
 // clients that hold no more than this one have priority.
-func (h *Hold) Try(n int) bool {
+func (h *Hold) Try(n int) bool { return h.try(n, false) }
+
+// TryResponse is Try for the response to a frame that was read. One that is small beside the frame is never
+// refused: while other frames wait, every large request would be read and then rejected, again and again.
+func (h *Hold) TryResponse(n int) bool { return h.try(n, true) }
+
+func (h *Hold) try(n int, response bool) bool {
 	b := h.account.budget
 	b.mu.Lock()
-	ok := (h.nested || b.admits(h, n)) && (!h.fetches || b.fitsRecords(h, n))
+	ok := response && n <= h.bytes/spareShare || h.admitted(n)
 	if ok {
 		h.add(n)
 	}
@@ -244,6 +263,12 @@ func (h *Hold) add(n int) {
 }
 
 func (b *Budget) fits(n int) bool { return b.used-b.bodyExcess()+n <= b.limit }
+
+// admitted reports whether Try may take n bytes.
+func (h *Hold) admitted(n int) bool {
+	b := h.account.budget
+	return (h.nested || b.admits(h, n)) && (!h.fetches || b.fitsRecords(h, n))
+}
 
 // admits reports whether h may take n bytes without overtaking a frame.
 func (b *Budget) admits(h *Hold, n int) bool {

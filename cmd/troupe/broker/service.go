@@ -233,6 +233,7 @@ func (b *service) run(ctx context.Context) error {
 	b.server = gateway.NewServer(b.http.broker(), b.config.Gateway.Limits, b.log)
 	b.server.LimitUserConnections(b.config.Gateway.ConnectionsPerUser)
 	b.server.ShareLogins(&b.clients.rates)
+	b.server.Memory().AwaitHeap = wal.AwaitHeap
 	b.registry.ShareMemory(b.server.Memory())
 	if b.http.console != nil {
 		b.http.console.ShareMemory(b.server.Memory())

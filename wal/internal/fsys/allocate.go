@@ -8,14 +8,20 @@ import (
 // LargeBufferBytes is the size above which a buffer is large.
 const LargeBufferBytes = 4 << 20
 
-// Allocate returns n new bytes. If they are many and would exceed Go's memory limit, it first waits for a
-// collection. The runtime does not: it slows a goroutine down by the pointers that it has to scan, and batches have
-// none.
+// Allocate returns n new bytes. If they are many, it first calls AwaitHeap.
 func Allocate(n int) []byte {
-	if n > LargeBufferBytes && exceedsMemoryLimit(n) {
-		runtime.GC()
+	if n > LargeBufferBytes {
+		AwaitHeap(n)
 	}
 	return make([]byte, n)
+}
+
+// AwaitHeap waits for a collection if n more bytes would exceed Go's memory limit. The runtime does not: it slows a
+// goroutine down by the pointers that it has to scan, and batches have none.
+func AwaitHeap(n int) {
+	if exceedsMemoryLimit(n) {
+		runtime.GC()
+	}
 }
 
 // exceedsMemoryLimit reports whether n more bytes would exceed the limit, if garbage counts as in use.
