@@ -3,9 +3,9 @@ package exchange
 import (
 	"cmp"
 	"fmt"
-	"slices"
 
 	"troupe/partitions"
+	"troupe/partitions/catalog"
 	"troupe/partitions/groups"
 	"troupe/partitions/id"
 )
@@ -14,53 +14,67 @@ import (
 const commitLatest id.Offset = -1
 
 // ResumeOvertaken prepares a member's commit. On OFFSET_OUT_OF_RANGE, KafkaJS commits commitLatest by default,
-// and so skips the retained records too. If the old offset is below the log start, that start is committed instead.
+// and so skips the retained records too. If the group is behind the log start, that start is committed instead.
 //
 // It completes at once for any other commit. KafkaJS awaits this one, so no later commit can pass it.
 func ResumeOvertaken(b Broker, q *groups.CommitOffsets, done func(error)) {
-	read := groups.FetchOffsets{Group: q.Group, Pending: groups.IgnorePending}
+	var resets []*groups.Commit
 	for i := range q.Offsets {
 		if q.Epoch >= 0 && q.Offsets[i].Offset == commitLatest {
-			read.Partitions = append(read.Partitions, q.Offsets[i].Partition)
+			resets = append(resets, &q.Offsets[i])
 		}
 	}
-	if len(read.Partitions) == 0 {
+	if len(resets) == 0 {
 		done(nil)
 		return
 	}
-	b.Coordinate(new(read), func(answer groups.Answer) {
-		if err := answer.Refused(); err != nil {
+	readGroup(b, q.Group, func(old map[id.Partition]id.Offset, subscriptions *groups.Subscriptions, err error) {
+		if err != nil {
 			done(nothingDone(err))
 			return
 		}
-		old := slices.DeleteFunc(slices.Clone(answer.(*groups.Fetched).Offsets), func(o groups.Commit) bool { return o.Offset < 0 })
-		starts, errs := make([]id.Offset, len(old)), make([]error, len(old))
-		each(len(old), partitionWindow, func(i int, next func()) {
-			b.ListOffsets(old[i].Partition, partitions.ListOffsets{At: partitions.OffsetEarliest}, func(a partitions.OffsetAnswer) {
-				if starts[i] = a.Offset; a.Err != nil {
-					errs[i] = fmt.Errorf("cannot find the log start of partition %d (%v): %w", old[i].Partition.Number, a.Err,
-						partitions.ErrNotReady)
+		errs := make([]error, len(resets))
+		each(len(resets), partitionWindow, func(i int, next func()) {
+			offset, committed := old[resets[i].Partition]
+			resume := func(start id.Offset, err error) {
+				if errs[i] = err; err == nil && offset < start {
+					resets[i].Offset = start
 				}
 				next()
-			})
-		}, func() {
-			resumeAt(q.Offsets, old, starts)
-			done(cmp.Or(errs...))
+			}
+			if committed {
+				findLogStart(b, resets[i].Partition, resume)
+			} else {
+				findUnreadStart(b, resets[i].Partition, subscriptions, resume)
+			}
+		}, func() { done(cmp.Or(errs...)) })
+	})
+}
+
+// readGroup finds a group's valid offsets and its subscriptions, which count even if it has not committed yet.
+func readGroup(b Broker, group string, done func(map[id.Partition]id.Offset, *groups.Subscriptions, error)) {
+	b.Coordinate(&groups.FetchOffsets{Group: group, All: true, Pending: groups.IgnorePending}, func(a groups.Answer) {
+		offsets := map[id.Partition]id.Offset{}
+		for _, o := range a.(*groups.Fetched).Offsets {
+			if o.Offset >= 0 {
+				offsets[o.Partition] = o.Offset
+			}
+		}
+		if a.Refused() != nil || b.Catalog().Level < catalog.SafeDefaults {
+			done(offsets, new(groups.Subscriptions), a.Refused())
+			return
+		}
+		b.Coordinate(&groups.FetchSubscriptions{Group: group, Preview: true}, func(a groups.Answer) {
+			done(offsets, &groups.Subscriptions{All: a.(*groups.Subscriptions).All}, a.Refused())
 		})
 	})
 }
 
-// resumeAt replaces commitLatest with the log start in the partitions whose old offset is below it.
-func resumeAt(commits, old []groups.Commit, starts []id.Offset) {
-	overtaken := map[id.Partition]id.Offset{}
-	for i, o := range old {
-		if o.Offset < starts[i] {
-			overtaken[o.Partition] = starts[i]
+func findLogStart(b Broker, p id.Partition, done func(id.Offset, error)) {
+	b.ListOffsets(p, partitions.ListOffsets{At: partitions.OffsetEarliest}, func(a partitions.OffsetAnswer) {
+		if a.Err != nil {
+			a.Err = fmt.Errorf("cannot find the log start of partition %d (%v): %w", p.Number, a.Err, partitions.ErrNotReady)
 		}
-	}
-	for i := range commits {
-		if start, found := overtaken[commits[i].Partition]; found && commits[i].Offset == commitLatest {
-			commits[i].Offset = start
-		}
-	}
+		done(a.Offset, a.Err)
+	})
 }

@@ -175,3 +175,23 @@ func TestCommitOfLatestResumesAnOvertakenGroup(t *testing.T) {
 		}
 	}
 }
+
+func TestCommitOfLatestResumesAnOvertakenPartitionWithoutACommit(t *testing.T) {
+	b := troupetest.Start(t, troupetest.WithTopic("t", 1))
+	member := franz(t, []string{b.KafkaAddr()}, kgo.ConsumerGroup("g"), kgo.ConsumeTopics("t"), kgo.DisableAutoCommit())
+	write := func() {
+		if err := member.ProduceSync(t.Context(), &kgo.Record{Topic: "t"}).FirstErr(); err != nil {
+			t.Fatal(err)
+		}
+	}
+	write()
+	franzReads(t, member, 1) // so it has subscribed
+	write()
+	if _, err := b.Client(t).DeleteRecords(t.Context(), "t", map[int32]id.Offset{0: 1}); err != nil {
+		t.Fatal(err)
+	}
+	member.CommitOffsetsSync(t.Context(), map[string]map[int32]kgo.EpochOffset{"t": {0: {Epoch: -1, Offset: -1}}}, nil)
+	if got := fetchedOffsets(t, member, 0); got[0] != 1 {
+		t.Errorf("the offset is %d, want 1", got[0])
+	}
+}
