@@ -40,6 +40,8 @@ func TestAvroIncompatibilitiesNameFieldAndRule(t *testing.T) {
 			`{"name":"a","type":{"type":"bytes","logicalType":"decimal","precision":5,"scale":1}}`,
 			"a: LOGICAL_TYPE_CHANGED: decimal(5, 1) in the new schema would misread decimal(4, 2) in the old schema"},
 		{"more digits", logical("bytes", `"decimal","precision":4`), logical("bytes", `"decimal","precision":5`), ""},
+		{"big decimal", logical("bytes", `"decimal","precision":4`), logical("bytes", `"big-decimal"`), "a: LOGICAL_TYPE_CHANGED"},
+		{"decimal as a UUID", logical("bytes", `"decimal","precision":4`), logical("string", `"uuid"`), "a: LOGICAL_TYPE_CHANGED"},
 		{"fewer digits", logical("bytes", `"decimal","precision":5`), logical("bytes", `"decimal","precision":4`), "a: LOGICAL_TYPE_CHANGED"},
 		{"unit", logical("long", `"timestamp-millis"`), logical("long", `"timestamp-micros"`), "a: LOGICAL_TYPE_CHANGED"},
 		{"promoted date", logical("int", `"date"`), logical("long", `"timestamp-millis"`), "a: LOGICAL_TYPE_CHANGED"},

@@ -49,9 +49,9 @@ func (k *checker) compare(r, w *node) (findings format.Findings) {
 		return k.anyBranch(r, w)
 	case r.kind != w.kind && !slices.Contains(promotions[r.kind], w.kind):
 		return k.Fail("TYPE_MISMATCH", "%s in {reader} cannot read %s in {writer}", r, w)
-	case !r.logical.reads(&w.logical):
+	case !r.meaning().reads(w.meaning()):
 		return k.Fail("LOGICAL_TYPE_CHANGED", "%s in {reader} would misread %s in {writer}; add a new field instead",
-			&r.logical, &w.logical)
+			r.meaning(), w.meaning())
 	case r.element != nil:
 		return k.Add(nil, "[]", k.compare(r.element, w.element))
 	case !r.isNamed():

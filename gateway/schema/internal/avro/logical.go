@@ -76,6 +76,16 @@ func logicalTypeOf(n *node) logicalType {
 	return logicalType{}
 }
 
+// meaning returns the logical type for comparisons. That includes those without a JSON form of their own.
+func (n *node) meaning() *logicalType {
+	if n.logical.name == "" && n.source != nil {
+		if name, _ := n.source.GetString("logicalType"); name == "uuid" && n.kind == kindString || name == "big-decimal" && n.kind == kindBytes {
+			return &logicalType{name: name}
+		}
+	}
+	return &n.logical
+}
+
 // reads reports whether values that were written as w keep their meaning. A type without a logical
 // type makes no claim, so it goes with every other.
 func (t *logicalType) reads(w *logicalType) bool {
