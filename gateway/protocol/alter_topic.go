@@ -11,6 +11,8 @@ type AlterTopicRequest struct {
 	// FromSource marks a change that a restore or a mirror copies from its source. If an administrator
 	// sends it, the protection of a topic in the phase RestoreLoading does not apply.
 	FromSource bool
+	// RetentionFloor, if positive, makes a topic in that phase inherit its retention.ms, and at least this value.
+	RetentionFloor int64
 }
 
 // AlterTopicResponse is sent once the responding broker has applied the new settings.
@@ -35,6 +37,7 @@ func (m *AlterTopicRequest) layout() []field {
 		settingsField("settings", &m.Settings),
 		textsField("unset", &m.Unset, MaxSettings),
 		boolField("from_source", &m.FromSource),
+		intField("retention_floor", &m.RetentionFloor, 0),
 	}
 }
 

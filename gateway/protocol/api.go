@@ -118,7 +118,7 @@ var apis = []struct {
 	{APICreateTopic, "CreateTopic", 2, func() Message { return new(CreateTopicRequest) }, func() Message { return new(CreateTopicResponse) }},
 	{APIDeleteTopic, "DeleteTopic", 2, func() Message { return new(DeleteTopicRequest) }, func() Message { return new(DeleteTopicResponse) }},
 	{APIDescribeTopic, "DescribeTopic", 14, func() Message { return new(DescribeTopicRequest) }, func() Message { return new(DescribeTopicResponse) }},
-	{APIAlterTopic, "AlterTopic", 3, func() Message { return new(AlterTopicRequest) }, func() Message { return new(AlterTopicResponse) }},
+	{APIAlterTopic, "AlterTopic", 4, func() Message { return new(AlterTopicRequest) }, func() Message { return new(AlterTopicResponse) }},
 	{APIAssignReplicas, "AssignReplicas", 1, func() Message { return new(AssignReplicasRequest) }, func() Message { return new(AssignReplicasResponse) }},
 	{APIRecoverPartition, "RecoverPartition", 3, func() Message { return new(RecoverPartitionRequest) }, func() Message { return new(RecoverPartitionResponse) }},
 	{APICompareReplicas, "CompareReplicas", 2, func() Message { return new(CompareReplicasRequest) }, func() Message { return new(CompareReplicasResponse) }},

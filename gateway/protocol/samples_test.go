@@ -177,7 +177,7 @@ func samples() []sample {
 		{"ListOffsetsResponse", &ListOffsetsResponse{Partitions: []ListedOffset{
 			{Topic: "orders", TopicID: 17, Partition: 3, Offset: 60, Time: 1700000000001, LogStart: 1, HighWatermark: 75, StableOffset: 76, LogEnd: 80, Term: 2},
 			{Topic: "orders", Partition: 4, Err: NewError(CodeNotReady, "orders/4: opening"), Offset: NoOffset, Time: NoTimestamp, LogStart: NoOffset, HighWatermark: NoOffset}}}},
-		{"AlterTopicRequest", &AlterTopicRequest{FromSource: true,
+		{"AlterTopicRequest", &AlterTopicRequest{FromSource: true, RetentionFloor: 5000,
 			Topic: "orders", TopicID: 17, Settings: map[string]string{"max.message.bytes": "2MiB"}, Unset: []string{"replicas"}}},
 		{"AlterTopicResponse", &AlterTopicResponse{TopicID: 17, SettingsHidden: true, Settings: map[string]string{"max.message.bytes": "2097152"}}},
 		{"AddPartitionsRequest", &AddPartitionsRequest{Topic: "orders", TopicID: 17, Partitions: 12}},

@@ -16,6 +16,8 @@ type AlterTopic struct {
 	Topic id.TopicID
 	Set   map[string]string
 	Unset []string // names; their order does not matter
+	// RetentionFloor, if positive, makes a mirror inherit its limit by age, and at least this one. It needs SafeDefaults.
+	RetentionFloor int64
 }
 
 // Validate checks the command independently of any state. It returns ErrInvalidSetting for an
@@ -39,6 +41,11 @@ func (c AlterTopic) result(s *State) (*Topic, error) {
 	altered, err := t.altered(c.Set, c.Unset, s.Level)
 	if err != nil {
 		return nil, err
+	}
+	if c.RetentionFloor > 0 {
+		if err := altered.raiseRetentionFloor(c.RetentionFloor, s); err != nil {
+			return nil, err
+		}
 	}
 	return altered, cmp.Or(t.CheckProtection(altered), s.admitTiered(altered), s.checkScheduledReaders(t, altered),
 		s.checkProtectedHolds(t, altered), s.checkHeldLetters(t, altered))
@@ -95,11 +102,28 @@ func (c AlterTopic) apply(next *State) (Result, error) {
 	return Result{Topic: altered}, nil
 }
 
-func (AlterTopic) kind() commandKind { return kindAlterTopic }
+func (c AlterTopic) kind() commandKind {
+	if c.RetentionFloor > 0 {
+		return kindAlterTopicFloor
+	}
+	return kindAlterTopic
+}
 
 func (c AlterTopic) encode(b []byte) []byte {
 	b = binary.AppendUvarint(b, uint64(c.Topic))
-	return appendNames(appendSettings(b, c.Set), c.Unset)
+	if b = appendNames(appendSettings(b, c.Set), c.Unset); c.RetentionFloor > 0 {
+		b = binary.AppendVarint(b, c.RetentionFloor)
+	}
+	return b
+}
+
+func decodeAlterTopic(kind commandKind, r *reader) AlterTopic {
+	c := AlterTopic{Topic: id.TopicID(r.uvarint()), Set: r.settings(), Unset: r.names()}
+	if kind == kindAlterTopicFloor {
+		c.RetentionFloor = r.varint()
+		r.bad = r.bad || c.RetentionFloor <= 0
+	}
+	return c
 }
 
 // appendNames appends a counted list of names in ascending order, without duplicates.

@@ -126,7 +126,8 @@ type Topic struct {
 	// It is derived, except in a DeletedTopic.
 	Inherited map[string]string
 	// RetentionFloor is the least retention.ms that the topic inherits, or 0. A restore or undeletion sets it to
-	// the original's inherited value, if the cluster's default is shorter. It needs InheritsRetention.
+	// the original's inherited value, if the cluster's default is shorter, and a mirror raises it with its
+	// source's. It needs InheritsRetention.
 	RetentionFloor int64
 	// Restore is zero unless the topic was created from a backup.
 	Restore RestoreState

@@ -69,6 +69,7 @@ import (
 //	54 OpenQueue        as kind 42 | mirrors bool, with Retries set
 //	55 CopyRules        source u64 | rules
 //	56 CopyUser         source u64 | as kind 20
+//	57 AlterTopic       as kind 6 | retention floor varint, positive
 //
 //	string     uvarint length, bytes
 //	settings   uvarint n, n × (string name, string value), names ascending
@@ -170,7 +171,9 @@ const (
 	kindCopyRules commandKind = 55
 	kindCopyUser  commandKind = 56
 
-	newestKind = kindCopyUser
+	kindAlterTopicFloor commandKind = 57
+
+	newestKind = kindAlterTopicFloor
 )
 
 // since returns the feature level that introduced a kind of command. A release without that level
@@ -320,8 +323,8 @@ func decodeBody(kind commandKind, r *reader) Command {
 		return Purged{Topics: r.topicIDs()}
 	case kindClaimBucket:
 		return ClaimBucket{Ownership: r.ownership(), URL: r.string()}
-	case kindAlterTopic:
-		return AlterTopic{Topic: id.TopicID(r.uvarint()), Set: r.settings(), Unset: r.names()}
+	case kindAlterTopic, kindAlterTopicFloor:
+		return decodeAlterTopic(kind, r)
 	case kindAssign:
 		return Assign{Partition: r.partition(), Nodes: r.nodes(), Replace: r.replicas(), If: id.Offset(r.varint())}
 	case kindMoved:

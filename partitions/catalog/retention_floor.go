@@ -1,6 +1,7 @@
 package catalog
 
 import (
+	"fmt"
 	"maps"
 	"strconv"
 )
@@ -17,6 +18,24 @@ func (t *Topic) keepsRetentionInherited(original *Topic) bool {
 		t.Inherited = t.withRetentionFloor(t.Inherited)
 	}
 	return true
+}
+
+// raiseRetentionFloor lets a mirror follow a source that inherits its limit by age. The topic's other values stay.
+func (t *Topic) raiseRetentionFloor(floor int64, s *State) error {
+	if t.Restore.Phase != RestoreLoading {
+		return fmt.Errorf("topic %q takes a least retention only while it is being copied: %w", t.Name, ErrInvalidSetting)
+	}
+	before := *t
+	t.InheritsRetention, t.RetentionFloor = true, max(t.RetentionFloor, floor)
+	t.Inherited = inheritedFrom(s.ClusterSettings).of(t)
+	for _, name := range []string{CleanupPolicy, RetentionBytes} { // a topic inherits these along with the age
+		if value := before.value(name); t.value(name) != value {
+			settings := map[string]string{name: value}
+			maps.Copy(settings, t.Settings)
+			t.Settings = settings
+		}
+	}
+	return nil
 }
 
 // withRetentionFloor returns the cluster's defaults as they apply to the topic.
