@@ -20,9 +20,16 @@ func (c *Client) RestoreTopicSettings(ctx context.Context, topic string, set map
 	return c.cluster.callWithRetry(ctx, "alter topic "+topic, req, new(protocol.AlterTopicResponse), retryIdempotent)
 }
 
+// RestoreInheritedRetention removes the own retention.ms of a topic that is still loading. The topic then inherits
+// the cluster's, but at least the given one. It needs feature level 31.
+func (c *Client) RestoreInheritedRetention(ctx context.Context, topic string, millis int64) error {
+	req := &protocol.AlterTopicRequest{Topic: topic, Unset: []string{"retention.ms"}, FromSource: true, RetentionFloor: max(millis, 1)}
+	return c.cluster.callWithRetry(ctx, "alter topic "+topic, req, new(protocol.AlterTopicResponse), retryIdempotent)
+}
+
 // RestoreClusterSettings is [Client.ClusterSettings] with the exemption of [Client.RestoreLogStarts]. To set
 // only deleted.topic.retention.ms, an administrator needs no other permission.
-func (c *Client) RestoreClusterSettings(ctx context.Context, set map[string]string) error {
-	req := &protocol.ClusterSettingsRequest{Settings: set, FromSource: true}
+func (c *Client) RestoreClusterSettings(ctx context.Context, set map[string]string, unset ...string) error {
+	req := &protocol.ClusterSettingsRequest{Settings: set, Unset: unset, FromSource: true}
 	return c.cluster.callWithRetry(ctx, "cluster settings", req, new(protocol.ClusterSettingsResponse), retryIdempotent)
 }

@@ -119,7 +119,10 @@ func (m *Migration) carryAccess(ctx context.Context, dryRun bool) (o mirror.Omis
 		return o, sourceError("export metadata", err)
 	}
 	p := m.standbyPass(l, dryRun)
-	p.SourceID = sourceID
+	if m.Native.followed == nil {
+		m.Native.followed = map[string]string{}
+	}
+	p.SourceID, p.Followed = sourceID, m.Native.followed
 	if err := errors.Join(p.CopyRevocations(ctx, source, target), p.DeleteUsers(ctx, source, target)); err != nil {
 		return o, err
 	}

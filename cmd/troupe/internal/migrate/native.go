@@ -25,6 +25,8 @@ type Native struct {
 	standby.Logins
 	NoSchemas bool // leave the schema registry alone
 
+	followed map[string]string // see standby.Pass; only the carrier of access uses it
+
 	mu    sync.Mutex
 	last  link
 	tried time.Time

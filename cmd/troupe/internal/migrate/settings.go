@@ -157,21 +157,31 @@ func effectiveSettings(t client.ExportedTopic) map[string]string {
 	return values
 }
 
-// inheritsLess reports whether both topics inherit a limit by age, and the source's is not the longer one.
-// current has the target's effective settings.
-func (e topicExport) inheritsLess(target client.ExportedTopic, current map[string]string) bool {
+// followInherited makes a mirror inherit a limit by age if its source does, and at least the same one. As the mirror's
+// own, that limit would delete unfinished jobs. It reports whether the mirror needs no value of its own.
+func (m *Migration) followInherited(ctx context.Context, want topicExport, have client.ExportedTopic) (bool, error) {
 	const name = catalog.RetentionMillis
-	source, _ := strconv.ParseInt(e.effective[name], 10, 64)
-	copied, _ := strconv.ParseInt(current[name], 10, 64)
-	return e.Topic.Settings[name] == "" && target.Settings[name] == "" && target.InheritsRetention &&
-		source >= 0 && (copied < 0 || copied >= source)
+	source, err := strconv.ParseInt(want.effective[name], 10, 64)
+	if err != nil || source < 0 || want.Topic.Settings[name] != "" {
+		return false, nil
+	}
+	copied, _ := strconv.ParseInt(effectiveSettings(have)[name], 10, 64)
+	if have.Settings[name] == "" && have.InheritsRetention && (copied < 0 || copied >= source) {
+		return true, nil
+	}
+	if keepsJobs, err := m.atLevel(ctx, catalog.SafeDefaults); !keepsJobs {
+		return false, err
+	}
+	return true, m.Target.RestoreInheritedRetention(ctx, have.Topic, source)
 }
 
 // syncSettings changes the settings of a mirror whose values differ from the source's.
 func (m *Migration) syncSettings(ctx context.Context, want topicExport, have client.ExportedTopic) error {
 	changed, current := maps.Clone(want.effective), effectiveSettings(have)
 	maps.DeleteFunc(changed, func(name, value string) bool { return current[name] == value })
-	if want.inheritsLess(have, current) { // as the mirror's own, it would delete unfinished jobs
+	if inherits, err := m.followInherited(ctx, want, have); err != nil {
+		return err
+	} else if inherits {
 		delete(changed, catalog.RetentionMillis)
 	}
 	// Turning tiered storage off would delete records that the source may still have.

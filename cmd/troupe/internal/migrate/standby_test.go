@@ -7,6 +7,7 @@ import (
 	"time"
 
 	"github.com/twmb/franz-go/pkg/kgo"
+	"github.com/twmb/franz-go/pkg/kmsg"
 	"github.com/twmb/franz-go/pkg/sasl/scram"
 
 	"troupe/cmd/troupe/internal/standby"
@@ -144,6 +145,13 @@ func TestStandbyGetsCredentialsOnlyWithTheSecret(t *testing.T) {
 	f.expect(copied(), "1 ACL, 1 revocation, 2 users, map[num.partitions:7 oidc.audience:troupe oidc.issuer:https://127.0.0.1:1]")
 	f.must(source.DeleteRules(f.ctx, []protocol.Rule{subjectDenial}))
 	f.expect(copied(), "0 ACL, 1 revocation, 2 users, map[num.partitions:7 oidc.audience:troupe oidc.issuer:https://127.0.0.1:1]")
+	f.ok(source.ClusterSettings(f.ctx, map[string]string{"oidc.audience": "app"}, []string{"num.partitions"}))
+	f.expect(copied(), "0 ACL, 1 revocation, 2 users, map[oidc.audience:app oidc.issuer:https://127.0.0.1:1]")
+	f.Native.followed = nil // as in a new process
+	f.ok(source.ClusterSettings(f.ctx, map[string]string{"oidc.audience": "other"}, nil))
+	o, err := f.carryAccess(f.ctx, false)
+	f.must(err)
+	f.expectLine(o.Denials, `oidc.audience is "other" in the source and "app" in the target`)
 }
 
 func TestFailoverKnowsWhatTheRunCouldNotRead(t *testing.T) {
@@ -181,4 +189,25 @@ func TestTopicThatIsDeletedAfterItsCutoverStaysDeleted(t *testing.T) {
 	f.must(source.DeleteRules(f.ctx, []protocol.Rule{fenceRule("orders")}))
 	f.must(f.copyOnce(again))
 	f.expect(f.log("orders", 0), "0..4 0:a 1:b 2:c 3:d")
+}
+
+// The mirror's own retention.ms would delete unfinished jobs after a failover.
+func TestStandbyKeepsAChangedDefaultRetentionInherited(t *testing.T) {
+	f, source := newStandby(t)
+	f.ok(f.Target.ClusterSettings(f.ctx, map[string]string{"log.retention.ms": "1000", "log.retention.bytes": "1000000"}, nil))
+	create := kmsg.NewPtrCreateTopicsRequest()
+	create.Topics = []kmsg.CreateTopicsRequestTopic{{Topic: "jobs", NumPartitions: 1, ReplicationFactor: 1,
+		Configs: []kmsg.CreateTopicsRequestTopicConfig{{Name: "retention.ms", Value: new("5000")}}}}
+	f.ok(create.RequestWith(f.ctx, f.Source.Client))
+	copied := func() string {
+		f.must(f.copyOnce(RunOptions{}))
+		jobs := f.targetTopic("jobs")
+		values := effectiveSettings(jobs)
+		return fmt.Sprintf("%s, own %q, %s bytes", values["retention.ms"], jobs.Settings["retention.ms"], values["retention.bytes"])
+	}
+	f.expect(copied(), `5000, own "5000", -1 bytes`)
+	f.ok(source.AlterTopic(f.ctx, "jobs", nil, []string{"retention.ms"}))
+	f.expect(copied(), catalog.DefaultRetention+`, own "", -1 bytes`)
+	f.ok(source.ClusterSettings(f.ctx, map[string]string{"log.retention.ms": "900000000"}, nil))
+	f.expect(copied(), `900000000, own "", -1 bytes`)
 }

@@ -4,12 +4,10 @@ import (
 	"context"
 	"maps"
 	"slices"
-	"strings"
 
 	"troupe/cmd/troupe/internal/mirror"
 	"troupe/gateway/client"
 	"troupe/gateway/protocol"
-	"troupe/partitions/catalog"
 )
 
 // Logins describes how the command has logged in to the clusters.
@@ -28,6 +26,9 @@ type Pass struct {
 	SourceID      uint64
 	DryRun        bool     // report what is missing as pending, and change nothing
 	ExcludeGroups []string // names of groups and queues
+	// Followed has the cluster settings that earlier passes found equal in both clusters, with their values. CopySettings
+	// updates it. It may be nil.
+	Followed map[string]string
 
 	// Omissions is the result.
 	mirror.Omissions
@@ -60,52 +61,6 @@ func (p *Pass) CopyRevocations(ctx context.Context, source, target *client.Expor
 		_, err := p.Target.RevokeCertificates(ctx, missing)
 		return err
 	}, "the revocation of certificates (%d)", len(missing))
-}
-
-// CopySettings sets the cluster settings that the target lacks. The period of deleted topics follows the source.
-func (p *Pass) CopySettings(ctx context.Context, source, target *client.ExportMetadataResponse) error {
-	inUse := slices.ContainsFunc(target.Topics, func(t client.ExportedTopic) bool { return !isMirroring(t) })
-	issuer, missing := target.Settings[catalog.OIDCIssuer], map[string]string{}
-	current := map[string]string{}
-	maps.Copy(current, target.DefaultSettings)
-	maps.Copy(current, target.Settings)
-	for name, value := range catalog.SettingsOfCopy(source.Settings, source.DefaultSettings, current) {
-		have, set := target.Settings[name]
-		reason := ""
-		switch isOIDC := strings.HasPrefix(name, "oidc."); {
-		case set && (have == value || name == catalog.RemoteStorageURL):
-		case set && name != catalog.DeletedTopicRetention: // an earlier pass may have stored the source's default
-			reason = "the target keeps its own value"
-		case name == catalog.RemoteStorageURL:
-			reason = "the target needs a bucket of its own"
-		case name == catalog.DefaultReplicationFactor, name == "min.insync.replicas":
-			reason = "it depends on the number of brokers"
-		case name == catalog.AutoDemotionEnable, name == catalog.AutoBalanceEnable:
-			reason = "it depends on the brokers' hardware and network"
-		case inUse:
-			reason = "the target has topics of its own"
-		case isOIDC && !p.TargetSecret:
-			reason = "it needs the target's --secret-file"
-		case isOIDC && issuer != "" && issuer != source.Settings[catalog.OIDCIssuer]:
-			reason = "the target has another identity provider"
-		default:
-			missing[name] = value
-		}
-		if reason != "" {
-			mirror.Addf(&p.Notes, "the cluster setting %s: %s", name, reason)
-		}
-	}
-	if len(missing) == 0 {
-		return nil
-	}
-	return p.apply(func() error {
-		err := p.Target.RestoreClusterSettings(ctx, missing)
-		if period := missing[catalog.DeletedTopicRetention]; err != nil && period != "" && len(missing) > 1 {
-			// The period alone needs fewer permissions. If this fails too, the next pass repeats it.
-			_ = p.Target.RestoreClusterSettings(ctx, map[string]string{catalog.DeletedTopicRetention: period})
-		}
-		return err
-	}, "the cluster's %s", strings.Join(slices.Sorted(maps.Keys(missing)), ", "))
 }
 
 // CopyGroupSettings copies the settings of the consumer groups that have none in the target.
