@@ -55,16 +55,17 @@ func (s *Session) listOffsets(c *call, r *kmsg.ListOffsetsRequest) {
 	for i := range r.Topics {
 		req, result := &r.Topics[i], &resp.Topics[i]
 		for j := range req.Partitions {
+			if reset {
+				req.Partitions[j].Timestamp = earliestTime
+			}
 			s.listOffset(c, seen, req.Topic, &req.Partitions[j], &result.Partitions[j], reset, all.Done)
 		}
 	}
 }
 
+// listOffset answers one partition. reset is the result of overtaken.resets.
 func (s *Session) listOffset(c *call, seen exchange.CatalogView, name string, req *kmsg.ListOffsetsRequestTopicPartition,
 	result *kmsg.ListOffsetsResponseTopicPartition, reset bool, done func()) {
-	if reset {
-		req.Timestamp = earliestTime
-	}
 	result.Default()
 	result.Partition, result.Timestamp, result.Offset, result.LeaderEpoch = req.Partition, -1, -1, -1
 	query, known := offsetQuery(req.Timestamp, c.version)
