@@ -1,14 +1,13 @@
 package kafka
 
 import (
-	"errors"
 	"sync"
 	"sync/atomic"
 
 	"github.com/twmb/franz-go/pkg/kmsg"
 
 	"troupe/gateway/exchange"
-	"troupe/partitions"
+	"troupe/gateway/protocol"
 	"troupe/partitions/id"
 )
 
@@ -29,11 +28,17 @@ type overtaken struct {
 func (o *overtaken) note(parts []exchange.FetchPart) {
 	for i := range parts {
 		p := &parts[i]
-		below := p.Offset >= 0 && p.Offset < p.LogStart && errors.Is(p.Err, partitions.ErrOffsetOutOfRange)
+		below := p.Err != nil && p.Offset >= 0 && p.Offset < p.LogStart && isOutOfRange(p.Err)
 		if below || p.Err == nil && o.used.Load() {
 			o.set(p.Partition, below)
 		}
 	}
+}
+
+// isOutOfRange reports whether the client gets OFFSET_OUT_OF_RANGE. It does not if the log is also damaged.
+func isOutOfRange(err error) bool {
+	code, _ := exchange.CodeOf(err)
+	return code == protocol.CodeOffsetOutOfRange
 }
 
 func (o *overtaken) set(p id.Partition, below bool) {

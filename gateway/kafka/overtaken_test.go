@@ -1,6 +1,7 @@
 package kafka
 
 import (
+	"errors"
 	"slices"
 	"testing"
 	"time"
@@ -11,13 +12,16 @@ import (
 	"troupe/partitions/id"
 )
 
-// trimmedBroker has the offsets from 2 to 5 in every partition.
+// trimmedBroker has the offsets from 2 to 5 in every partition. A fetch at 0 finds damage.
 type trimmedBroker struct{ stubBroker }
 
 func (trimmedBroker) Fetch(_ id.Partition, f partitions.Fetch, done func(partitions.FetchAnswer)) func() {
 	a := partitions.FetchAnswer{LogStart: 2, HighWatermark: 5}
 	if f.Offset < 2 || f.Offset > 5 {
 		a.Err = partitions.Bounds{LogStart: 2, HighWatermark: 5}.OutOfRange(f.Offset)
+	}
+	if f.Offset == 0 {
+		a.Err = errors.Join(partitions.ErrDamaged, a.Err)
 	}
 	done(a)
 	return func() {}
@@ -55,6 +59,7 @@ func TestResetAfterRetentionSkipsNoRetainedRecord(t *testing.T) {
 		"reset to the end":       {[]kmsg.Request{end, fetch(1), end, end}, []int64{5, 2, 5}},
 		"reset to the start":     {[]kmsg.Request{fetch(1), list(earliestTime, 0), end}, []int64{2, 5}},
 		"range before the reset": {[]kmsg.Request{fetch(1), list(earliestTime, 0), end, end, end}, []int64{2, 5, 2, 5}},
+		"damage":                 {[]kmsg.Request{fetch(0), end}, []int64{5}},
 		"seek":                   {[]kmsg.Request{fetch(1), fetch(5), end}, []int64{5}},
 		"beyond the end":         {[]kmsg.Request{fetch(9), end}, []int64{5}},
 		"lag before the reset":   {[]kmsg.Request{fetch(1), list(latestTime, 0, 1), end}, []int64{5, 2}},
