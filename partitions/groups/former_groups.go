@@ -59,6 +59,9 @@ func (f *StateMachine) inheritFormer(g *Group) {
 		return
 	}
 	f.horizons[g.Name] = keptHorizon{time: f.former[n].horizon, resumes: true}
+	for i, s := range f.subscriptions[g.Name] { // the deleted group might have read these topics from their creation
+		f.subscriptions[g.Name][i] = Subscription{Topic: s.Topic}
+	}
 	for _, s := range f.former[n].subscriptions {
 		if i, found := FindSubscription(f.subscriptions[g.Name], s.Topic); found {
 			f.subscriptions[g.Name][i] = s

@@ -56,6 +56,20 @@ func TestUndoOfAnExpiryRestoresSubscriptions(t *testing.T) {
 	}
 }
 
+// A stray run subscribes to a topic that was new to the deleted group, skips its records, and is deleted too.
+func TestUndoDiscardsTheSubscriptionsOfAStrayRun(t *testing.T) {
+	f, newTopic := NewStateMachine(), first.Topic+1
+	f.former = []formerGroup{{name: "g", horizon: 3}}
+	f.subscriptions["g"], f.horizons["g"] = []Subscription{{newTopic, 8, 1, nil}}, keptHorizon{time: 8}
+	f.deleteGroup(f.create("g"))
+	f.subscriptions["g"], f.horizons["g"] = []Subscription{{newTopic, 8, 1, nil}}, keptHorizon{time: 8, resumes: true}
+	f.deleteGroup(f.create("g"))
+	(&commit{Group: "g", Epoch: -1, Offsets: []Commit{{Partition: first}}}).store(f, 9)
+	if got := f.subscriptions["g"]; !cmp.Equal(got, []Subscription{{Topic: newTopic}}) || f.horizons["g"].time != 3 {
+		t.Errorf("the subscriptions are %v, and the horizon is %v", got, f.horizons["g"])
+	}
+}
+
 func TestFormerGroupsAreBounded(t *testing.T) {
 	f := NewStateMachine()
 	const size = 1 << 10
