@@ -6,6 +6,7 @@ import (
 	"testing"
 
 	"github.com/twmb/franz-go/pkg/kerr"
+	"github.com/twmb/franz-go/pkg/kgo"
 	"github.com/twmb/franz-go/pkg/kmsg"
 
 	"troupe/gateway/client"
@@ -59,5 +60,25 @@ func TestWorkersCreateNoUnscheduledQueueBesideAScheduledOne(t *testing.T) {
 	_, chosen := c.AlterQueue(ctx, client.AlterQueueRequest{Queue: "other", Settings: map[string]string{"share.schedule": "none"}})
 	if err := errors.Join(created, chosen, work("audit", "later"), work("other", "later"), work("reminders", "later")); err != nil {
 		t.Errorf("a choice was refused: %v", err)
+	}
+}
+
+func TestWorkersCreateNoUnscheduledQueueOnARecreatedTopic(t *testing.T) {
+	t.Parallel()
+	b := troupetest.Start(t, troupetest.WithTopic("later", 1))
+	ctx, c := t.Context(), b.Client(t)
+	written := franz(t, []string{b.KafkaAddr()}).ProduceSync(ctx, &kgo.Record{Topic: "later"}).FirstErr() // or it is purged at once
+	_, kept := c.ClusterSettings(ctx, map[string]string{catalog.DeletedTopicRetention: "1d"}, nil)
+	_, created := c.CreateQueue(ctx, "reminders", []string{"later"}, map[string]string{"share.schedule": "timestamp"})
+	if err := errors.Join(written, kept, created, c.DeleteTopic(ctx, "later")); err != nil {
+		t.Fatal(err)
+	} else if _, err := c.CreateTopic(ctx, "later", 1, nil); err != nil {
+		t.Fatal(err)
+	}
+	if _, err := c.Queue(ctx, "remindres", []string{"later"}); !errors.Is(err, client.CodeInvalidSetting) {
+		t.Errorf("a mistyped worker: %v", err)
+	}
+	if _, err := c.Queue(ctx, "reminders", []string{"later"}); err != nil {
+		t.Error(err)
 	}
 }
