@@ -44,6 +44,8 @@ func TestGroupChangesCanBeUndone(t *testing.T) {
 	}
 	runCases(t, at, []commandCase{
 		{"group reset billing --offsets orders@16:0=1", cli.ExitUsage, "such as t16"},
+		{"group reset billing --to 2207-01-08", cli.ExitUsage, "is in the future"},
+		{"topic trim orders --before 2207-01-08", cli.ExitUsage, "is in the future"},
 		{"group reset billing --offsets=", cli.ExitUsage, "TOPIC:PARTITION=OFFSET"},
 		{"group reset billing --offsets orders:0=1 --to end", cli.ExitUsage, "cannot be combined"},
 		{"group reset billing --offsets orders:0=1,refunds:0=3", cli.ExitFailed, "refunds/0 ends at offset 2"},

@@ -22,3 +22,14 @@ func parsePosition(text string, ifEmpty position.Kind, now time.Time) (position.
 	}
 	return p, nil
 }
+
+// parseResetPosition parses the field that holds the target of a reset.
+func parseResetPosition(text string, now time.Time) (position.Position, error) {
+	p, err := parsePosition(text, position.End, now)
+	if err != nil {
+		return p, err
+	} else if err := p.CheckPast(now); err != nil {
+		return p, &formError{err.Error()}
+	}
+	return p, nil
+}

@@ -137,7 +137,7 @@ func (f resetForm) queueRequest(queue string) (*protocol.ResetQueueRequest, erro
 	if f.To == "" {
 		return nil, &formError{"missing reset position: enter start, end, an offset, or a time such as 14:05 or -1h"}
 	}
-	to, err := parsePosition(f.To, position.End, time.Now())
+	to, err := parseResetPosition(f.To, time.Now())
 	if err != nil {
 		return nil, err
 	}

@@ -88,7 +88,7 @@ func (v *visit) targets(group string, form resetForm) ([]*lagRow, error) {
 	if shifts {
 		return shift(rows, by)
 	}
-	to, err := parsePosition(form.To, position.End, time.Now())
+	to, err := parseResetPosition(form.To, time.Now())
 	if err != nil {
 		return nil, err
 	}

@@ -190,3 +190,14 @@ func ParseSettings(pairs []string) (map[string]string, error) {
 
 // OneTopic requires exactly one argument, a topic.
 var OneTopic = OneArgument("topic name")
+
+// ParsePastPosition is ParsePosition for a flag that skips or deletes the records before it.
+func ParsePastPosition(flag, text string, now time.Time) (position.Position, error) {
+	p, err := ParsePosition(flag, text, now)
+	if err != nil {
+		return p, err
+	} else if err := p.CheckPast(now); err != nil {
+		return p, terminal.Usagef("invalid value for %s: %v", flag, err)
+	}
+	return p, nil
+}

@@ -73,3 +73,12 @@ func (p Position) CheckClamped(resolved []id.Offset, now time.Time) error {
 	}
 	return nil
 }
+
+// CheckPast returns an error if p is a time more than a day ahead. A reset or a trim would take it for the end, although
+// it is more likely a mistyped year.
+func (p Position) CheckPast(now time.Time) error {
+	if p.Kind == Time && p.Time.After(now.AddDate(0, 0, 1)) {
+		return fmt.Errorf(`%s is in the future; use "end" if you mean all records`, p.Time.Format(time.RFC3339))
+	}
+	return nil
+}

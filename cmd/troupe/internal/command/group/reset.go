@@ -72,7 +72,7 @@ others=start, which resets the group's unlisted partitions to their start.`,
 			var at position.Position
 			if !shifts {
 				var err error
-				if at, err = cli.ParsePosition("--to", r.to, time.Now()); err != nil {
+				if at, err = cli.ParsePastPosition("--to", r.to, time.Now()); err != nil {
 					return err
 				}
 			}

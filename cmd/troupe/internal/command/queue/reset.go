@@ -70,7 +70,7 @@ looks like a Unix time is refused.`,
 
 // parseResetPosition sets the position of a request from the value of --to.
 func parseResetPosition(req *client.ResetQueueRequest, text string, now time.Time) error {
-	at, err := cli.ParsePosition("--to", text, now)
+	at, err := cli.ParsePastPosition("--to", text, now)
 	if err != nil {
 		return err
 	}

@@ -48,7 +48,7 @@ to free space. If you typed the command in a terminal, it asks first.`,
 					"a relative time (-7d) or end")
 			}
 			now := time.Now()
-			at, err := cli.ParsePosition("--before", t.before, now)
+			at, err := cli.ParsePastPosition("--before", t.before, now)
 			if err != nil {
 				return err
 			}
