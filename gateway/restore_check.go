@@ -6,6 +6,7 @@ import (
 	"slices"
 
 	"troupe/gateway/access"
+	"troupe/gateway/aclrule"
 	"troupe/gateway/exchange"
 	"troupe/gateway/protocol"
 	"troupe/partitions"
@@ -114,7 +115,7 @@ func (t *restoreTrial) restoreAccess() error {
 		commands = append(commands, command)
 	}
 	for some := range slices.Chunk(t.request.Rules, protocol.MaxRules) {
-		commands = append(commands, catalog.PutRules{Rules: rules(some)})
+		commands = append(commands, catalog.PutRules{Rules: aclrule.ToCatalog(some)})
 	}
 	for _, c := range append(commands, t.users...) {
 		if err := c.Validate(); err != nil {

@@ -5,6 +5,7 @@ import (
 	"fmt"
 
 	"troupe/gateway/access"
+	"troupe/gateway/aclrule"
 	"troupe/gateway/exchange"
 	"troupe/gateway/protocol"
 	"troupe/partitions"
@@ -123,7 +124,7 @@ var putRulesAPI = api{
 }
 
 func (s *Session) putRules(c call, r *protocol.PutRulesRequest, seen exchange.CatalogView) {
-	command := catalog.PutRules{Rules: rules(r.Rules)}
+	command := catalog.PutRules{Rules: aclrule.ToCatalog(r.Rules)}
 	for i := 0; i < len(command.Rules) && !r.Restored; i++ {
 		if err := seen.Security.CheckNewRule(command.Rules[i]); err != nil {
 			c.reject(s.securityError("users and ACLs", err))
@@ -143,29 +144,7 @@ var deleteRulesAPI = api{
 }
 
 func (s *Session) deleteRules(c call, r *protocol.DeleteRulesRequest, _ exchange.CatalogView) {
-	s.changeSecurity(c, catalog.DeleteRules{Rules: rules(r.Rules)}, &protocol.DeleteRulesResponse{})
-}
-
-// rules converts the protocol's ACLs to the catalog's. The catalog rejects invalid ones.
-func rules(all []protocol.Rule) []catalog.Rule {
-	converted := make([]catalog.Rule, len(all))
-	for i, r := range all {
-		one := catalog.Rule{
-			Resource: catalog.ResourceNamed(r.Resource), Pattern: catalog.PatternLiteral, Name: r.Name, Principal: catalog.FullPrincipal(r.User),
-			Host: exchange.RuleHost(r.Host), Operation: catalog.OperationNamed(r.Operation), Permission: catalog.PermissionAllow,
-		}
-		if r.Prefixed {
-			one.Pattern = catalog.PatternPrefixed
-		}
-		if r.Deny {
-			one.Permission = catalog.PermissionDeny
-		}
-		if one.Resource == catalog.ResourceCluster && one.Name == "" {
-			one.Name = catalog.ClusterName
-		}
-		converted[i] = one
-	}
-	return converted
+	s.changeSecurity(c, catalog.DeleteRules{Rules: aclrule.ToCatalog(r.Rules)}, &protocol.DeleteRulesResponse{})
 }
 
 func (s *Session) changeSecurity(c call, command catalog.SecurityCommand, resp protocol.Message) {

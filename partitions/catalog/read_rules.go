@@ -33,11 +33,16 @@ func (s ruleSubject) isBroad() bool {
 // readRules has the subjects that the ACLs allow and deny to read a topic.
 type readRules struct{ allowed, denied ruleSubjects }
 
+// GovernsReadsOf reports whether the rule allows or denies reading a topic.
+func (r Rule) GovernsReadsOf(topic id.Topic) bool {
+	return r.governsReads() && r.matches(string(topic))
+}
+
 func (s *Security) readRules(topic id.Topic) readRules {
 	allowed, denied := ruleSubjects{{UserPrincipal + Anonymous, "*"}: true}, ruleSubjects{}
 	for i := range s.Rules {
 		switch r := &s.Rules[i]; {
-		case !r.governsReads() || !r.matches(string(topic)):
+		case !r.GovernsReadsOf(topic):
 		case r.Permission == PermissionAllow:
 			allowed[ruleSubject{r.Principal, r.Host}] = true
 		default:
@@ -67,6 +72,18 @@ func newReaders(from, to readRules) []string {
 		}
 	}
 	return slices.Sorted(maps.Keys(gains))
+}
+
+// GainedReaders lists the principals that may read a topic under the name to and the rules after, but not under the
+// name from and the rules before. It omits those that may alter the cluster, and so could allow it themselves.
+func GainedReaders(before []Rule, from id.Topic, after []Rule, to id.Topic) []string {
+	gained := newReaders((&Security{Rules: before}).readRules(from), (&Security{Rules: after}).readRules(to))
+	return slices.DeleteFunc(gained, func(principal string) bool {
+		return slices.ContainsFunc(after, func(r Rule) bool {
+			return r.Principal == principal && r.Resource == ResourceCluster && r.Permission == PermissionAllow &&
+				(r.Operation == OperationAlter || r.Operation == OperationAll)
+		})
+	})
 }
 
 // checkRename returns ErrNewReaders if today's ACLs give the second name more readers than the first.

@@ -1,6 +1,7 @@
 package backup
 
 import (
+	"cmp"
 	"context"
 	"errors"
 	"fmt"
@@ -24,6 +25,8 @@ type RestoreOptions struct {
 	As string
 	// AllAccess restores all users, ACLs and quotas, even where a restore would leave them out.
 	AllAccess bool
+	// AcceptNewReaders restores a topic even if the cluster's ACLs give it readers that it did not have.
+	AcceptNewReaders bool
 	// NoSchemas leaves out the schema registry, and SchemasOnly everything else.
 	NoSchemas, SchemasOnly bool
 	// NoQuotas leaves out the client quotas.
@@ -107,7 +110,7 @@ func (d *Directory) restore(ctx context.Context, c *client.Client, m *Manifest, 
 		return nil, err
 	}
 	r.revoked, r.settings, r.quotas = r.revocations(), r.clusterSettings(), r.missingQuotas()
-	if err := r.spareDeletedTopics(ctx); err != nil {
+	if err := cmp.Or(r.checkNewReaders(acls), r.spareDeletedTopics(ctx)); err != nil {
 		return nil, fmt.Errorf("nothing was restored: %w", err)
 	}
 	if len(users) > 0 && len(r.target.Users) == 0 && !o.Authenticated {

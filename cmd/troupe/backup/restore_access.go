@@ -1,13 +1,17 @@
 package backup
 
 import (
+	"cmp"
 	"context"
 	"fmt"
 	"slices"
 	"strings"
 
 	"troupe/cmd/internal/task"
+	"troupe/gateway/aclrule"
 	"troupe/gateway/protocol"
+	"troupe/partitions/catalog"
+	"troupe/partitions/id"
 )
 
 // allAccess reports whether all users and ACLs are restored. A restore into a cluster that is in use
@@ -103,6 +107,28 @@ func aclsOf(all []ACL, resource, name, newName string, missing map[string]bool) 
 		}
 	}
 	return acls
+}
+
+// checkNewReaders returns an error if a topic would gain readers, once the cluster has the ACLs to restore. A topic that
+// an earlier run has created has passed this check.
+func (r *restoration) checkNewReaders(restored []protocol.Rule) error {
+	if r.AcceptNewReaders || len(r.manifest.ACLs)+len(r.manifest.Users) == 0 { // then anyone could read the original
+		return nil
+	}
+	var original []protocol.Rule
+	for _, acl := range r.manifest.ACLs {
+		original = append(original, protocol.Rule(acl))
+	}
+	before, after := aclrule.ToCatalog(original), aclrule.ToCatalog(slices.Concat(r.target.Rules, restored))
+	for _, t := range r.topics {
+		from := cmp.Or(r.originalName, t.Name)
+		if gained := catalog.GainedReaders(before, id.Topic(from), after, id.Topic(t.Name)); len(gained) > 0 && r.ids[t.Name] == 0 {
+			return fmt.Errorf("the cluster's ACLs may let %s read topic %q, who could not read %q when it was backed up; "+
+				"change the ACLs, choose another name with --topic and --as, or pass --accept-new-readers",
+				strings.Join(gained[:min(len(gained), 5)], ", "), t.Name, from)
+		}
+	}
+	return nil
 }
 
 // revocations returns the certificate revocations to restore.

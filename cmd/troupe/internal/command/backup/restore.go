@@ -84,6 +84,7 @@ func RestoreCommand(s *cli.Session) *cobra.Command {
 	flags.IntVar(&o.Replicas, "replicas", 0, "replication factor of the restored topics (default: as in the backup)")
 	flags.BoolVar(&o.AllAccess, "all-access", false,
 		"restore all users, ACLs, revocations and quotas, even if --topic is set or the cluster is already in use")
+	flags.BoolVar(&o.AcceptNewReaders, "accept-new-readers", false, "proceed even if users could read a topic who could not before")
 	flags.BoolVar(&o.NoSchemas, "no-schemas", false, "leave out the schema registry")
 	flags.BoolVar(&o.NoQuotas, "no-quotas", false, "leave out the client quotas")
 	flags.BoolVar(&o.NoTiering, "no-tiering", false,

@@ -1,0 +1,2 @@
+// Package aclrule converts ACLs, as clients send them, to the form in which the catalog stores and compares them.
+package aclrule
