@@ -127,7 +127,7 @@ func TestLogCommands(t *testing.T) {
 	for from, want := range map[string]string{"0": "0 first\n2 third\n3 fourth\n", "1": "2 third\n3 fourth\n"} {
 		r := troupe(t, "", "consume", "hurt", "--accept-gaps", "--from", from, "--until", "end", "--format", `%o %v\n`, "--broker", p.Gateway)
 		if r.out != want || r.code != cli.ExitOK || !strings.Contains(r.problems, "records starting at offset 1 may have been "+
-			"lost to corruption or permanent broker failure; resuming at offset 2\n") {
+			"lost in a failover or a recovery; resuming at offset 2\n") {
 			t.Errorf("from %s: exit %d\n%s%s", from, r.code, r.out, r.problems)
 		}
 	}

@@ -39,7 +39,7 @@ func (g Gap) String() string {
 	if g.Deleted {
 		return fmt.Sprintf("%s: offsets %d to %d were deleted by retention or a trim", where, g.First, g.Next-1)
 	}
-	return fmt.Sprintf("%s: records starting at offset %d may have been lost to corruption or permanent broker failure",
+	return fmt.Sprintf("%s: records starting at offset %d may have been lost in a failover or a recovery",
 		where, g.First)
 }
 

@@ -105,6 +105,11 @@ func (m *Migration) carryACLs(ctx context.Context, target *client.ExportMetadata
 		return mirror.Omissions{}, err
 	}
 	c := compareACLs(acls, target, source)
+	orphans, err := m.orphans(ctx, target) // after the ACLs, which may have changed because a topic was deleted
+	if err != nil {
+		return mirror.Omissions{}, err
+	}
+	c.protect(orphans)
 	c.Denials = append(c.Denials, acls.denials...)
 	c.Notes = append(c.Notes, slices.DeleteFunc(acls.warnings, func(w string) bool { return slices.Contains(acls.denials, w) })...)
 	if dryRun {

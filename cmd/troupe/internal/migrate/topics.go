@@ -137,6 +137,9 @@ func (r *runner) followTopics(ctx context.Context) error {
 			r.warnings.retrying("create mirrors", fmt.Errorf("topic %s: %w", name, reason))
 		}
 	}
+	r.progressMu.Lock() // until the replaced mirrors are retired, and can store no more progress
+	defer r.progressMu.Unlock()
+	err = r.markReplaced(ctx, waiting) // first, because the run ends once it has no topic left
 	r.mu.Lock()
 	defer r.mu.Unlock()
 	for _, t := range ready {
@@ -144,7 +147,7 @@ func (r *runner) followTopics(ctx context.Context) error {
 	}
 	r.waiting = waiting
 	r.retireLocked(cluster.Topics)
-	return nil
+	return err
 }
 
 // updateLeaders ends the streams whose leader has changed.

@@ -4,6 +4,7 @@ import (
 	"context"
 	"maps"
 	"slices"
+	"strings"
 
 	"troupe/cmd/troupe/internal/mirror"
 	"troupe/gateway/client"
@@ -79,6 +80,9 @@ func (p *Pass) CopyGroupSettings(ctx context.Context, source, target *client.Exp
 	for _, g := range source.Groups {
 		switch _, isQueue := queues[g.Group]; {
 		case isQueue, slices.Contains(p.ExcludeGroups, g.Group), maps.Equal(have[g.Group], g.Settings):
+		case have[g.Group] != nil && !maps.Equal(queueSettings(have[g.Group]), queueSettings(g.Settings)):
+			mirror.Addf(&p.Losses, "group %q has other settings for its queue than in the source, so its jobs could be early "+
+				"or lost; give it the source's, or delete its settings in the target", g.Group)
 		case have[g.Group] != nil:
 			mirror.Addf(&p.Notes, "the settings of group %q: the target keeps its own", g.Group)
 		default:
@@ -88,6 +92,15 @@ func (p *Pass) CopyGroupSettings(ctx context.Context, source, target *client.Exp
 		}
 	}
 	return nil
+}
+
+// queueSettings returns those of a group's settings that apply once it is a queue.
+func queueSettings(all map[string]string) map[string]string {
+	some := maps.Clone(all)
+	maps.DeleteFunc(some, func(name, _ string) bool {
+		return !strings.HasPrefix(name, "share.") && !strings.HasPrefix(name, "errors.")
+	})
+	return some
 }
 
 func isMirroring(t client.ExportedTopic) bool { return t.Mirror && t.Phase == protocol.RestoreLoading }
