@@ -7,6 +7,7 @@ import (
 	"fmt"
 	"io"
 	"slices"
+	"weak"
 
 	"github.com/klauspost/compress/gzip"
 	"github.com/klauspost/compress/snappy"
@@ -25,6 +26,8 @@ type Decompressor struct {
 	zstd    *zstd.Decoder
 	source  bytes.Reader
 	scratch []byte // the output buffer of Validate and Walk
+	// large replaces scratch while outputs are above keptScratch, until the garbage collector frees it.
+	large weak.Pointer[[]byte]
 }
 
 // keptScratch is the largest buffer that a Decompressor keeps between calls. It leaves room for
@@ -41,6 +44,24 @@ var xerial = []byte{0x82, 'S', 'N', 'A', 'P', 'P', 'Y', 0}
 
 const xerialHeader = 16
 
+// inflate is decompress into the Decompressor's own memory, which the next call overwrites.
+func (d *Decompressor) inflate(c Codec, src []byte, limit int) ([]byte, error) {
+	buffer := d.scratch
+	if large := d.large.Value(); large != nil {
+		buffer = *large
+	}
+	plain, err := d.decompress(buffer[:0], c, src, limit)
+	switch {
+	case cap(plain) <= keptScratch:
+		d.scratch = plain
+	case len(plain) <= keptScratch/2: // small batches would keep it alive
+		d.large = weak.Pointer[[]byte]{}
+	case cap(plain) != cap(buffer):
+		d.large = weak.Make(new(plain))
+	}
+	return plain, err
+}
+
 // decompress appends the decompressed form of src to dst. On an error it returns the partial output
 // too. Errors wrap ErrMalformed, ErrTooLarge or ErrCodec.
 func (d *Decompressor) decompress(dst []byte, c Codec, src []byte, limit int) ([]byte, error) {
@@ -50,7 +71,7 @@ func (d *Decompressor) decompress(dst []byte, c Codec, src []byte, limit int) ([
 		if err := d.resetGzip(); err != nil {
 			return dst, fmt.Errorf("gzip: %w: %w", err, ErrMalformed)
 		}
-		return readUpTo(dst, d.gzip, c, limit)
+		return readUpTo(dst, d.gzip, c, limit, int(binary.LittleEndian.Uint32(src[len(src)-4:]))) // it has a header
 	case Snappy:
 		return readSnappy(dst, src, limit)
 	case LZ4:
@@ -58,12 +79,12 @@ func (d *Decompressor) decompress(dst []byte, c Codec, src []byte, limit int) ([
 			d.lz4 = lz4.NewReader(nil)
 		}
 		d.lz4.Reset(&d.source)
-		return readUpTo(dst, d.lz4, c, limit)
+		return readUpTo(dst, d.lz4, c, limit, 0)
 	case Zstd:
 		if err := d.resetZstd(); err != nil {
 			return dst, fmt.Errorf("zstd: %w: %w", err, ErrMalformed)
 		}
-		return readUpTo(dst, d.zstd, c, limit)
+		return readUpTo(dst, d.zstd, c, limit, 0)
 	}
 	return dst, fmt.Errorf("%v: %w", c, ErrCodec)
 }
@@ -89,15 +110,19 @@ func (d *Decompressor) resetZstd() (err error) {
 }
 
 // readUpTo appends all of r to dst. dst grows only as data arrives, because the size that a frame
-// declares is not trusted.
-func readUpTo(dst []byte, r io.Reader, c Codec, limit int) ([]byte, error) {
+// declares is not trusted. It only stops a step of growth short, and may be 0.
+func readUpTo(dst []byte, r io.Reader, c Codec, limit, declared int) ([]byte, error) {
 	from := len(dst)
 	for {
 		if len(dst)-from > limit {
 			return dst, tooLarge(c, limit)
 		}
 		if len(dst) == cap(dst) {
-			dst = grow(dst, 1, from+limit+1)
+			end := limit
+			if len(dst)-from <= declared {
+				end = min(declared, limit)
+			}
+			dst = grow(dst, 1, from+end+1)
 		}
 		n, err := r.Read(dst[len(dst):min(cap(dst), from+limit+1)])
 		dst = dst[:len(dst)+n]

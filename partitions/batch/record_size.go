@@ -34,9 +34,6 @@ func (d *Decompressor) records(h Header, b []byte, maxDecompressed int) ([]byte,
 	if h.Codec() == None {
 		return body, nil
 	}
-	body, err := d.decompress(d.scratch[:0], h.Codec(), body, maxDecompressed)
-	if cap(body) <= keptScratch {
-		d.scratch = body
-	}
+	body, err := d.inflate(h.Codec(), body, maxDecompressed)
 	return body, err
 }

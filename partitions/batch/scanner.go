@@ -39,10 +39,7 @@ func (d *Decompressor) Scan(b []byte, visit func(RawRecord) bool) error {
 	}
 	body := b[HeaderSize:h.Size()]
 	if h.Codec() != None {
-		body, err = d.decompress(d.scratch[:0], h.Codec(), body, maxScannedBytes)
-		if cap(body) <= keptScratch {
-			d.scratch = body
-		}
+		body, err = d.inflate(h.Codec(), body, maxScannedBytes)
 		if err != nil {
 			return fmt.Errorf("batch at offset %d: %w", h.BaseOffset, err)
 		}

@@ -59,10 +59,7 @@ func (d *Decompressor) Validate(b []byte, limits Limits) (Header, error) {
 }
 
 func (d *Decompressor) validateBody(h Header, body []byte, limits Limits) error {
-	plain, err := d.decompress(d.scratch[:0], h.Codec(), body, limits.Decompressed)
-	if cap(plain) <= keptScratch {
-		d.scratch = plain
-	}
+	plain, err := d.inflate(h.Codec(), body, limits.Decompressed)
 	if err != nil {
 		return err
 	}

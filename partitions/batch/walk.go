@@ -19,10 +19,7 @@ func (d *Decompressor) Walk(b []byte, maxDecompressed, maxHeaders int, visit fun
 	}
 	body := b[HeaderSize:h.Size()]
 	if h.Codec() != None {
-		body, err = d.decompress(d.scratch[:0], h.Codec(), body, maxDecompressed)
-		if cap(body) <= keptScratch {
-			d.scratch = body
-		}
+		body, err = d.inflate(h.Codec(), body, maxDecompressed)
 		if err != nil {
 			return fmt.Errorf("batch at offset %d: %w", h.BaseOffset, err)
 		}
