@@ -96,7 +96,7 @@ func TestLostAnswerToCreateTopicIsUnknown(t *testing.T) {
 		if !errors.Is(err, ErrOutcomeUnknown) || requests != 1 {
 			t.Fatalf("%d requests: %v", requests, err)
 		}
-		if _, err := c.DescribeTopic(t.Context(), "t"); err == nil || requests < 3 {
+		if _, err := c.DescribeTopic(t.Context(), "t"); !Retriable(err) || requests < 3 {
 			t.Errorf("a question is asked again: %d requests, %v", requests, err)
 		}
 	})

@@ -279,10 +279,18 @@ func (c *cluster) query(ctx context.Context, action string, m, resp protocol.Mes
 	err := c.callWithRetry(ctx, action, m, resp, retryIdempotent)
 	var unknown *Error
 	if errors.As(err, &unknown) && unknown.Reason != nil {
-		return fmt.Errorf("%s: %w", action, unknown.Reason)
+		err = fmt.Errorf("%s: %w", action, unknown.Reason)
+	}
+	if (errors.Is(err, errLost) || errors.Is(err, errNotSent)) && ctx.Err() == nil && !permanent(err) && !errors.Is(err, ErrClosed) {
+		return unansweredQuery{err}
 	}
 	return err
 }
+
+// unansweredQuery is the error of a read-only request whose connection has failed. It is [Retriable].
+type unansweredQuery struct{ error }
+
+func (e unansweredQuery) Unwrap() error { return e.error }
 
 const (
 	minBackoff = 10 * time.Millisecond

@@ -144,7 +144,7 @@ func Retriable(err error) bool {
 	case errors.Is(err, ErrBufferFull), errors.Is(err, ErrDeliveryTimeout), errors.Is(err, ErrUnreachable):
 		return true
 	}
-	return errors.As(err, new(*BlockedError))
+	return errors.As(err, new(*BlockedError)) || errors.As(err, new(unansweredQuery))
 }
 
 func unknownOutcome(action string, reason error) error {
