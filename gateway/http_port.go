@@ -77,7 +77,7 @@ func (p *HTTPPort) Connect(client *access.Identity, address string) (_ exchange.
 	// A client's HTTP requests do not queue behind its frames, which can wait for memory and would always win.
 	tracked, account := s.clients.NewConn(address), s.shared.Bytes.Account("HTTP "+accountName(user, address))
 	config := exchange.ConnConfig{
-		Broker: exchange.Audited(s.broker, client), Limits: s.limits, Shared: s.shared, Client: address,
+		Broker: exchange.Audited(s.broker, client), Limits: s.limits.WithoutSocket(), Shared: s.shared, Client: address,
 		Identity: client, Quota: s.quotas.NewConn(), Activity: tracked, Protocol: "http", Rotation: p.rotation,
 		Account: account, ReserveLate: true,
 	}

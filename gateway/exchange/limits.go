@@ -181,6 +181,13 @@ func (l Limits) FitInto(n int) Limits {
 	return l.WithDefaults()
 }
 
+// WithoutSocket returns the limits for a session in the broker's process. Its responses are not sent as frames, so
+// they may have any record that a batch decompresses to.
+func (l Limits) WithoutSocket() Limits {
+	l.FrameBytes = max(l.FrameBytes, l.DecompressedBytes+2*Headroom)
+	return l
+}
+
 // Told returns the limits as the Hello response reports them.
 func (l Limits) Told() protocol.Limits {
 	return protocol.Limits{

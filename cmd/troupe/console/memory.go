@@ -23,6 +23,6 @@ func (c *Console) ShareMemory(b *exchange.Budget) {
 func (c *Console) connConfig(b exchange.Broker, identity *access.Identity) exchange.ConnConfig {
 	m := c.memory.Load()
 	return exchange.ConnConfig{
-		Broker: b, Limits: c.limits, Shared: m.shared, Account: m.account, ReserveLate: true, Identity: identity,
+		Broker: b, Limits: c.limits.WithoutSocket(), Shared: m.shared, Account: m.account, ReserveLate: true, Identity: identity,
 	}
 }

@@ -126,3 +126,14 @@ func TestWriteSharesMemoryWithOtherPorts(t *testing.T) {
 	frames.Release()
 	p.want(200, "", post+"?format=lines", body)
 }
+
+// A small broker accepts a compressed record that is larger than its frames.
+func TestRecordAboveTheFrameLimitIsRead(t *testing.T) {
+	b := troupetest.Start(t, troupetest.WithTopic("t", 1))
+	check(t, second(b.Client(t).AlterTopic(t.Context(), "t", map[string]string{"max.message.bytes": "16MiB", "compression.type": "zstd"}, nil)))
+	check(t, b.Client(t).ProduceSync(t.Context(), &client.Record{Topic: "t", Value: []byte(strings.Repeat("x", largeRecordBytes))}))
+	p := listen(t, b.Inside(), withBudget(40<<20)) // its frames have 8 MiB
+	if got := p.page(""); len(got.Records) != 1 {
+		t.Errorf("got %d records", len(got.Records))
+	}
+}
