@@ -10,10 +10,11 @@ type Machine struct {
 
 // Sizes are a broker's upper bounds. Memory is allocated, and workers start, only on demand.
 type Sizes struct {
-	Connections    int
-	ParkedFetches  int
-	ClientBytes    int64 // for the requests and responses of all ports
-	Decompressions int
+	Connections     int
+	RESTConnections int
+	ParkedFetches   int
+	ClientBytes     int64 // for the requests and responses of all ports
+	Decompressions  int
 
 	Reads       int // concurrent reads of logs
 	Compactions int // concurrent passes over large partitions
@@ -76,10 +77,11 @@ func For(m Machine) Sizes {
 	}
 	batches := func(full int) int { return int(max(2, min(int64(full), memory/readBytes))) }
 	return Sizes{
-		Connections:    connections,
-		ParkedFetches:  4 * connections,
-		ClientBytes:    min(units*256<<20, memory/4),
-		Decompressions: batches(max(4, int(units)*unitCores)),
+		Connections:     connections,
+		RESTConnections: int(share(minConnections)),
+		ParkedFetches:   4 * connections,
+		ClientBytes:     min(units*256<<20, memory/4),
+		Decompressions:  batches(max(4, int(units)*unitCores)),
 
 		Reads:       batches(8 * transfers),
 		Compactions: transfers,

@@ -45,3 +45,11 @@ func TestBudgetsOfASmallBrokerFitInThreeFifths(t *testing.T) {
 		}
 	}
 }
+
+func TestRESTConnectionsShrinkOnlyBelowOneGiB(t *testing.T) {
+	for memory, want := range map[int64]int{0: 4096, 256 << 20: 1024, 1 << 30: 4096, 64 << 30: 4096} {
+		if got := For(Machine{MemoryBytes: memory}).RESTConnections; got != want {
+			t.Errorf("%d connections with %d MiB, want %d", got, memory>>20, want)
+		}
+	}
+}

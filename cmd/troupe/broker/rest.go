@@ -1,6 +1,7 @@
 package broker
 
 import (
+	"cmp"
 	"context"
 	"errors"
 	"fmt"
@@ -31,7 +32,7 @@ func (b *service) serveREST(served chan<- error) string {
 	server := rest.NewServer(rest.Options{
 		Broker: b.http.broker(), Port: b.server.NewHTTPPort(b.policy(address), b.encryption(address).Plain),
 		Hosts: b.allowedHosts(), Origins: b.config.REST.Origins(), CreateTopics: b.config.Kafka.CreateTopics,
-		Connections: b.config.Gateway.Limits.Connections, Rejoining: b.node.Rejoining,
+		Connections: b.restConnections(), Rejoining: b.node.Rejoining,
 	})
 	b.restServer = server
 	context.AfterFunc(b.unfenced, func() { server.Close() })
@@ -42,4 +43,9 @@ func (b *service) serveREST(served chan<- error) string {
 		}
 	}()
 	return b.restListener.Addr().String()
+}
+
+// restConnections returns the limit of the REST port. Each busy connection takes about 45 kB, which no budget counts.
+func (b *service) restConnections() int {
+	return min(cmp.Or(b.config.Gateway.Limits.Connections, b.sizes.Connections), b.sizes.RESTConnections)
 }
