@@ -48,6 +48,8 @@ func addStarts(b Broker, q *groups.FetchOffsets, ask *groups.FetchSubscriptions,
 		subscriptions := answer.(*groups.Subscriptions)
 		if all {
 			missing = uncommitted(subscribedPartitions(b.Catalog(), subscriptions), a)
+		} else if !ask.Preview {
+			markEmpty(b, ask, missing, subscriptions)
 		}
 		starts, errs := make([]id.Offset, len(missing)), make([]error, len(missing))
 		each(len(missing), partitionWindow, func(i int, next func()) {
@@ -116,6 +118,8 @@ func findUnreadStart(b Broker, p id.Partition, s *groups.Subscriptions, done fun
 		return
 	case s.Joined != 0:
 		find.Time = s.Joined
+	case deleted && subscription.Deletions[i].At == groups.Unread:
+		find.At = partitions.OffsetEarliest
 	case deleted:
 		find.Time = subscription.Deletions[i].At
 	case added: // all its records are new, whatever the clocks say

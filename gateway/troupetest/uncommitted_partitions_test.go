@@ -12,6 +12,7 @@ import (
 
 	"troupe/gateway/troupetest"
 	"troupe/partitions/catalog"
+	"troupe/partitions/groups"
 	"troupe/partitions/id"
 )
 
@@ -193,5 +194,30 @@ func TestCommitOfLatestResumesAnOvertakenPartitionWithoutACommit(t *testing.T) {
 	member.CommitOffsetsSync(t.Context(), map[string]map[int32]kgo.EpochOffset{"t": {0: {Epoch: -1, Offset: -1}}}, nil)
 	if got := fetchedOffsets(t, member, 0); got[0] != 1 {
 		t.Errorf("the offset is %d, want 1", got[0])
+	}
+}
+
+// Compaction drops the append times that would otherwise show this.
+func TestGroupRemembersTheEmptyPartitionsOfACompactedTopic(t *testing.T) {
+	b := troupetest.Start(t)
+	if _, err := b.Client(t).CreateTopic(t.Context(), "t", 2, map[string]string{catalog.CleanupPolicy: "compact"}); err != nil {
+		t.Fatal(err)
+	}
+	member := franz(t, []string{b.KafkaAddr()}, kgo.ConsumerGroup("g"), kgo.RecordPartitioner(kgo.ManualPartitioner()))
+	if err := member.ProduceSync(t.Context(), &kgo.Record{Topic: "t", Key: []byte("k")}).FirstErr(); err != nil {
+		t.Fatal(err)
+	}
+	member.AddConsumeTopics("t")
+	franzReads(t, member, 1)
+	var marks []groups.Deletion
+	for deadline := time.Now().Add(time.Minute); len(marks) == 0 && time.Now().Before(deadline); {
+		answer := make(chan groups.Answer, 1)
+		b.Inside().Coordinate(&groups.FetchSubscriptions{Group: "g", Preview: true}, func(a groups.Answer) { answer <- a })
+		for _, s := range (<-answer).(*groups.Subscriptions).All {
+			marks = s.Deletions
+		}
+	}
+	if want := []groups.Deletion{{Partition: 1, At: groups.Unread}}; !slices.Equal(marks, want) {
+		t.Errorf("the marks are %v, want %v", marks, want)
 	}
 }

@@ -39,7 +39,7 @@ func (f *StateMachine) keepFormer(g *Group) {
 	}
 	f.inheritFormer(g)
 	for i := range g.Commits { // a partition that an undo leaves out must start over
-		f.noteDeletion(g.Name, g.Commits[i].Partition, 1)
+		f.noteDeletion(g.Name, g.Commits[i].Partition, Unread)
 	}
 	f.former = append(f.former, formerGroup{g.Name, f.horizons[g.Name].time, f.subscriptions[g.Name]})
 	first := len(f.former) - 1

@@ -15,7 +15,7 @@ import (
 // Most consumers start at the end of a partition in which their group has no commit. That skips records if
 // the partition was added or was empty while the group already read the topic. So from feature level
 // catalog.SafeDefaults on, a group remembers since when it reads each topic: since a member first asked where
-// to start in it, or since it was first seen to have a commit there. A topic that is still being restored
+// to start in it, or since it was first seen to have a commit there. A commit in a topic that is still being restored
 // or mirrored does not count yet, because its old records get new append times. A topic counts from its
 // creation if the group could not have read it earlier (readsFromCreation), or if a tool has set its first
 // offsets (subscribeToCommitted). A subscription ends only with its group or its topic.
@@ -26,7 +26,8 @@ type Subscription struct {
 	Since      id.Timestamp
 	Partitions int32 // that the topic had then; 0 if it counts from its creation
 	// Deletions has the partitions whose offset was ever deleted, in order. Each counts from that time instead,
-	// so that the group does not read it again. After the deletion of the whole group, the time is 1: see keepFormer.
+	// so that the group does not read it again. The time is Unread for a partition that
+	// must start at its oldest record in any case.
 	Deletions []Deletion
 }
 
@@ -35,6 +36,9 @@ type Deletion struct {
 	Partition int32
 	At        id.Timestamp
 }
+
+// Unread is the time of a Deletion that lies before all records.
+const Unread id.Timestamp = 1
 
 // subscriptionBytes is the size of a Subscription, and of each of its Deletions: see size.go.
 const subscriptionBytes = 16
@@ -73,6 +77,8 @@ type FetchSubscriptions struct {
 	Topics []id.TopicID
 	// Preview asks for the subscriptions that the next member would get. It needs no member, and stores nothing.
 	Preview bool
+	// Empty has partitions without a commit that were found empty, in order. They are marked as Unread.
+	Empty []id.Partition
 }
 
 // Subscriptions is empty if the client is no member.
@@ -101,6 +107,7 @@ func (q *FetchSubscriptions) code(c *codec.Coder) {
 	codec.Text(c, &q.Client)
 	codec.List(c, &q.Topics, func(e *id.TopicID) { codec.Uint(c, e) })
 	c.Bool(&q.Preview)
+	codec.List(c, &q.Empty, func(p *id.Partition) { codec.Uint(c, &p.Topic); codec.Int(c, &p.Number) })
 }
 
 func (a *Subscriptions) code(c *codec.Coder) {
@@ -108,7 +115,7 @@ func (a *Subscriptions) code(c *codec.Coder) {
 	codec.Int(c, &a.Joined)
 }
 
-// subscribe stores the subscriptions that a group lacks, with the time of the command.
+// subscribe stores the subscriptions that a group lacks, with the time of the command. To the others it adds their Deletions.
 type subscribe struct {
 	Group  string
 	Topics []Subscription // Since is ignored
@@ -130,6 +137,10 @@ func (k *subscribe) apply(f *StateMachine, at id.Timestamp) error {
 		if i, found := FindSubscription(f.subscriptions[k.Group], s.Topic); !found {
 			s.Since = at
 			f.subscriptions[k.Group] = slices.Insert(f.subscriptions[k.Group], i, s)
+			continue
+		}
+		for _, d := range s.Deletions {
+			f.noteDeletion(k.Group, id.Partition{Topic: s.Topic, Number: d.Partition}, d.At)
 		}
 	}
 	if len(g.Members) > 0 {
@@ -217,12 +228,27 @@ func (c *Coordinator) fetchSubscriptions(req *pendingRequest, q *FetchSubscripti
 			c.addSubscription(k, topic, readsFromCreation(c.machine.horizon(g), oldest.nextTopic, t))
 		}
 	}
+	c.markEmpty(k, q.Empty)
 	// A group that has no room for them has none for commits either, and must still be able to read.
-	if len(k.Topics) == 0 || c.reserveBytes(q.Group, g.size(), subscriptionBytes*len(k.Topics)) != nil {
+	if len(k.Topics) == 0 || c.reserveBytes(q.Group, g.size(), subscriptionBytes*(len(k.Topics)+len(q.Empty))) != nil {
 		respond(nil)
 		return
 	}
 	c.propose(k, respond)
+}
+
+// markEmpty adds partitions to a command, if the group subscribes to their topics already.
+func (c *Coordinator) markEmpty(k *subscribe, empty []id.Partition) {
+	for _, p := range empty {
+		if _, subscribes := FindSubscription(c.machine.subscriptions[k.Group], p.Topic); !subscribes {
+			continue
+		}
+		i, found := FindSubscription(k.Topics, p.Topic)
+		if !found {
+			k.Topics = slices.Insert(k.Topics, i, Subscription{Topic: p.Topic})
+		}
+		k.Topics[i].Deletions = append(k.Topics[i].Deletions, Deletion{p.Number, Unread})
+	}
 }
 
 // previewSubscriptions returns a group's subscriptions, and those to the topics that it would read from their
@@ -274,7 +300,7 @@ func readsFromCreation(horizon id.Timestamp, nextTopic id.TopicID, t *catalog.To
 		(nextTopic != 0 && nextTopic <= t.ID || horizon != 0 && t.Created >= horizon)
 }
 
-// addSubscription adds a topic to a command, unless the group has the subscription or cannot have it yet.
+// addSubscription adds a topic to a command, unless the group has the subscription.
 func (c *Coordinator) addSubscription(k *subscribe, topic id.TopicID, fromCreation bool) {
 	if _, found := FindSubscription(c.machine.subscriptions[k.Group], topic); found {
 		return
@@ -283,8 +309,6 @@ func (c *Coordinator) addSubscription(k *subscribe, topic id.TopicID, fromCreati
 	case found, c.topics.Topics.At(topic) == nil:
 	case fromCreation:
 		k.Topics = slices.Insert(k.Topics, i, Subscription{Topic: topic})
-	case c.isLoading(topic):
-		c.sweep.loading[topic] = true
 	default:
 		count := int32(len(c.topics.Topics.At(topic).Partitions))
 		k.Topics = slices.Insert(k.Topics, i, Subscription{Topic: topic, Partitions: count})
@@ -308,8 +332,12 @@ func (c *Coordinator) subscribeToCommitted(group string, commits []Commit, byToo
 	}
 	k := subscribe{Group: group}
 	for i := range commits {
-		if i == 0 || commits[i].Partition.Topic != commits[i-1].Partition.Topic {
-			c.addSubscription(&k, commits[i].Partition.Topic, byTool)
+		switch topic := commits[i].Partition.Topic; {
+		case i > 0 && topic == commits[i-1].Partition.Topic:
+		case !byTool && c.isLoading(topic):
+			c.sweep.loading[topic] = true
+		default:
+			c.addSubscription(&k, topic, byTool)
 		}
 	}
 	if len(k.Topics) == 0 {

@@ -264,3 +264,15 @@ func TestSnapshotWithSubscriptionsKeepsItsBytes(t *testing.T) {
 		}
 	}
 }
+
+func TestMemberOfAMirrorSubscribesAndMarksEmptyPartitions(t *testing.T) {
+	h, state := newHost(t, Limits{}), atNewestLevel("t:2")
+	state.Topic("t").Restore = catalog.RestoreState{Backup: 1, Phase: catalog.RestoreLoading, Mirror: true}
+	h.c.Know(state)
+	ask[*Beaten](h, joinBeat("a"))
+	ask[*Subscriptions](h, &FetchSubscriptions{Group: "g", Topics: []id.TopicID{first.Topic}})
+	since := h.now.Time
+	h.pass(time.Second)
+	ask[*Subscriptions](h, &FetchSubscriptions{Group: "g", Empty: []id.Partition{second}})
+	h.expectSubscriptions("g", Subscription{first.Topic, since, 2, []Deletion{{second.Number, Unread}}})
+}
