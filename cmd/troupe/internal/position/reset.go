@@ -78,7 +78,7 @@ func (p Position) CheckClamped(resolved []id.Offset, now time.Time) error {
 // it is more likely a mistyped year.
 func (p Position) CheckPast(now time.Time) error {
 	if p.Kind == Time && p.Time.After(now.AddDate(0, 0, 1)) {
-		return fmt.Errorf(`%s is in the future; use "end" if you mean all records`, p.Time.Format(time.RFC3339))
+		return fmt.Errorf(`%s is in the future; to go past all records, use "end"`, p.Time.Format(time.RFC3339))
 	}
 	return nil
 }
