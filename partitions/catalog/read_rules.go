@@ -33,16 +33,16 @@ func (s ruleSubject) isBroad() bool {
 // readRules has the subjects that the ACLs allow and deny to read a topic.
 type readRules struct{ allowed, denied ruleSubjects }
 
-// GovernsReadsOf reports whether the rule allows or denies reading a topic.
-func (r Rule) GovernsReadsOf(topic id.Topic) bool {
-	return r.governsReads() && r.matches(string(topic))
+// AppliesToTopic reports whether the rule allows or denies some operation on a topic.
+func (r Rule) AppliesToTopic(topic id.Topic) bool {
+	return r.Resource == ResourceTopic && r.matches(string(topic))
 }
 
 func (s *Security) readRules(topic id.Topic) readRules {
 	allowed, denied := ruleSubjects{{UserPrincipal + Anonymous, "*"}: true}, ruleSubjects{}
 	for i := range s.Rules {
 		switch r := &s.Rules[i]; {
-		case !r.GovernsReadsOf(topic):
+		case !r.governsReads() || !r.matches(string(topic)):
 		case r.Permission == PermissionAllow:
 			allowed[ruleSubject{r.Principal, r.Host}] = true
 		default:

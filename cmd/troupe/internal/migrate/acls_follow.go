@@ -104,12 +104,15 @@ func (m *Migration) carryACLs(ctx context.Context, target *client.ExportMetadata
 	if err != nil {
 		return mirror.Omissions{}, err
 	}
-	c := compareACLs(acls, target, source)
-	orphans, err := m.orphans(ctx, target) // after the ACLs, which may have changed because a topic was deleted
+	scope, err := m.scopeOf(ctx, target, source)
 	if err != nil {
 		return mirror.Omissions{}, err
 	}
-	c.protect(orphans)
+	var withheld mirror.Omissions
+	acls.rules = scope.narrow(acls.rules, target.Rules, &withheld)
+	c := compareACLs(acls, target, source)
+	c.lifted = scope.keepDenials(c.lifted, &withheld)
+	c.Notes = append(c.Notes, withheld.Notes...)
 	c.Denials = append(c.Denials, acls.denials...)
 	c.Notes = append(c.Notes, slices.DeleteFunc(acls.warnings, func(w string) bool { return slices.Contains(acls.denials, w) })...)
 	if dryRun {

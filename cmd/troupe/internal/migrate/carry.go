@@ -129,6 +129,11 @@ func (m *Migration) carryAccess(ctx context.Context, dryRun bool) (o mirror.Omis
 	if o, err = m.carryACLs(ctx, target, sourceID, dryRun); err != nil {
 		return o, err
 	}
+	scope, err := m.scopeOf(ctx, target, sourceID)
+	if err != nil {
+		return o, err
+	}
+	p.InUse = scope.inUse
 	for _, stepErr := range []error{
 		p.CopyUsers(ctx, source, target), p.CopySettings(ctx, source, target), p.CopyGroupSettings(ctx, source, target),
 	} {

@@ -14,6 +14,8 @@ type Migration struct {
 	Selection Selection
 	// Native reaches the rest of a source that is Troupe. If it is nil, that is neither copied nor reported.
 	Native *Native
+	// AcceptNewReaders creates a mirror even if the target's ACLs give it readers that its topic does not have.
+	AcceptNewReaders bool
 	// Warn reports something that was left out or is being retried. It may be nil, and is called
 	// concurrently.
 	Warn func(message string)

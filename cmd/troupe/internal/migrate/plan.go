@@ -106,6 +106,9 @@ func (p *planner) planTopics(ctx context.Context) error {
 	if err != nil {
 		return err
 	}
+	if err := p.refuseNewReaders(ctx, p.exports, targets); err != nil {
+		return err
+	}
 	offsets, sizes := p.Source.Offsets(ctx, p.topics), p.Source.topicBytes(ctx, p.topics)
 	for _, t := range p.topics {
 		export := p.exports[t.Name]

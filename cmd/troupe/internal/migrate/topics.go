@@ -75,7 +75,9 @@ func conflict(t Topic, target client.ExportedTopic) error {
 }
 
 // isRefusal reports whether a topic cannot be mirrored until the operator changes something.
-func isRefusal(err error) bool { return errors.As(err, new(*conflictError)) || isPermanent(err) }
+func isRefusal(err error) bool {
+	return errors.As(err, new(*conflictError)) || errors.As(err, new(*newReadersError)) || isPermanent(err)
+}
 
 // requestRefresh makes the run read the metadata of both clusters soon.
 func (r *runner) requestRefresh() {
@@ -186,6 +188,9 @@ func (r *runner) prepareMirrors(ctx context.Context, topics []Topic,
 		}
 	}
 	exports, exportErr := r.exportTopics(ctx, create)
+	if exportErr == nil {
+		exportErr = r.refuseNewReaders(ctx, exports, targets)
+	}
 	var mu sync.Mutex
 	_ = task.All(change, maxTopicChanges, func(t Topic) (err error) { // the errors are in waiting
 		mu.Lock()

@@ -27,6 +27,8 @@ type Pass struct {
 	SourceID      uint64
 	DryRun        bool     // report what is missing as pending, and change nothing
 	ExcludeGroups []string // names of groups and queues
+	// InUse is set once a topic of the source is cut over. No user is created then, because the target may have deleted it.
+	InUse bool
 	// Followed has the cluster settings that earlier passes found equal in both clusters, with their values. CopySettings
 	// updates it. It may be nil.
 	Followed map[string]string

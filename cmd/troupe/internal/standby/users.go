@@ -78,6 +78,8 @@ func (p *Pass) CopyUsers(ctx context.Context, source, target *client.ExportMetad
 		ours, unknown := marked && c.Source == p.SourceID, marked && c.Source == catalog.UnknownSource
 		var err error
 		switch wanted, stored := salts(u), salts(existing); {
+		case !exists && p.InUse:
+			mirror.Addf(&p.Notes, "user %q: the target is in use and may have deleted it; if it needs the user, create it", u.User)
 		case !exists && !p.CopiesUsers():
 			mirror.Addf(&p.Notes, "user %q: create it, or "+passLogins, u.User)
 		case !exists:

@@ -46,10 +46,11 @@ const (
 
 // migrateFlags are the flags that all migrate commands share.
 type migrateFlags struct {
-	from      string
-	selection migrate.Selection
-	config    *clientconfig.Config // set by with
-	line      statusLine
+	acceptNewReaders bool
+	from             string
+	selection        migrate.Selection
+	config           *clientconfig.Config // set by with
+	line             statusLine
 
 	fromRegistry string
 	registry     *clientconfig.Registry // set by loadRegistry
@@ -76,6 +77,8 @@ func Command(s *cli.Session) *cobra.Command {
 	flags.StringSliceVar(&f.selection.Topics, "topic", nil, "include only this `TOPIC` (repeatable)")
 	flags.StringSliceVar(&f.selection.Exclude, "exclude-topic", nil, "leave out this `TOPIC` (repeatable)")
 	flags.StringArrayVar(&f.selection.ExcludeGroups, "exclude-group", nil, "leave out this `GROUP` or queue (repeatable)")
+	flags.BoolVar(&f.acceptNewReaders, "accept-new-readers", false,
+		"copy a topic even if the target's ACLs let users read it who cannot in the source")
 	flags.StringSliceVar(&f.native.Addresses, "from-broker", nil,
 		"the native `HOST:PORT` of a source that is Troupe (default: the addresses that it advertises)")
 	flags.StringVar(&f.fromSecretFile, "from-secret-file", "",
@@ -148,7 +151,7 @@ func (f *migrateFlags) withTarget(c *cobra.Command, s *cli.Session, use func(*mi
 		warn := func(message string) { f.line.print("warning: " + message) }
 		f.native.TargetSecret = s.User.Operator()
 		f.native.TargetUser = s.User.User != "" || s.User.Certificate != nil || s.User.Token != nil
-		return use(&migrate.Migration{Target: target, Native: &f.native, Selection: f.selection, Warn: warn})
+		return use(&migrate.Migration{Target: target, Native: &f.native, Selection: f.selection, AcceptNewReaders: f.acceptNewReaders, Warn: warn})
 	}, client.WithRequestTimeout(migrateRequestTimeout))
 	switch {
 	case err == nil, errors.As(err, new(*migrate.LossError)):

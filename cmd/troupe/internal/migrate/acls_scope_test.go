@@ -47,3 +47,39 @@ func TestFailoverRefusesTheMirrorOfAReplacedTopic(t *testing.T) {
 		t.Errorf("the failover: %v", err)
 	}
 }
+
+func TestACLsOpenNoTopicOfTheOtherCluster(t *testing.T) {
+	f, source := newStandby(t)
+	read := func(user, name string) []protocol.Rule {
+		return []protocol.Rule{{User: user, Host: "*", Operation: "read", Resource: "topic", Name: name}}
+	}
+	f.must(source.PutRules(f.ctx, read("audit", "*")))
+	f.must(f.Target.PutRules(f.ctx, read("bob", "orders")))
+	f.ok(f.Target.CreateTopic(f.ctx, "hr", 1, nil))
+	if err := f.copyOnce(RunOptions{}); err == nil || !strings.Contains(err.Error(), "User:bob") {
+		t.Errorf("the run: %v", err)
+	}
+	f.AcceptNewReaders = true
+	f.must(f.copyOnce(RunOptions{}))
+	rules, err := f.Target.ListRules(f.ctx)
+	if f.must(err); !slices.Equal(rules, slices.Concat(read("audit", "orders"), read("bob", "orders"))) {
+		t.Errorf("the target has %v", rules)
+	}
+}
+
+func TestAccessThatIsRevokedAfterACutoverStaysRevoked(t *testing.T) {
+	f, source := newStandby(t)
+	rules := []protocol.Rule{
+		{User: "cat", Host: "*", Operation: "write", Resource: "topic", Name: "orders"},
+		{User: "cat", Host: "*", Operation: "alter", Resource: "cluster", Name: "kafka-cluster"},
+	}
+	f.ok(source.CreateTopic(f.ctx, "later", 1, nil))
+	f.must(source.PutRules(f.ctx, rules))
+	f.must(f.copyOnce(RunOptions{}))
+	f.ok(f.withTopics("orders").Failover(f.ctx, CutoverOptions{AcceptGaps: true}))
+	f.must(f.Target.DeleteRules(f.ctx, rules))
+	f.ok(f.carryAccess(f.ctx, false))
+	if got, err := f.Target.ListRules(f.ctx); err != nil || len(got) > 0 {
+		t.Errorf("the target has %v: %v", got, err)
+	}
+}
