@@ -63,7 +63,7 @@ func TestReadersStopBeforeLostRecords(t *testing.T) {
 	}
 	at := func(offset id.Offset) []byte {
 		builder := batch.NewBuilder(batch.None)
-		builder.Append(1000, fmt.Append(nil, "k", offset), fmt.Append(nil, offset), nil)
+		builder.Append(1000*id.Timestamp(1+offset), fmt.Append(nil, "k", offset), fmt.Append(nil, offset), nil)
 		built, err := builder.Build(batch.NoProducer, batch.NoEpoch, batch.NoSequence)
 		if err != nil {
 			t.Fatal(err)
@@ -79,6 +79,11 @@ func TestReadersStopBeforeLostRecords(t *testing.T) {
 	}
 	c.stops("consume t --until end", "0\n2\n", "starting at offset 3")
 	c.stops("consume t --from 5", "5\n", "starting at offset 6")
+	for _, rest := range []string{" --until end", " -n 1", " --group timed -n 1"} { // the lookup finds offset 5
+		c.stops("consume t --from 1970-01-01T00:00:04Z"+rest, "", "starting at offset 3")
+	}
+	c.prints("consume t --from 1970-01-01T00:00:04Z --until end --accept-gaps", "5\n7\n")
+	c.prints("consume t --from 1970-01-01T00:00:02Z --until 3", "2\n")
 	c.prints("consume t --until 3", "0\n2\n")
 	c.prints("consume t -n 2", "0\n2\n")
 	c.prints("consume t --until end --accept-gaps", "0\n2\n5\n7\n")

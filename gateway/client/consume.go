@@ -32,7 +32,7 @@ func (c *Client) Consume(ctx context.Context, topic string, from Position, parti
 		offsets[i] = from.offset
 	}
 	if from.kind != atOffset {
-		listed, err := c.listOffsets(ctx, t, from, numbers)
+		listed, err := c.startOffsets(ctx, t, from, numbers)
 		if err != nil {
 			return err
 		}

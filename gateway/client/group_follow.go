@@ -215,7 +215,7 @@ func (g *Group) startPositions(t *topic, all []*progress, numbers []int32) ([]st
 		return positions, nil
 	}
 	from := g.settings.from
-	listed, err := g.client.listOffsets(g.ctx, t, from, fresh)
+	listed, err := g.client.startOffsets(g.ctx, t, from, fresh)
 	if err != nil {
 		return nil, err
 	}

@@ -38,6 +38,9 @@ func FromOffset(offset id.Offset) Position { return Position{kind: atOffset, off
 // FromTime returns the position of the first record with a timestamp at or after t, or the end of
 // the partition if there is none. Older broker versions start at the beginning of that record's
 // batch, so they may return a few earlier records.
+//
+// If records were lost directly before that position, a consumer starts at their gap and gets a
+// [*GapError], because they may have been of that time.
 func FromTime(t time.Time) Position { return Position{kind: atTime, time: t} }
 
 // String returns a description of the position, such as "start" or "offset 42".

@@ -54,3 +54,21 @@ func (r *reader) stopAtGaps(g *group) error {
 	f.Resume = r.at.String()
 	return f
 }
+
+// startBeforeGap moves the result of a lookup by time to the start of a gap that ends at it.
+func (c *call) startBeforeGap(listed *protocol.ListedOffset) error {
+	return c.retry(func() error {
+		defer c.session.Release()
+		return listed.StartBeforeGap(func(wanted protocol.FetchPartition) (*protocol.FetchedPartition, error) {
+			c.session.Release()
+			req, resp := &protocol.FetchRequest{MaxBytes: 1, Partitions: []protocol.FetchPartition{wanted}}, new(protocol.FetchResponse)
+			if err := c.awaitQuota(); err != nil {
+				return nil, err
+			}
+			if err := c.session.RequestAndHold(c.r.Context(), req, resp); err != nil {
+				return nil, err
+			}
+			return &resp.Partitions[0], nil
+		})
+	})
+}

@@ -398,7 +398,7 @@ func TestGapsAreReported(t *testing.T) {
 	check(t, err)
 	at := func(offset id.Offset) []byte {
 		builder := batch.NewBuilder(batch.None)
-		builder.Append(1000, nil, fmt.Append(nil, offset), nil)
+		builder.Append(1000*id.Timestamp(1+offset), nil, fmt.Append(nil, offset), nil)
 		built, err := builder.BuildTransactional(9, 0, 0)
 		check(t, err)
 		batch.Stamp(built, offset, 1)
@@ -435,6 +435,9 @@ func TestGapsAreReported(t *testing.T) {
 		}
 	}
 	p.want(410, "offsets 3 to 4 of partition 0", get+"?from=0:1", "")
+	p.want(410, "offsets 3 to 4 of partition 0", get+"?from=1970-01-01T00:00:02Z", "")
+	p.want(410, "offsets 8 to 8 of partition 0", get+"?from=1970-01-01T00:00:09Z", "")
+	p.want(200, `"value":"0"`, get+"?from=1970-01-01T00:00:01Z", "")
 	s := p.stream("from=0:6")
 	s.next("cursor")
 	atEnd := p.stream("from=0:8")

@@ -66,6 +66,11 @@ func (c *call) startCursor() (at cursor, err error) {
 	}
 	listed, err := c.listOffsets(t.ID, at.partitions, start.At, start.Time)
 	for i := range listed {
+		if start.At == protocol.OffsetAtTime {
+			if err := c.startBeforeGap(&listed[i]); err != nil {
+				return at, err
+			}
+		}
 		at.offsets[i] = listed[i].Offset
 	}
 	at.issuer.era = eraOf(c.Broker.Catalog()) // a restored cluster changes it before it has leaders

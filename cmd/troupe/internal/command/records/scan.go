@@ -106,7 +106,7 @@ func (scan *topicScan) Begin(ctx context.Context, broker *client.Client, topic s
 func (scan *topicScan) resolve(ctx context.Context, broker *client.Client, topic string, from position.Position, until Bound,
 	chosen []int32) (partitions []protocol.ListedOffset, stops map[int32]id.Offset, err error) {
 	for waited := scan.awaitTransactions == nil; ; waited = true {
-		if partitions, err = broker.ListOffsets(ctx, topic, from.Client(), chosen...); err != nil {
+		if partitions, err = broker.StartOffsets(ctx, topic, from.Client(), chosen...); err != nil {
 			return nil, nil, err
 		}
 		if stops, err = until.resolveTime(ctx, broker, topic, chosen); err != nil {
