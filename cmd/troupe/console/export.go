@@ -5,14 +5,17 @@ import (
 	"errors"
 	"fmt"
 	"maps"
+	"net/http"
 	"net/url"
 	"slices"
 	"strconv"
 	"time"
 
+	"troupe/cmd/troupe/internal/position"
 	"troupe/cmd/troupe/internal/recordjson"
 	"troupe/cmd/troupe/internal/schemaclient"
 	"troupe/gateway/client"
+	"troupe/gateway/protocol"
 )
 
 // exportLimits bound one export. It is built in memory, so that it is known to be complete before
@@ -104,7 +107,7 @@ func (v *visit) export() error {
 	query := v.r.URL.Query()
 	query.Set("sort", "oldest")
 	query.Del("follow")
-	form, s, failures, err := v.prepareSearch(query)
+	form, s, failures, err := v.prepareSearch(query, true)
 	if err != nil {
 		return err
 	}
@@ -112,6 +115,12 @@ func (v *visit) export() error {
 		v.fail(v.status, "Nothing exported", v.problem)
 		return nil
 	}
+	topicID := fmt.Sprintf("%d", s.topicID)
+	if query.Has("topic-id") && query.Get("topic-id") != topicID {
+		v.fail(http.StatusGone, "Nothing exported", "the topic was created again after this export began; start a new export")
+		return nil
+	}
+	query.Set("topic-id", topicID)
 	v.release()
 	if err := v.acquire(v.scans, "searches are running"); err != nil {
 		return err
@@ -128,8 +137,13 @@ func (v *visit) export() error {
 	if v.r.Context().Err() != nil {
 		return nil // the browser has disconnected
 	}
-	if !isPart { // a part is downloaded from the page that listed the damage
+	// A part is downloaded from the page that listed what it lacks. That holds only while it has the same records.
+	offered, _ := strconv.Atoi(query.Get("part"))
+	if changed := isPart && f.count != offered; changed || !isPart {
 		failures = slices.Concat(failures, s.damaged, skippedMessage(s.decoder.skipped))
+		if changed && limit == "" && err == nil {
+			failures = append(failures, "this part had "+plural(offered, "record")+" when it was offered")
+		}
 	}
 	if err != nil {
 		failures = append(failures, err.Error())
@@ -143,18 +157,44 @@ func (v *visit) export() error {
 	}
 	p := &exportPage{
 		Topic: s.topic, Path: form.Path, Records: f.count, Bytes: len(f.lines), Limit: limit, Left: s.total(),
-		Errors: failures, Rest: exportLink(form.Path, query, s.left, false),
+		Errors: failures, Rest: exportLink(form.Path, query, s.left, 0),
 	}
 	if f.count > 0 {
-		p.Download = exportLink(form.Path, query, scanned, true)
+		p.Download = exportLink(form.Path, query, scanned, f.count)
 	}
-	query.Del("left")
-	query.Del("part")
-	query.Del("raw")
+	return v.showExport(p, form, query)
+}
+
+func (v *visit) showExport(p *exportPage, form *recordsPage, query url.Values) error {
+	for _, name := range []string{"left", "part", "raw", "topic-id"} {
+		query.Del(name)
+	}
 	p.Search = form.Path + "/records?" + query.Encode()
 	return v.show("export", &pageData{
-		Title: "Export of " + s.topic, Section: "topics", Command: form.command() + " --format json", Data: p,
+		Title: "Export of " + p.Topic, Section: "topics", Command: form.command() + " --format json", Data: p,
 	})
+}
+
+// checkBounds notes the records that were asked for, but lie outside the offsets that a partition's bounds have
+// resolved to. It moves begin to the start of a gap that a lookup by time has passed.
+func (v *visit) checkBounds(s *search, p *recordsPage, begin, end *protocol.ListedOffset) error {
+	deletedEnd, hidden := begin.LogStart, end.LogEnd
+	switch {
+	case p.until.Kind == position.Offset:
+		deletedEnd, hidden = min(deletedEnd, p.until.Offset), min(hidden, p.until.Offset)
+	case p.until.Kind == position.Start, p.until.Kind == position.Time && end.Time != protocol.NoTimestamp:
+		hidden = end.Offset
+	}
+	s.noteMissing(end.Partition, end.StableOffset, hidden, "are held back by an open transaction; export again when it has ended")
+	switch p.from.Kind {
+	case position.Offset:
+		s.noteMissing(begin.Partition, p.from.Offset, deletedEnd, wereDeleted)
+	case position.Time:
+		return begin.StartBeforeGap(func(wanted protocol.FetchPartition) (*protocol.FetchedPartition, error) {
+			return v.fetch(v.r.Context(), wanted, 1, protocol.FormBatch)
+		})
+	}
+	return nil
 }
 
 // skippedMessage reports keys and values that were not decoded because of a limit or an outage.
@@ -166,16 +206,17 @@ func skippedMessage(t tally) []string {
 		count(t.Count), t.Reason)}
 }
 
-// exportLink returns the URL that exports some ranges of a search, or "" if they are empty.
-func exportLink(topicPath string, search url.Values, ranges []offsetRange, isPart bool) string {
+// exportLink returns the URL that exports some ranges of a search, or "" if they are empty. records is how
+// many a scan has found in them, or 0 if they were not scanned.
+func exportLink(topicPath string, search url.Values, ranges []offsetRange, records int) string {
 	query := maps.Clone(search)
 	query.Set("left", writeLeft(ranges))
 	if query.Get("left") == "" {
 		return ""
 	}
 	query.Del("part")
-	if isPart {
-		query.Set("part", "1")
+	if records > 0 {
+		query.Set("part", strconv.Itoa(records))
 	}
 	return topicPath + "/export?" + query.Encode()
 }

@@ -70,7 +70,7 @@ func (v *visit) records() error {
 	if _, err := v.clusterView(); err != nil {
 		return err
 	}
-	p, s, failures, err := v.prepareSearch(v.r.URL.Query())
+	p, s, failures, err := v.prepareSearch(v.r.URL.Query(), false)
 	if err != nil {
 		return err
 	}
@@ -100,8 +100,8 @@ func (v *visit) records() error {
 }
 
 // prepareSearch returns the form and the search that a query describes, and a message for each
-// partition that cannot be read. It reports invalid input in v.problem.
-func (v *visit) prepareSearch(query url.Values) (p *recordsPage, s *search, failures []string, err error) {
+// partition that cannot be read. It reports invalid input in v.problem. For exact, see search.
+func (v *visit) prepareSearch(query url.Values, exact bool) (p *recordsPage, s *search, failures []string, err error) {
 	t, err := v.describeTopic(v.r.PathValue("topic"))
 	if err != nil {
 		return nil, nil, nil, err
@@ -118,6 +118,9 @@ func (v *visit) prepareSearch(query url.Values) (p *recordsPage, s *search, fail
 	s = &search{topic: t.Topic, newest: p.Sort == "newest" || p.Follows, pace: v.pace, compacted: t.Compacted}
 	s.mayWrite, s.decoder, p.Decodes = p.MayWrite, v.newDecoder(), v.checkRegistry() == nil
 	v.registry.turn = s.pace // the search decodes only during its turn
+	if s.exact = exact; exact {
+		s.topicID = t.TopicID
+	}
 	s.sparse = compactionOf(t) != nil || v.usesTransactions()
 	if err = p.parse(query, time.Now()); err == nil {
 		s.filter = p.filter
@@ -186,6 +189,12 @@ func (v *visit) resolveRanges(s *search, p *recordsPage, left string) (failures 
 		if e := cmp.Or(begins[i].Err, ends[i].Err); e != nil {
 			failures = append(failures, e.Message)
 			continue
+		}
+		if s.exact {
+			if err := v.checkBounds(s, p, &begins[i], &ends[i]); err != nil {
+				failures = append(failures, fmt.Sprintf("partition %d cannot be read: %v", number, err))
+				continue
+			}
 		}
 		s.left = append(s.left, offsetRange{Partition: number, From: begins[i].Offset, Until: max(begins[i].Offset, ends[i].Offset)})
 	}

@@ -23,6 +23,8 @@ import (
 // the original ranges.
 type search struct {
 	topic     string
+	topicID   id.TopicID           // the topic that is expected, or 0 for any
+	exact     bool                 // records that are lost, deleted or hidden are reported, as an export needs
 	filter    *recordfilter.Filter // nil matches every record
 	newest    bool                 // read from the end, newest records first
 	compacted bool                 // the topic is compacted, so a null value is a tombstone
@@ -32,7 +34,7 @@ type search struct {
 	read      int64    // offsets
 	matched   int64    // records that match the filter
 	bytes     int64    // of batches
-	damaged   []string // messages about offsets that could not be read
+	damaged   []string // messages about offsets that could not be read; if exact, also about missing ones
 	// edge is the timestamp of the record at which the last window has stopped, or noEdge.
 	edge    id.Timestamp
 	inflate batch.Decompressor
@@ -145,13 +147,14 @@ func (s *search) fetch(ctx context.Context, c *conversation, number int32, from,
 	}
 	defer s.pace.end(ctx)
 	s.beginFetch(ctx)
-	wanted := protocol.FetchPartition{Topic: s.topic, Partition: number, Offset: from}
+	wanted := protocol.FetchPartition{Topic: s.topic, TopicID: s.topicID, Partition: number, Offset: from}
 	p, err := c.fetch(ctx, wanted, s.pace.now.bytes, protocol.FormBatch)
 	if err != nil {
 		return from, false, err
 	}
 	if p.Err != nil && errors.Is(p.Err, protocol.CodeOffsetOutOfRange) && p.Err.Details.LogStart > from {
-		return p.Err.Details.LogStart, false, nil // deleted meanwhile
+		s.noteMissing(number, from, min(p.Err.Details.LogStart, until), wereDeleted)
+		return p.Err.Details.LogStart, false, nil
 	}
 	if p.Err != nil && errors.Is(p.Err, protocol.CodeDamaged) && len(p.Batches) == 0 {
 		if next, err = s.skipDamage(ctx, c, number, from, until); err == nil {
@@ -162,15 +165,22 @@ func (s *search) fetch(ctx context.Context, c *conversation, number int32, from,
 	if p.Err != nil && len(p.Batches) == 0 {
 		return from, false, p.Err
 	}
+	covered := from // batches are contiguous, even compacted ones, except at a gap
 	for _, b := range p.Batches {
 		s.bytes += int64(len(b))
+		if h, err := batch.ParseHeader(b); err == nil {
+			s.noteMissing(number, covered, min(h.BaseOffset, until), wereLost)
+			covered = max(covered, h.NextOffset())
+		}
 		if next, full, err = s.scanBatch(ctx, b, number, from, until, want, found); full || err != nil {
 			return next, full, err
 		}
 	}
 	if p.NextOffset <= from {
-		return until, false, nil // no records remain
+		s.noteMissing(number, from, until, "are beyond its end")
+		return until, false, nil
 	}
+	s.noteMissing(number, covered, min(p.NextOffset, until), wereLost)
 	return p.NextOffset, false, nil
 }
 
@@ -213,6 +223,19 @@ func (s *search) noteDamage(number int32, from, last id.Offset, why error) {
 	if len(s.damaged) < maxDamageReports {
 		s.damaged = append(s.damaged,
 			fmt.Sprintf("offsets %d to %d of partition %d cannot be read and were skipped: %v", from, last, number, why))
+	}
+}
+
+// Why offsets are missing.
+const (
+	wereDeleted = "were deleted by retention or a trim"
+	wereLost    = "are a gap, whose records may have been lost"
+)
+
+// noteMissing records that an exact search lacks the offsets from first to below next, if there are any.
+func (s *search) noteMissing(number int32, first, next id.Offset, why string) {
+	if s.exact && first < next && len(s.damaged) < maxDamageReports {
+		s.damaged = append(s.damaged, fmt.Sprintf("offsets %d to %d of partition %d %s", first, next-1, number, why))
 	}
 }
 
