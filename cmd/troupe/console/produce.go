@@ -14,6 +14,7 @@ import (
 	"troupe/cmd/troupe/internal/schemaclient"
 	"troupe/gateway/protocol"
 	"troupe/partitions/catalog"
+	"troupe/partitions/id"
 )
 
 const produceRoute = "POST /topics/{topic}/produce"
@@ -36,6 +37,7 @@ type produceForm struct {
 	KeySchema, ValueSchema                                                schemaChoice
 	// A copy's automatic partition is CopiedPartition, as long as its keyFingerprint is CopiedKey.
 	CopiedPartition, CopiedKey string
+	CopiedDue                  id.Timestamp // the due time that a copy keeps, or 0
 }
 
 // formats are the ways to enter a key or a value.
@@ -59,6 +61,9 @@ func (v *visit) produce() error {
 		v.decodeCopy(v.topicName(), &form, r)
 	}
 	form.CopiedPartition, form.CopiedKey = strconv.Itoa(int(number)), form.keyFingerprint()
+	if due, err := v.timeOfCopy(v.topicName(), v.topicName(), r.Timestamp); err == nil {
+		form.CopiedDue = max(due, 0)
+	}
 	if err := form.checkSize(); err != nil {
 		return v.redisplay(err, func() error { return v.showProduce(produceForm{}) })
 	}
@@ -128,6 +133,9 @@ func (v *visit) produceRecord() error {
 		KeySchema: v.readSchemaChoice(schemaclient.Key), ValueSchema: v.readSchemaChoice(schemaclient.Value),
 		Partitioner: v.form("partitioner"), CopiedPartition: v.form("copied-partition"), CopiedKey: v.form("copied-key"),
 	}
+	if due, err := strconv.ParseInt(v.form("copied-due"), 10, 64); err == nil {
+		form.CopiedDue = id.Timestamp(due)
+	}
 	produced, err := v.appendForm(t, form)
 	if err != nil {
 		return v.redisplay(err, func() error { return v.showProduce(form) })
@@ -151,6 +159,9 @@ func (v *visit) appendForm(t *protocol.MetadataTopic, form produceForm) (*protoc
 	record, err := form.record()
 	if err == nil {
 		err = v.encodeRecord(t.Topic, form, &record)
+	}
+	if err == nil {
+		record.Timestamp, err = v.timeOfCopy(t.Topic, t.Topic, form.CopiedDue)
 	}
 	if err != nil {
 		return nil, err

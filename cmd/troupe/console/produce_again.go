@@ -12,6 +12,8 @@ import (
 
 	"troupe/gateway/protocol"
 	"troupe/partitions/batch"
+	"troupe/partitions/catalog"
+	"troupe/partitions/id"
 )
 
 // This file produces a stored record again: unchanged, or by way of the produce form.
@@ -37,7 +39,10 @@ func (v *visit) produceAgain() error {
 			return v.redisplay(err, v.record)
 		}
 	}
-	record := protocol.Record{Key: r.Key, Value: r.Value, Timestamp: protocol.NoTimestamp}
+	record := protocol.Record{Key: r.Key, Value: r.Value}
+	if record.Timestamp, err = v.timeOfCopy(source, t.Topic, r.Timestamp); err != nil {
+		return v.redisplay(err, v.record)
+	}
 	for _, h := range r.Headers {
 		record.Headers = append(record.Headers, protocol.Header{Name: h.Key, Value: h.Value})
 	}
@@ -46,6 +51,27 @@ func (v *visit) produceAgain() error {
 		return v.redisplay(err, v.record)
 	}
 	return v.redirect(producedPath(t.Topic, produced, v.form("partitioner")))
+}
+
+// timeOfCopy returns the timestamp for a copy of a record: its due time if that is still ahead, or else NoTimestamp. It
+// refuses to copy such a job to a topic that would not hold it back.
+func (v *visit) timeOfCopy(source, target string, original id.Timestamp) (id.Timestamp, error) {
+	switch {
+	case original <= v.broker.Now().Time:
+	case v.dueTimes(target) == catalog.DueTimesHonored:
+		return original, nil
+	case v.dueTimes(source) == catalog.DueTimesHonored:
+		return 0, &formError{"nothing was produced: the record is not due yet, and " + v.dueTimes(target).Refusal(target).Error()}
+	}
+	return protocol.NoTimestamp, nil
+}
+
+func (v *visit) dueTimes(topic string) catalog.DueTimes {
+	state := v.broker.Catalog()
+	if t := state.Topic(id.Topic(topic)); t != nil {
+		return state.DueTimesOf(t)
+	}
+	return catalog.DueTimesUnscheduled
 }
 
 // formOf fills in the produce form so that it yields the same key, value and headers as a record.

@@ -5,11 +5,13 @@ import (
 	"net/http"
 	"strings"
 	"testing"
+	"time"
 
 	"troupe/cmd/internal/browsertest"
 	"troupe/gateway/client"
 	"troupe/gateway/troupetest"
 	"troupe/partitions/batch"
+	"troupe/partitions/catalog"
 	"troupe/partitions/id"
 )
 
@@ -78,6 +80,25 @@ func TestProduceAgain(t *testing.T) {
 			t.Errorf("%s to %s: %d, want %d\n%s", tc.user, tc.topic, status, tc.want, body)
 		}
 	}
+}
+
+func TestCopyKeepsItsDueTime(t *testing.T) {
+	t.Parallel()
+	b := troupetest.Start(t, troupetest.WithTopic("jobs", 1), troupetest.WithTopic("plain", 1))
+	c, due := b.Client(t), time.Now().Add(30*time.Minute).Truncate(time.Millisecond)
+	_, err := c.CreateQueue(t.Context(), "mail", []string{"jobs"}, map[string]string{catalog.QueueSchedule: "timestamp"})
+	must(t, err)
+	must(t, c.ProduceSync(t.Context(), &client.Record{Topic: "jobs", Timestamp: due}))
+	_, s := serveWith(t, b, Options{Local: true})
+	expectPost(t, s+"/topics/jobs/records/0-0", "topic=jobs", nil, 303)
+	expectPage(t, s+"/topics/jobs/produce?copy=0-0", nil, 200, fmt.Sprintf(`name="copied-due" value="%d"`, due.UnixMilli()), "keeps its due time")
+	expectPost(t, s+"/topics/jobs/produce", fmt.Sprintf("value=edited&copied-due=%d", due.UnixMilli()), nil, 303)
+	for offset := range id.Offset(3) {
+		if got := stored(t, b, "jobs", 0, offset).Timestamp; !got.Equal(due) {
+			t.Errorf("offset %d is due at %v, want %v", offset, got, due)
+		}
+	}
+	expectPost(t, s+"/topics/jobs/records/0-0", "topic=plain", nil, 400, "not due yet", "has no scheduled queue")
 }
 
 // Browsers normalize the contents of forms, so only a browser can show that a copy is exact.
