@@ -71,7 +71,7 @@ var ackTypes = map[string]protocol.AckType{
 func parseAcks(body []byte) ([]receipt, error) {
 	const shape = `{"acks":[{"receipt":"...","type":"accept"}]}`
 	req := ackRequest{Acks: boundedList[givenAck]{limit: maxAcks}}
-	if err := decodeJSON(body, &req, shape); err != nil {
+	if err := decodeJSON(body, &req, "acks", shape); err != nil {
 		return nil, err
 	}
 	if req.Acks.elements == nil {

@@ -5,11 +5,13 @@ import (
 	"compress/gzip"
 	"encoding/binary"
 	"encoding/json"
+	"encoding/json/jsontext"
 	"errors"
 	"fmt"
 	"io"
 	"net/http"
 	"os"
+	"slices"
 	"strings"
 	"unicode/utf8"
 
@@ -120,8 +122,9 @@ func decodeText(body []byte) ([]byte, error) {
 	return text, nil
 }
 
-// decodeJSON parses a body that is one JSON object. shape is an example, for messages.
-func decodeJSON(body []byte, into any, shape string) error {
+// decodeJSON parses a body that is one JSON object, whose field list has an array of objects. shape is an example,
+// for messages.
+func decodeJSON(body []byte, into any, list, shape string) error {
 	text, err := decodeText(body)
 	if err != nil {
 		return err
@@ -129,7 +132,11 @@ func decodeJSON(body []byte, into any, shape string) error {
 	if !utf8.Valid(text) { // encoding/json would replace the bytes
 		return invalidf("the body is not valid UTF-8")
 	}
-	if err = strictJSON(text, into); err == nil || errors.As(err, new(*failure)) {
+	if err = strictJSON(text, into); err == nil {
+		err = checkRepeated(jsontext.NewDecoder(bytes.NewBuffer(text), jsontext.AllowDuplicateNames(true),
+			jsontext.AllowInvalidUTF8(true)), list)
+	}
+	if err == nil || errors.As(err, new(*failure)) {
 		return err
 	}
 	if mismatch, ok := errors.AsType[*json.UnmarshalTypeError](err); ok {
@@ -161,6 +168,37 @@ func strictJSON(text []byte, into any) error {
 		return errTrailing
 	}
 	return nil
+}
+
+// checkRepeated reads a value that strictJSON has accepted. It returns an error if that is an object with a repeated
+// field, of which encoding/json has kept only the last. It does the same for the elements of the field list, if any.
+func checkRepeated(d *jsontext.Decoder, list string) error {
+	if d.PeekKind() != '{' {
+		return d.SkipValue()
+	}
+	names := make([]string, 0, 8) // there are few, because unknown ones were refused
+	_, err := d.ReadToken()
+	for err == nil {
+		var token jsontext.Token
+		if token, err = d.ReadToken(); err != nil || token.Kind() == '}' {
+			break
+		}
+		name := token.String()
+		if slices.ContainsFunc(names, func(earlier string) bool { return strings.EqualFold(earlier, name) }) {
+			return invalidf("the field %q is given twice, at %s", name, d.StackPointer())
+		}
+		if names = append(names, name); !strings.EqualFold(name, list) || d.PeekKind() != '[' {
+			err = d.SkipValue()
+			continue
+		}
+		for _, err = d.ReadToken(); err == nil && d.PeekKind() != ']'; {
+			err = checkRepeated(d, "")
+		}
+		if err == nil {
+			_, err = d.ReadToken()
+		}
+	}
+	return err
 }
 
 // arrayLength counts the elements of a JSON array without storing them.

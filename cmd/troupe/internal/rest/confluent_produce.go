@@ -130,7 +130,7 @@ func v2Format(mediaType string) (binary bool, err error) {
 func parseV2(body []byte, binary bool, partition int32, now id.Timestamp) ([]record, error) {
 	const shape = `{"records":[{"key":...,"value":...,"partition":0}]}`
 	req := v2Request{Records: boundedList[*v2Record]{limit: maxWriteRecords}}
-	if err := decodeJSON(body, &req, shape); err != nil {
+	if err := decodeJSON(body, &req, "records", shape); err != nil {
 		return nil, err
 	}
 	if len(req.Records.elements) == 0 {
