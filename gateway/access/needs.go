@@ -48,7 +48,7 @@ func (d *Denied) Error() string {
 	if d.Resource == catalog.ResourceCluster {
 		of, typed = "the cluster", "cluster"
 	}
-	user := shellWord(catalog.ShortUser(d.User))
+	user := ShellWord(catalog.ShortUser(d.User))
 	switch {
 	case d.Revoked != nil:
 		return d.Revoked.Error()
@@ -84,7 +84,7 @@ func (d *Denied) Error() string {
 			"that permission also lets a user grant itself any other", d.User, d.Operation, of)
 	}
 	msg := fmt.Sprintf("user %q has no %v permission on %s; ask an administrator to run `troupe acl allow %s %v %s`",
-		d.User, d.Operation, of, user, d.Operation, shellWord(typed))
+		d.User, d.Operation, of, user, d.Operation, ShellWord(typed))
 	if d.Operation == catalog.OperationDescribe && d.Resource == catalog.ResourceTopic {
 		msg += " (the read and write permissions each include describe)" // a client that writes to a topic looks it up first
 	}
@@ -94,8 +94,8 @@ func (d *Denied) Error() string {
 // plainWord matches words that a shell does not change.
 var plainWord = regexp.MustCompile(`^[\w@%+=:,./-]*$`)
 
-// shellWord quotes a word for a command line if necessary: the subjects of certificates contain spaces.
-func shellWord(word string) string {
+// ShellWord quotes a word for a command line if necessary: the subjects of certificates contain spaces.
+func ShellWord(word string) string {
 	if plainWord.MatchString(word) {
 		return word
 	}

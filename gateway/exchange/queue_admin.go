@@ -337,7 +337,7 @@ func (q *Queues) Delete(c catalog.DeleteQueue, force bool, done func(error)) {
 		return
 	}
 	if len(c.Topics) == 0 && !force && state.ProtectsDeletedSchedule(c.Name) {
-		done(errScheduled("may have scheduled records in a deleted topic that can still be undeleted"))
+		done(errScheduled(state, c, "may have scheduled records in a deleted topic that can still be undeleted"))
 		return
 	}
 	var all []id.Partition
@@ -348,7 +348,7 @@ func (q *Queues) Delete(c catalog.DeleteQueue, force bool, done func(error)) {
 		}
 		all = PartitionsOf(state, topics)
 	}
-	q.checkDeletable(c.Name, all, func(err error) {
+	q.checkDeletable(c, all, func(err error) {
 		switch {
 		case err != nil:
 			done(err)
@@ -367,8 +367,8 @@ func (q *Queues) Delete(c catalog.DeleteQueue, force bool, done func(error)) {
 }
 
 // checkDeletable completes with the error of Delete for some partitions.
-func (q *Queues) checkDeletable(name string, all []id.Partition, done func(error)) {
-	q.checkUnused(name, all, func(statuses []QueueStatus, err error) {
+func (q *Queues) checkDeletable(c catalog.DeleteQueue, all []id.Partition, done func(error)) {
+	q.checkUnused(c.Name, all, func(statuses []QueueStatus, err error) {
 		for i := 0; err == nil && i < len(statuses); i++ {
 			if err = statuses[i].Err; err != nil {
 				err = fmt.Errorf("cannot check partition %d for locked records (a forced deletion skips this check): %w",
@@ -379,7 +379,7 @@ func (q *Queues) checkDeletable(name string, all []id.Partition, done func(error
 			done(err)
 			return
 		}
-		q.checkNothingScheduled(name, statuses, done)
+		q.checkNothingScheduled(c, statuses, done)
 	})
 }
 

@@ -5,6 +5,7 @@ import (
 	"fmt"
 	"math"
 
+	"troupe/gateway/access"
 	"troupe/partitions"
 	"troupe/partitions/catalog"
 	"troupe/partitions/id"
@@ -55,14 +56,23 @@ func (q *Queues) checkReset(config *queues.Config, s *QueueStatus, to id.Offset,
 	})
 }
 
-func errScheduled(why string) error {
-	return fmt.Errorf("the queue %s; to give them up, use `troupe queue delete --force`, or set %s=false on the queue: %w",
-		why, catalog.QueueScheduleProtection, queues.ErrInUse)
+// errScheduled refuses a deletion. Its advice repeats the topics, or it would delete the whole queue.
+func errScheduled(state *catalog.State, c catalog.DeleteQueue, why string) error {
+	arguments := access.ShellWord(c.Name)
+	for _, topic := range c.Topics {
+		name := "TOPIC"
+		if t := state.Topics.At(topic); t != nil {
+			name = string(t.Name)
+		}
+		arguments += " --topic " + name
+	}
+	return fmt.Errorf("the queue %s; to give them up, use `troupe queue delete %s --force`, or set %s=false on the queue: %w",
+		why, arguments, catalog.QueueScheduleProtection, queues.ErrInUse)
 }
 
 // checkNothingScheduled completes with queues.ErrInUse if a queue has protected records that are not due.
-func (q *Queues) checkNothingScheduled(name string, statuses []QueueStatus, done func(error)) {
-	config, errs := q.broker.Catalog().QueueSettings(name), make([]error, len(statuses))
+func (q *Queues) checkNothingScheduled(c catalog.DeleteQueue, statuses []QueueStatus, done func(error)) {
+	config, errs := q.broker.Catalog().QueueSettings(c.Name), make([]error, len(statuses))
 	each(len(statuses), partitionWindow, func(i int, next func()) {
 		s := &statuses[i]
 		if !q.protectsSchedule(&config, s.Partition) {
@@ -71,7 +81,7 @@ func (q *Queues) checkNothingScheduled(name string, statuses []QueueStatus, done
 		}
 		q.skipsScheduled(&config, s, math.MaxInt64, func(skips bool, err error) {
 			if errs[i] = err; skips && err == nil {
-				errs[i] = errScheduled("has scheduled records that are not due yet")
+				errs[i] = errScheduled(q.broker.Catalog(), c, "has scheduled records that are not due yet")
 			}
 			next()
 		})

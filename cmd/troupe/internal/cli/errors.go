@@ -8,6 +8,7 @@ import (
 	"fmt"
 	"net"
 	"os"
+	"strconv"
 	"strings"
 	"syscall"
 
@@ -149,10 +150,23 @@ func explainBrokerError(err error, brokerErr *protocol.Error) error {
 	if brokerErr.Details.ObjectStore {
 		return fmt.Errorf("%w; test the store with `troupe tier check`", err)
 	}
+	if brokerErr.Code == protocol.CodeQueueInUse {
+		return fmt.Errorf("%w; see what is in flight with `troupe queue describe %s`", err, queueIn(brokerErr.Message))
+	}
 	if step, ok := nextSteps[brokerErr.Code]; ok {
 		return fmt.Errorf("%w; %s", err, step)
 	}
 	return err
+}
+
+// queueIn returns the queue that a broker's message is about as a shell word, or else a placeholder.
+func queueIn(message string) string {
+	_, rest, _ := strings.Cut(message, "queue ")
+	quoted, _ := strconv.QuotedPrefix(rest)
+	if name, err := strconv.Unquote(quoted); err == nil && !strings.ContainsFunc(name, func(r rune) bool { return !strconv.IsPrint(r) }) {
+		return ShellWord(name)
+	}
+	return "QUEUE"
 }
 
 // nextSteps maps the broker's error codes to advice.
@@ -176,7 +190,6 @@ var nextSteps = map[protocol.Code]string{
 	protocol.CodeUnknownGroup:  "list groups with `troupe group list`",
 	protocol.CodeUnknownQueue:  "list queues with `troupe queue list`",
 	protocol.CodeQueueExists:   "use --if-not-exists to ignore this error",
-	protocol.CodeQueueInUse:    "see what is in flight with `troupe queue describe`",
 	protocol.CodeLoginRequired: "log in with --user, --login or --secret-file",
 	protocol.CodeLoginFailed:   "to reset a password, use `troupe user password`",
 }
