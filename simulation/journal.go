@@ -33,6 +33,11 @@ type committingLog struct{ *recordedLog }
 
 var _ actors.DeferringLog = committingLog{}
 
+// ReserveReplay is that of wal.Log. It never waits, because one log is opened at a time.
+func (l committingLog) ReserveReplay() (release func()) {
+	return l.Log.(interface{ ReserveReplay() func() }).ReserveReplay()
+}
+
 // Commit implements actors.CommitLog.
 func (l committingLog) Commit(original []partitions.Write, done func(error)) {
 	writes := copyPayloads(original)

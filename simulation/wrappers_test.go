@@ -39,7 +39,7 @@ func TestWrappersKeepOptionalInterfaces(t *testing.T) {
 		{
 			inner: &wal.Log{}, wrapper: partitions.WithTier(nil, tier.View{State: tier.State{Name: tier.Name{Term: 1}}}),
 			// It is only read, and a search in the index or the summaries would miss the tiered records.
-			hides: []string{"Commit", "CopiesPayloads", "Index", "Summaries", "TryCommit"},
+			hides: []string{"Commit", "CopiesPayloads", "Index", "ReserveReplay", "Summaries", "TryCommit"},
 		},
 	} {
 		inner, wrapper := reflect.ValueOf(c.inner), reflect.ValueOf(c.wrapper)
