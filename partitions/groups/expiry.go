@@ -60,6 +60,9 @@ func (c *Coordinator) expireGroups() {
 			c.proposeRemoval(name, &discard{Group: name})
 		}
 	}
+	if c.machine.hasOldFormer(c.now.Time) {
+		c.propose(&removeTopics{}, func(error) {}) // it only advances the state machine's clock
+	}
 	if !c.hasChosenRetention() {
 		c.sweepIdle()
 		return

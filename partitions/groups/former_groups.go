@@ -15,13 +15,17 @@ import (
 // formerGroup is what remains of a deleted group.
 type formerGroup struct {
 	name          string
+	deleted       id.Timestamp
 	horizon       id.Timestamp // not 0
 	subscriptions []Subscription
 }
 
-// maxFormerBytes bounds the size of a state machine's former groups, apart from the newest. Changing it changes
+// These limit the size of a state machine's former groups, apart from the newest, and their age. Changing one changes
 // the result of replicated commands.
-const maxFormerBytes = 128 << 10
+const (
+	maxFormerBytes  = 128 << 10
+	maxFormerMillis = 7 * 24 * 3600 * 1000
+)
 
 func (g *formerGroup) size() int {
 	entries := 1 + len(g.subscriptions)
@@ -41,7 +45,7 @@ func (f *StateMachine) keepFormer(g *Group) {
 	for i := range g.Commits { // a partition that an undo leaves out must start over
 		f.noteDeletion(g.Name, g.Commits[i].Partition, Unread)
 	}
-	f.former = append(f.former, formerGroup{g.Name, f.horizons[g.Name].time, f.subscriptions[g.Name]})
+	f.former = append(f.former, formerGroup{g.Name, f.clock, f.horizons[g.Name].time, f.subscriptions[g.Name]})
 	first := len(f.former) - 1
 	for size := 0; first > 0; first-- {
 		if size += f.former[first-1].size(); size > maxFormerBytes {
@@ -49,6 +53,18 @@ func (f *StateMachine) keepFormer(g *Group) {
 		}
 	}
 	f.former = slices.Delete(f.former, 0, first)
+}
+
+// hasOldFormer reports whether a former group is beyond its age at some time.
+func (f *StateMachine) hasOldFormer(at id.Timestamp) bool {
+	return len(f.former) > 0 && at-f.former[0].deleted > maxFormerMillis
+}
+
+// dropOldFormer precedes every command.
+func (f *StateMachine) dropOldFormer() {
+	for f.hasOldFormer(f.clock) {
+		f.former = slices.Delete(f.former, 0, 1)
+	}
 }
 
 // inheritFormer gives a group without members what remains of a deleted one of its name. That is older than
@@ -74,10 +90,11 @@ func (f *StateMachine) inheritFormer(g *Group) {
 
 // codeFormer codes a part of a snapshot. A subscription is as in codeSubscriptions:
 //
-//	count uvarint | count × { name text | horizon varint | count uvarint | count × subscription }
+//	count uvarint | count × { name text | deleted varint | horizon varint | count uvarint | count × subscription }
 func (f *StateMachine) codeFormer(c *codec.Coder) {
 	codec.List(c, &f.former, func(g *formerGroup) {
 		codec.Text(c, &g.name)
+		codec.Int(c, &g.deleted)
 		if codec.Int(c, &g.horizon); g.horizon == 0 {
 			c.Refuse()
 		}

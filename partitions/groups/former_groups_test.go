@@ -83,9 +83,23 @@ func TestFormerGroupsAreBounded(t *testing.T) {
 	}
 }
 
+func TestFormerGroupGoesAfterAWeek(t *testing.T) {
+	h := newHost(t, Limits{})
+	h.c.Know(atNewestLevel("t:2"))
+	h.makeIdle("stays", "g")
+	ask[*Done](h, &Delete{Group: "g"})
+	if h.pass(2 * sweepInterval); len(h.machine.former) != 1 {
+		t.Fatalf("the former groups are %v", h.machine.former)
+	}
+	h.now.Time += maxFormerMillis
+	if h.pass(2 * sweepInterval); len(h.machine.former) != 0 {
+		t.Errorf("after a week, the former groups are %v", h.machine.former)
+	}
+}
+
 func TestSnapshotWithFormerGroupsKeepsItsBytes(t *testing.T) {
 	f, restored := NewStateMachine(), NewStateMachine()
-	f.former = []formerGroup{{"b", 7, []Subscription{{16, 5, 2, []Deletion{{1, 8}}}}}, {"a", 9, nil}}
+	f.former = []formerGroup{{"b", 10, 7, []Subscription{{16, 5, 2, []Deletion{{1, 8}}}}}, {"a", 11, 9, nil}}
 	b := f.Snapshot()
 	pinned(t, "snapshot-former-groups.txt", fmt.Sprintf("%x\n", b))
 	if err := restored.Restore(b); err != nil || !cmp.Equal(restored.former, f.former, cmp.AllowUnexported(formerGroup{})) {

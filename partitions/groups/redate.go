@@ -21,7 +21,7 @@ func (f *StateMachine) Redate(at id.Timestamp) {
 		f.horizons[name] = horizon
 	}
 	for i, former := range f.former {
-		f.former[i].horizon = min(former.horizon, at)
+		f.former[i].horizon, f.former[i].deleted = min(former.horizon, at), at
 		redateSubscriptions(former.subscriptions, at)
 	}
 	for _, t := range f.pending.transactions { // any order: independent

@@ -69,6 +69,7 @@ func (f *StateMachine) Apply(base id.Offset, bytes []byte) any {
 	}
 	for i, c := range commands {
 		f.clock = max(f.clock, records[i].Timestamp)
+		f.dropOldFormer()
 		if results[i] == nil {
 			results[i] = c.apply(f, f.clock)
 		}
