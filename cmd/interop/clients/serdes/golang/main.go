@@ -48,7 +48,9 @@ func main() {
 		} else if err != nil {
 			log.Fatal(err)
 		}
-		client := must(schemaregistry.NewClient(schemaregistry.NewConfig(os.Args[1])))
+		config := schemaregistry.NewConfig(os.Args[1])
+		config.RetriesWaitMs = 50 // it retries a dead first URL on every request
+		client := must(schemaregistry.NewClient(config))
 		if m.Order != nil {
 			write(client, &m)
 		} else {
