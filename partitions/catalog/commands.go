@@ -163,6 +163,7 @@ func (c CreateTopic) apply(next *State) (Result, error) {
 	}
 	next.NextTopic++
 	next.add(t)
+	next.rejoinQueues(t)
 	next.boundDeleted()
 	return Result{Topic: t}, nil
 }

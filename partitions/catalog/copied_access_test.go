@@ -61,9 +61,9 @@ func TestCopiesAreMarkedAndOwnEntriesStay(t *testing.T) {
 	s.want(PutRules{annReads("a")}, nil)
 	s.want(DeleteRules{annReads("c")}, nil)
 	snapshot := hex.EncodeToString(s.machine.Snapshot())
-	if want := "01" + "01" + "0700000000000000" + "01" + "03616e6e" + "0700000000000000"; !strings.HasPrefix(snapshot, "14") ||
+	if want := "01" + "01" + "0700000000000000" + "01" + "03616e6e" + "0700000000000000" + "00"; !strings.HasPrefix(snapshot, "14") ||
 		!strings.HasSuffix(snapshot, want) {
-		t.Errorf("snapshot %s, want format 20 with the last section %s", snapshot, want)
+		t.Errorf("snapshot %s, want format 20 with the last two sections %s", snapshot, want)
 	}
 	s.golden(snapshot)
 	s.want(PutCredentials{"ann", salted("4")}, nil)

@@ -45,18 +45,6 @@ func (s *State) hasScheduledQueue(topic id.TopicID) bool {
 	return slices.ContainsFunc(s.QueuesOf(topic), func(q string) bool { return Scheduled(s.GroupSettings.At(q)) })
 }
 
-// awaitsScheduledQueue reports whether a scheduled queue has read a deleted topic of the same name. Its workers add the
-// new one when they return.
-func (s *State) awaitsScheduledQueue(topic id.TopicID) bool {
-	t := s.Topics.At(topic)
-	for q := range s.queueIndex.suspended.Values() {
-		if d := s.Deleted.At(q.topic); t != nil && d != nil && d.Topic.Name == t.Name && Scheduled(s.GroupSettings.At(q.name)) {
-			return true
-		}
-	}
-	return false
-}
-
 // CheckWorkerOpen returns an error if a worker must not add topics to a queue, or create it with them:
 // another queue holds their records back, and this one would deliver them at once without anyone
 // having chosen that. It is not part of OpenQueue.Check, because an explicit creation is such a choice.
@@ -65,7 +53,7 @@ func (s *State) CheckWorkerOpen(queue string, topics ...id.TopicID) error {
 		return nil
 	}
 	for _, topic := range topics {
-		if s.QueueID(queue, topic) != 0 || !s.hasScheduledQueue(topic) && !s.awaitsScheduledQueue(topic) {
+		if s.QueueID(queue, topic) != 0 || !s.hasScheduledQueue(topic) {
 			continue
 		}
 		return fmt.Errorf("topic %q has a scheduled queue, and queue %q would deliver its records before they are due; "+

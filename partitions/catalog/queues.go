@@ -38,13 +38,14 @@ const RedrivePrefix = "__redrive."
 func (q *Queue) Internal() bool { return strings.HasPrefix(q.Name, RedrivePrefix) }
 
 // queueIndex has an entry in opened and configs for each ID in State.Queues. A snapshot holds only
-// opened and suspended; the rest is derived.
+// opened, suspended and awaited; the rest is derived.
 type queueIndex struct {
 	opened  sorted.Map[queues.ID, opening]
 	configs sorted.Map[queues.ID, *queues.Config]
 	readers sorted.Map[id.TopicID, []string] // names of queues, ascending and never empty
 
 	suspended sorted.Map[queues.ID, suspendedQueue] // not in State.Queues
+	awaited   []awaitedTopic                        // oldest first; no live topic has their names
 }
 
 // opening is what QueueOpened and QueueDefaultStart return.
@@ -245,6 +246,7 @@ func (c DeleteQueue) apply(next *State) (Result, error) {
 		}
 		next.Queues = next.Queues.Without(c.Name)
 		next.dropSuspended(func(q suspendedQueue) bool { return q.name == c.Name })
+		next.dropAwaited(func(a awaitedTopic) bool { return a.queue == c.Name })
 	}
 	if c.dropsSettings() {
 		next.GroupSettings = next.GroupSettings.Without(c.Name)

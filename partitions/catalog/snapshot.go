@@ -47,14 +47,15 @@ import (
 //	names       see encodeNames; after deleted, from format 19 on
 //	copies      uvarint n, n × (index of a rule uvarint | source u64), ascending
 //	            | uvarint n, n × (user string | source u64), ascending; after names, from format 20 on
+//	awaited     uvarint n, n × (queue string | topic string), oldest first; after copies, from format 20 on
 //	topic ids   uvarint n, n × uvarint topic, ascending
 //	placed      replica uvarint | node u64
 //
 // The primitives are those of commands (codec.go). Equal states have equal snapshots. The feature level
 // determines the format:
 //
-//   - Format 20 is written while a user or an ACL is marked as a copy, or a topic has a RetentionFloor. Both
-//     need level SafeDefaults.
+//   - Format 20 is written while a user or an ACL is marked as a copy, a topic has a RetentionFloor, or a
+//     queue awaits a topic. All need level SafeDefaults.
 //   - Format 18 is written unless its section is all zero, which needs level Undo. From level SafeDeletion on,
 //     format 19 takes its place.
 //   - Format 17 is written while any Node.Demotion is not zero, which needs level Demotions.
@@ -100,7 +101,7 @@ func (s *State) Snapshot() []byte { return s.encode() }
 // format returns the oldest snapshot format that can represent the state.
 func (s *State) format() byte {
 	switch {
-	case s.Level >= SafeDefaults && (s.Security.hasCopies() || s.hasRetentionFloor()):
+	case s.Level >= SafeDefaults && (s.Security.hasCopies() || s.hasRetentionFloor() || len(s.queueIndex.awaited) > 0):
 		return snapshotFormatCopies
 	case s.Level >= Undo && (s.keepsDeleted || s.Undeletions > 0 || s.Deleted.Len() > 0):
 		if s.Level >= SafeDeletion {
@@ -219,7 +220,7 @@ func (s *State) encodeSections(b []byte, format byte) []byte {
 		b = s.encodeNames(b)
 	}
 	if format >= snapshotFormatCopies {
-		b = s.Security.encodeCopies(b)
+		b = s.encodeAwaited(s.Security.encodeCopies(b))
 	}
 	return b
 }
@@ -400,6 +401,7 @@ func decodeSections(r *reader, s *State, format byte) {
 	}
 	if format >= snapshotFormatCopies {
 		s.Security.decodeCopies(r)
+		s.decodeAwaited(r)
 	}
 }
 

@@ -152,6 +152,7 @@ func (s *State) add(t *Topic) {
 }
 
 func (s *State) remove(t *Topic) {
+	s.awaitTopic(t)
 	s.totals.count(t, -1)
 	s.Topics, s.ByName = s.Topics.Without(t.ID), s.ByName.Without(t.Name)
 	for _, name := range s.QueuesOf(t.ID) {

@@ -17,7 +17,7 @@ import (
 
 // plainMaps makes cmp compare the contents of a State's maps, and its totals.
 var plainMaps = cmp.Options{
-	cmp.AllowUnexported(State{}, totals{}, queueIndex{}, opening{}), plain[queues.ID, opening](),
+	cmp.AllowUnexported(State{}, totals{}, queueIndex{}, opening{}, awaitedTopic{}), plain[queues.ID, opening](),
 	plain[string, *Queue](), plain[id.TopicID, queues.ID](), plain[queues.ID, *queues.Config](), plain[id.TopicID, []string](),
 	plain[string, *Principal](), plain[id.TopicID, *DeletedTopic](), plain[queues.ID, suspendedQueue](),
 	cmp.AllowUnexported(suspendedQueue{}, DeletedTopic{}),

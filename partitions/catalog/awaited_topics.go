@@ -1,0 +1,81 @@
+package catalog
+
+import (
+	"encoding/binary"
+	"slices"
+
+	"troupe/partitions/id"
+)
+
+// Producers go by name, so a queue does too: if its topic is deleted and created again, it reads the new one from its
+// first record. Otherwise the new topic's jobs could expire, or be taken before they are due, until a worker names it.
+
+// maxAwaited bounds queueIndex.awaited. Beyond it, the oldest entries are dropped.
+const maxAwaited = 1000
+
+// awaitedTopic is the name of a deleted topic, and a queue that read it. The queue exists.
+type awaitedTopic struct {
+	queue string
+	topic id.Topic
+}
+
+// awaitTopic records the queues of a topic that is about to be removed.
+func (s *State) awaitTopic(t *Topic) {
+	if s.Level < SafeDefaults {
+		return
+	}
+	all := slices.Clip(s.queueIndex.awaited)
+	for _, name := range s.QueuesOf(t.ID) {
+		if !s.Queue(name).Internal() {
+			all = append(all, awaitedTopic{name, t.Name})
+		}
+	}
+	s.queueIndex.awaited = all[max(0, len(all)-maxAwaited):]
+}
+
+// dropAwaited removes and returns the entries that match.
+func (s *State) dropAwaited(match func(awaitedTopic) bool) (dropped []awaitedTopic) {
+	if !slices.ContainsFunc(s.queueIndex.awaited, match) {
+		return nil
+	}
+	var kept []awaitedTopic
+	for _, a := range s.queueIndex.awaited {
+		if match(a) {
+			dropped = append(dropped, a)
+		} else {
+			kept = append(kept, a)
+		}
+	}
+	s.queueIndex.awaited = kept
+	return dropped
+}
+
+// rejoinQueues adds a new topic to the queues that await its name, as far as OpenQueue allows. A restored topic is left
+// out, because its backup has its queues and their positions.
+func (s *State) rejoinQueues(t *Topic) {
+	for _, a := range s.dropAwaited(func(a awaitedTopic) bool { return a.topic == t.Name }) {
+		if t.Restore.Phase == NotRestored && (OpenQueue{Name: a.queue, Topics: []id.TopicID{t.ID}}).Check(s) == nil {
+			s.LastQueue++
+			s.addQueueTopic(s.QueueSettings(a.queue), t.ID, s.LastQueue, opening{at: t.Created, earliest: true})
+		}
+	}
+}
+
+func (s *State) encodeAwaited(b []byte) []byte {
+	b = binary.AppendUvarint(b, uint64(len(s.queueIndex.awaited)))
+	for _, a := range s.queueIndex.awaited {
+		b = appendString(appendString(b, a.queue), string(a.topic))
+	}
+	return b
+}
+
+// decodeAwaited reads what encodeAwaited wrote. The state must have its queues already.
+func (s *State) decodeAwaited(r *reader) {
+	s.queueIndex.awaited = list(r, 4, func() awaitedTopic {
+		a := awaitedTopic{r.string(), id.Topic(r.string())}
+		if s.Queue(a.queue) == nil {
+			r.fail()
+		}
+		return a
+	})
+}
