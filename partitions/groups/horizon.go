@@ -23,6 +23,9 @@ type keptHorizon struct {
 	// resumes is set once the group has run with commits, or has lost some with their topic. It tells a group
 	// whose commits are gone from one that never commits.
 	resumes bool
+	// imported is set from when a group arrives with a restore or a migration until the end of its first run that commits.
+	// The times of this cluster do not say which of the copied topics it had seen.
+	imported bool
 }
 
 // horizon returns a group's horizon, or 0 if it has none.
@@ -64,7 +67,17 @@ func (f *StateMachine) beforeCommit(g *Group) {
 		f.keepHorizon(g, 0)
 		f.inheritFormer(g)
 	} else if kept, found := f.horizons[g.Name]; found && !kept.committed {
-		f.horizons[g.Name] = keptHorizon{time: kept.time, committed: true, resumes: true}
+		kept.committed, kept.resumes = true, true
+		f.horizons[g.Name] = kept
+	}
+}
+
+// markImported sets keptHorizon.imported.
+func (f *StateMachine) markImported(g *Group) {
+	f.keepHorizon(g, 0)
+	if kept, found := f.horizons[g.Name]; found {
+		kept.imported = true
+		f.horizons[g.Name] = kept
 	}
 }
 
@@ -86,7 +99,7 @@ func (f *StateMachine) beforePurge(g *Group) {
 
 // codeHorizon codes a group's kept horizon in a snapshot. The time is 0 if it has none:
 //
-//	time varint | unless it is 0: committed u8 | resumes u8
+//	time varint | unless it is 0: committed u8 | resumes u8 | imported u8
 func (f *StateMachine) codeHorizon(c *codec.Coder, group string) {
 	kept := f.horizons[group]
 	if codec.Int(c, &kept.time); kept.time == 0 {
@@ -94,6 +107,7 @@ func (f *StateMachine) codeHorizon(c *codec.Coder, group string) {
 	}
 	c.Bool(&kept.committed)
 	c.Bool(&kept.resumes)
+	c.Bool(&kept.imported)
 	if c.Reading() {
 		f.horizons[group] = kept
 	}

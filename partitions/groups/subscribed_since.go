@@ -119,6 +119,8 @@ func (a *Subscriptions) code(c *codec.Coder) {
 type subscribe struct {
 	Group  string
 	Topics []Subscription // Since is ignored
+	// Imported says that a restore or a migration has brought the group, which has not run in this cluster.
+	Imported bool
 }
 
 func (*subscribe) kind() commandKind { return kindSubscribe }
@@ -126,6 +128,7 @@ func (*subscribe) kind() commandKind { return kindSubscribe }
 func (k *subscribe) code(c *codec.Coder) {
 	codec.Text(c, &k.Group)
 	codec.List(c, &k.Topics, func(e *Subscription) { e.code(c) })
+	c.Bool(&k.Imported)
 }
 
 func (k *subscribe) apply(f *StateMachine, at id.Timestamp) error {
@@ -145,6 +148,9 @@ func (k *subscribe) apply(f *StateMachine, at id.Timestamp) error {
 	}
 	if len(g.Members) > 0 {
 		f.keepHorizon(g, at)
+	}
+	if k.Imported {
+		f.markImported(g)
 	}
 	return nil
 }
@@ -225,7 +231,7 @@ func (c *Coordinator) fetchSubscriptions(req *pendingRequest, q *FetchSubscripti
 	k, oldest := &subscribe{Group: q.Group}, c.oldestSession(g, func(*Member) bool { return true })
 	for _, topic := range q.Topics {
 		if t := c.topics.Topics.At(topic); t != nil && c.subscribed(g, topic) {
-			c.addSubscription(k, topic, readsFromCreation(c.machine.horizon(g), oldest.nextTopic, t))
+			c.addSubscription(k, topic, c.machine.readsFromCreation(g, oldest.nextTopic, t))
 		}
 	}
 	c.markEmpty(k, q.Empty)
@@ -271,7 +277,7 @@ func (c *Coordinator) previewSubscriptions(g *Group, topics []id.TopicID) *Subsc
 	}
 	for _, topic := range topics {
 		t := c.topics.Topics.At(topic)
-		if i, found := FindSubscription(all, topic); !found && t != nil && readsFromCreation(c.machine.horizon(g), 0, t) {
+		if i, found := FindSubscription(all, topic); !found && t != nil && c.machine.readsFromCreation(g, 0, t) {
 			all = slices.Insert(all, i, Subscription{Topic: topic})
 		}
 	}
@@ -293,11 +299,14 @@ func (c *Coordinator) oldestSession(g *Group, counts func(*Member) bool) (oldest
 }
 
 // readsFromCreation reports whether a group has had no chance to read a topic to which it now subscribes: the
-// topic is newer than its horizon, or than its oldest session, whose nextTopic is given or 0. That excludes
-// restored topics, whose records are old.
-func readsFromCreation(horizon id.Timestamp, nextTopic id.TopicID, t *catalog.Topic) bool {
-	return t.Restore.Phase == catalog.NotRestored &&
-		(nextTopic != 0 && nextTopic <= t.ID || horizon != 0 && t.Created >= horizon)
+// topic is newer than its horizon, or than its oldest session, whose nextTopic is given or 0. The records of a
+// restored topic are old, so it counts only for a group that was copied too.
+func (f *StateMachine) readsFromCreation(g *Group, nextTopic id.TopicID, t *catalog.Topic) bool {
+	if t.Restore.Phase != catalog.NotRestored {
+		return f.horizons[g.Name].imported
+	}
+	horizon := f.horizon(g)
+	return nextTopic != 0 && nextTopic <= t.ID || horizon != 0 && t.Created >= horizon
 }
 
 // addSubscription adds a topic to a command, unless the group has the subscription.
@@ -344,7 +353,16 @@ func (c *Coordinator) subscribeToCommitted(group string, commits []Commit, byToo
 		done()
 		return
 	}
-	c.propose(&subscribe{group, k.Topics}, func(error) { done() }) // the commits have succeeded in any case
+	k.Imported = byTool && c.isImported(group, k.Topics)
+	c.propose(&k, func(error) { done() }) // the commits have succeeded in any case
+}
+
+// isImported reports whether a group that has never had a member gets offsets in a copy that is not confirmed yet.
+func (c *Coordinator) isImported(group string, topics []Subscription) bool {
+	g := c.machine.Group(group)
+	return g != nil && g.Kind == Offsets && slices.ContainsFunc(topics, func(s Subscription) bool {
+		return c.topics.Topics.At(s.Topic).Restore.SuspendsRetention()
+	})
 }
 
 // subscribeAll is subscribeToCommitted for all commits of all groups. It also removes the subscriptions to purged topics.

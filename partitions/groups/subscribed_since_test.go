@@ -53,12 +53,12 @@ func TestMemberLearnsSinceWhenItsGroupReads(t *testing.T) {
 
 func TestTopicCountsFromItsCreationUnlessAnEarlierRunCouldReadIt(t *testing.T) {
 	const stopped, restarted = 10 * discoveryMillis, 20 * discoveryMillis
-	horizon := NewStateMachine().horizon(&Group{Commits: []Commit{{At: 1}, {At: stopped}}})
+	g := &Group{Commits: []Commit{{At: 1}, {At: stopped}}}
 	for created, want := range map[id.Timestamp]bool{
 		restarted - 1: true, stopped - discoveryMillis: true, stopped - discoveryMillis - 1: false,
 	} {
 		topic := &catalog.Topic{ID: 16, Created: created}
-		if got := readsFromCreation(horizon, 17, topic); got != want {
+		if got := NewStateMachine().readsFromCreation(g, 17, topic); got != want {
 			t.Errorf("created at %d: got %v", created, got)
 		}
 	}
@@ -231,6 +231,27 @@ func TestCommittedTopicsCountFromUpgradeAndCopiesFromCreation(t *testing.T) {
 	}
 }
 
+func TestCopiedGroupSkipsNoCopiedTopic(t *testing.T) {
+	for phase, want := range map[catalog.RestorePhase]int{catalog.RestoreLoading: 2, catalog.RestoreConfirmed: 1} {
+		h, state := newHost(t, Limits{}), atNewestLevel("t:2", "u:1")
+		for topic := range state.Topics.Values() {
+			topic.Restore = catalog.RestoreState{Backup: 1, Phase: phase}
+		}
+		h.c.Know(state)
+		ask[*Committed](h, committing("g", Commit{Partition: first, Offset: 5}))
+		preview := &FetchSubscriptions{Group: "g", Topics: []id.TopicID{state.Topic("u").ID}, Preview: true}
+		if got := ask[*Subscriptions](h, preview).All; len(got) != want {
+			t.Errorf("offsets set in phase %d: subscriptions %v, want %d", phase, got, want)
+		}
+		g := h.machine.Group("g")
+		h.machine.horizons["g"] = keptHorizon{time: 1, committed: true, imported: true}
+		h.machine.endRun(g)
+		if got := ask[*Subscriptions](h, preview).All; len(got) != 1 {
+			t.Errorf("after a run: subscriptions %v", got)
+		}
+	}
+}
+
 func TestSubscriptionEndsWithItsTopic(t *testing.T) {
 	h := newHost(t, Limits{Session: time.Minute * 5})
 	state := atNewestLevel("t:2")
@@ -249,10 +270,10 @@ func TestSubscriptionEndsWithItsTopic(t *testing.T) {
 
 func TestSnapshotWithSubscriptionsKeepsItsBytes(t *testing.T) {
 	f := everything()
-	if err := (&subscribe{"tool", []Subscription{{Topic: 17, Partitions: 1}, {Topic: 16, Partitions: 3, Deletions: []Deletion{{1, 8}}}}}).apply(f, 9); err != nil {
+	if err := (&subscribe{"tool", []Subscription{{Topic: 17, Partitions: 1}, {Topic: 16, Partitions: 3, Deletions: []Deletion{{1, 8}}}}, false}).apply(f, 9); err != nil {
 		t.Fatal(err)
 	}
-	f.horizons["tool"] = keptHorizon{time: 7, committed: true}
+	f.horizons["tool"] = keptHorizon{time: 7, committed: true, imported: true}
 	b, restored := f.Snapshot(), NewStateMachine()
 	pinned(t, "snapshot-subscriptions.txt", fmt.Sprintf("%x\n", b))
 	if err := restored.Restore(b); err != nil || !cmp.Equal(restored.subscriptions, f.subscriptions) {
