@@ -64,7 +64,7 @@ func (q *queue) admitChunks(c *chunk, want, limit int64) error {
 				s.Next = s.First + id.Offset(min(int64(s.Len()), limit))
 				want, limit = want-int64(s.Len()), limit-int64(s.Len())
 			} else {
-				u.set(Range{Span: s})
+				c.skip(s, &u)
 			}
 			u.Next = s.Next
 			if limit == 0 {
@@ -187,7 +187,7 @@ func (d *delivery) add(r Range) bool {
 		}
 		for s, present := range c.split(Span{r.First, min(r.Next, c.Next)}) {
 			if !present {
-				d.update.set(Range{Span: s})
+				c.skip(s, &d.update)
 			} else if r.Count == 0 && d.isPremature(c, s) || !d.addRecords(c, s, r.Count) {
 				return false
 			}

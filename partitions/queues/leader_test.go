@@ -292,8 +292,23 @@ func TestOffsetsWithoutRecords(t *testing.T) {
 		r.compact(func(o id.Offset) bool { return o == 3 })
 		r.elect()
 		r.take(9, "2#2 4#2")
-		if s := r.status(); s.Lag() != 4 || s.Waiting != 0 {
+		if s := r.status(); s.Lag() != 4 || s.Waiting != 0 || s.Totals.Trimmed != 0 {
 			t.Errorf("got %+v", s)
+		}
+	}
+}
+
+func TestJobsInAGapCountAsLost(t *testing.T) {
+	for _, scheduled := range []bool{false, true} {
+		r := newRig(t, func(c *Config) { c.Scheduled = scheduled })
+		r.produceN(1)
+		r.view.HighWatermark += 10
+		r.produceN(1)
+		r.view.HighWatermark += 5
+		r.take(9, "0 11")
+		r.take(9, "")
+		if lost := r.status().Totals.Trimmed; lost != 15 {
+			t.Errorf("scheduled %v: %d jobs count as lost, want 15", scheduled, lost)
 		}
 	}
 }

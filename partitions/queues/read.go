@@ -113,7 +113,7 @@ func (r *Read) next(s Span, bytes int, fetch func(id.Offset, int) ([][]byte, err
 // batches become chunks without records.
 func appendChunks(chunks []chunk, s Span, batches [][]byte) ([]chunk, error) {
 	if len(batches) == 0 {
-		return append(chunks, chunk{Span: s}), nil
+		return append(chunks, chunk{Span: s, gap: true}), nil
 	}
 	for _, b := range batches {
 		h, err := batch.ParseHeader(b)
@@ -121,7 +121,7 @@ func appendChunks(chunks []chunk, s Span, batches [][]byte) ([]chunk, error) {
 			return chunks, fmt.Errorf("invalid header of the batch for offset %d: %w", s.First, ErrUndecodable)
 		}
 		if s.First < h.BaseOffset {
-			chunks = append(chunks, chunk{Span: Span{s.First, h.BaseOffset}})
+			chunks = append(chunks, chunk{Span: Span{s.First, h.BaseOffset}, gap: true})
 		}
 		c := chunk{Span: Span{h.BaseOffset, h.NextOffset()}}
 		if h.Records > 0 && !h.Control() {

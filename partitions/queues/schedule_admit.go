@@ -47,7 +47,7 @@ func (a *admission) addChunk(c *chunk) bool {
 	span := Span{u.Next, min(c.Next, a.queue.end())}
 	switch {
 	case c.batch == nil:
-		u.set(Range{Span: span})
+		c.skip(span, u)
 	case a.allAvailable(c, span):
 	case c.timed == nil:
 		return false

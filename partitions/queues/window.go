@@ -12,6 +12,7 @@ import (
 type chunk struct {
 	Span
 	batch []byte // nil if there are no records
+	gap   bool   // no batch covers the offsets, so their records are lost
 	// records is nil if every offset has a record, unless the keys were read.
 	records []record
 	// timed is set if a scheduled queue has read the batch in order to admit it.
@@ -56,6 +57,15 @@ func (c *chunk) split(s Span) iter.Seq2[Span, bool] {
 			}
 		}
 	}
+}
+
+// skip adds to an update that a span of the chunk has no records. Those of a gap count as lost, unless it is the
+// distance that a recovery keeps from an unknown number of them.
+func (c *chunk) skip(s Span, u *Update) {
+	if c.gap && c.Len() < id.RecoveryGap/2 {
+		u.Totals.Trimmed += int64(s.Len())
+	}
+	u.set(Range{Span: s})
 }
 
 // windowBytes bounds the admitted batches that a queue keeps in memory, unless there are only two.
