@@ -16,25 +16,28 @@ import (
 //
 //	34 queue   op u8 | queue | member | session | max records u32 | max bytes u32 | wait u32: milliseconds |
 //	           whole batches u8 | detail u8 | offset | min bytes u32 | list of ack | list of span |
-//	           if op is opResetZones: list of zone | if op is opResetKept: list of zone, list of span
+//	           if op is opResetZones: list of zone | if op is opResetKept: list of zone, list of span,
+//	           list of delay
 //
 //	           term | acked u8 | list of error | lock | lock duration: nanoseconds | ready u32 |
 //	           list of { span | count u16 } | list of { length u32, batch } | list of span: redriven |
 //	           0 u8, or 1 u8 and a status, or from level 29 on 2 u8, a status and a schedule |
 //	           from level 26 on, and only for a suspect record: 1 u8 |
-//	           from level 31 on, and only if there are kept records: 2 u8 and kept
+//	           from level 31 on, and only if there are kept records or delays: 2 u8 and kept
 //
 //	span       first | next
 //	ack        span | type u8 | lock | delay: nanoseconds | reason: text
 //	status     queue | started u8 | the numbers of queueStatusNumbers | limit: text | problem: text | list of span
 //	schedule   scheduled | next due | head | delay: nanoseconds | held bytes | blocked: text | list of zone
 //	zone       span | count | cursor's timestamp | cursor's offset | latest
-//	kept       the status's count | its list of span | list of { span | count u16 | cause u8 | time | reason: text }
+//	kept       the status's count | its list of span | list of { span | count u16 | cause u8 | time | reason: text } |
+//	           the status's list of delay
+//	delay      span | count u16 | until
 const (
 	reqQueue = 34
 	// opResetZones stands for a queues.OpReset with zones. It needs level 29.
 	opResetZones = 0x80 | byte(queues.OpReset)
-	// opResetKept stands for a queues.OpReset with kept records. It needs level 31.
+	// opResetKept stands for a queues.OpReset with kept records or delays. It needs level 31.
 	opResetKept = 0xc0 | byte(queues.OpReset)
 	// keptFollows begins the last part of a response.
 	keptFollows = 2
@@ -43,6 +46,7 @@ const (
 	zoneBytes          = spanBytes + 4*8
 	ackBytes           = spanBytes + 1 + 8 + 8 + 4
 	acquiredBytes      = spanBytes + 2
+	delayBytes         = spanBytes + 2 + 8
 	queueRequestBytes  = 1 + 3*8 + 3*4 + 2 + 8 + 3*4
 	queueResponseBytes = 8 + 1 + 2*8 + 4 + 4*4 + 1
 
@@ -52,11 +56,11 @@ const (
 
 func queueRequestSize(q *queues.Request) int {
 	size := queueRequestBytes + len(q.Acks)*ackBytes + len(q.Spans)*spanBytes
-	if len(q.Zones)+len(q.Kept) > 0 {
+	if len(q.Zones)+len(q.Kept)+len(q.Delays) > 0 {
 		size += 4 + len(q.Zones)*zoneBytes
 	}
-	if len(q.Kept) > 0 {
-		size += 4 + len(q.Kept)*spanBytes
+	if len(q.Kept)+len(q.Delays) > 0 {
+		size += 2*4 + len(q.Kept)*spanBytes + len(q.Delays)*delayBytes
 	}
 	for i := range q.Acks {
 		size += min(len(q.Acks[i].Reason), maxReasonBytes)
@@ -66,7 +70,7 @@ func queueRequestSize(q *queues.Request) int {
 
 func appendQueueRequest(b []byte, q *queues.Request, now time.Duration) []byte {
 	op := byte(q.Op)
-	if q.Op == queues.OpReset && len(q.Kept) > 0 {
+	if q.Op == queues.OpReset && len(q.Kept)+len(q.Delays) > 0 {
 		op = opResetKept
 	} else if q.Op == queues.OpReset && len(q.Zones) > 0 {
 		op = opResetZones
@@ -86,7 +90,7 @@ func appendQueueRequest(b []byte, q *queues.Request, now time.Duration) []byte {
 	if b = appendSpans(b, q.Spans); op == opResetZones {
 		b = appendZones(b, q.Zones)
 	} else if op == opResetKept {
-		b = appendSpans(appendZones(b, q.Zones), q.Kept)
+		b = appendDelays(appendSpans(appendZones(b, q.Zones), q.Kept), q.Delays)
 	}
 	return b
 }
@@ -115,8 +119,8 @@ func (r *frameReader) queueRequest(now time.Duration) (queues.Request, error) {
 		q.Op, q.Zones = queues.OpReset, r.zones()
 		r.short = r.short || q.Zones == nil
 	} else if byte(q.Op) == opResetKept {
-		q.Op, q.Zones, q.Kept = queues.OpReset, r.zones(), readList(r, spanBytes, r.span)
-		r.short = r.short || q.Kept == nil
+		q.Op, q.Zones, q.Kept, q.Delays = queues.OpReset, r.zones(), readList(r, spanBytes, r.span), r.delays()
+		r.short = r.short || q.Kept == nil && q.Delays == nil
 	}
 	return q, r.end("queue request")
 }
@@ -145,7 +149,7 @@ func (q peerRequest) queued(a queues.Answer) []byte {
 	if a.Suspect {
 		b = appendBool(b, true)
 	}
-	return appendKept(b, &a)
+	return appendKept(b, &a, q.level)
 }
 
 // queued decodes the response to a request that had the given number of acknowledgements. Its
@@ -178,13 +182,13 @@ func (r *frameReader) queued(acks int) (queues.Answer, error) {
 	return a, r.end("queue response")
 }
 
-// appendKept appends the kept records of a response and of its status, if there are any.
-func appendKept(b []byte, a *queues.Answer) []byte {
+// appendKept appends the kept records of a response and of its status, and its delays, if there are any.
+func appendKept(b []byte, a *queues.Answer, level id.Level) []byte {
 	var s queues.Status
 	if a.Status != nil {
 		s = *a.Status
 	}
-	if s.Kept == 0 && len(a.Kept) == 0 {
+	if s.Kept == 0 && len(a.Kept) == 0 && (len(s.Delays) == 0 || level < catalog.SafeDefaults) {
 		return b
 	}
 	b = appendCount(appendSpans(appendNumbers(append(b, keptFollows), s.Kept), s.KeptSpans), len(a.Kept))
@@ -193,7 +197,7 @@ func appendKept(b []byte, a *queues.Answer) []byte {
 		b = append(binary.LittleEndian.AppendUint16(appendSpan(b, k.Span), uint16(k.Count)), byte(k.Cause))
 		b = appendBytes(appendNumbers(b, int64(k.Until)), k.Reason)
 	}
-	return b
+	return appendDelays(b, s.Delays)
 }
 
 func (r *frameReader) kept(a *queues.Answer) {
@@ -210,8 +214,26 @@ func (r *frameReader) kept(a *queues.Answer) {
 		listed += int64(min(k.Len(), queues.MaxListedKept+1))
 		return k
 	})
-	r.short = r.short || tag != keptFollows || listed > queues.MaxListedKept || count == 0 && (a.Kept == nil || spans != nil) ||
-		count != 0 && a.Status == nil
+	delays := r.delays()
+	if a.Status != nil {
+		a.Status.Delays = delays
+	}
+	r.short = r.short || tag != keptFollows || listed > queues.MaxListedKept ||
+		count == 0 && (a.Kept == nil && delays == nil || spans != nil) || (count != 0 || delays != nil) && a.Status == nil
+}
+
+func appendDelays(b []byte, delays []queues.Delay) []byte {
+	b = appendCount(b, len(delays))
+	for _, d := range delays {
+		b = appendNumbers(binary.LittleEndian.AppendUint16(appendSpan(b, d.Span), uint16(d.Count)), int64(d.Until))
+	}
+	return b
+}
+
+func (r *frameReader) delays() []queues.Delay {
+	return readList(r, delayBytes, func() queues.Delay {
+		return queues.Delay{Span: r.resultSpan(), Count: int16(r.u8()) | int16(r.u8())<<8, Until: id.Timestamp(r.u64())}
+	})
 }
 
 // What follows the redriven spans of a response.

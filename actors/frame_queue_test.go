@@ -119,7 +119,7 @@ func TestQueueFramesAreBounded(t *testing.T) {
 }
 
 func TestQueueFramesOfKeptRecords(t *testing.T) {
-	req := queues.Request{Op: queues.OpReset, Offset: 9, Kept: []queues.Span{span(1, 3)}}
+	req := queues.Request{Op: queues.OpReset, Offset: 9, Kept: []queues.Span{span(1, 3)}, Delays: []queues.Delay{{Span: span(1, 3), Count: 2, Until: 7}}}
 	encoded := appendQueueRequest(nil, &req, 0)
 	r := frameReader{rest: encoded}
 	if got, err := r.queueRequest(0); err != nil || !cmp.Equal(req, got) || encoded[0] != 0xc7 {
@@ -130,13 +130,23 @@ func TestQueueFramesOfKeptRecords(t *testing.T) {
 	sent := queues.Answer{Status: new(queues.Status)}
 	plain := queueHead.queued(sent)
 	sent.Status.Kept, sent.Status.KeptSpans, sent.Kept = 2, req.Kept, []queues.Range{kept}
+	sent.Status.Delays = req.Delays
 	frame := queueHead.queued(sent)
 	const one, three = "0100000000000000", "0300000000000000"
 	want := "02" + "0200000000000000" + "01000000" + one + three +
-		"01000000" + one + three + "0c00" + "02" + "0700000000000000" + "01000000" + "78"
+		"01000000" + one + three + "0c00" + "02" + "0700000000000000" + "01000000" + "78" +
+		"01000000" + one + three + "0200" + "0700000000000000"
 	got, err := decodeQueued(frame, 0)
 	if err != nil || !cmp.Equal(sent, got, cmpopts.EquateComparable(kept)) || fmt.Sprintf("%x", frame[len(plain):]) != want {
 		t.Errorf("got %+v and %v from %x", got, err, frame)
+	}
+	for level, want := range map[id.Level]int{catalog.SafeDefaults - 1: 0, catalog.SafeDefaults: 1} {
+		head := queueHead
+		head.level = level
+		got, err := decodeQueued(head.queued(queues.Answer{Status: &queues.Status{Delays: req.Delays}}), 0)
+		if err != nil || len(got.Status.Delays) != want {
+			t.Errorf("only delays, at level %d: got %+v and %v", level, got.Status, err)
+		}
 	}
 	sent.Kept[0].Next += queues.MaxListedKept
 	if _, err := decodeQueued(queueHead.queued(sent), 0); !errors.Is(err, partitions.ErrMalformed) {

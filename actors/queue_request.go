@@ -30,8 +30,8 @@ func (r *Router) Queue(p id.Partition, q queues.Request, done func(queues.Answer
 		call.reject(r.plannerInput(state).Below("scheduled records need", catalog.Scheduling))
 		return func() {}
 	}
-	if state := r.Catalog(); (len(q.Kept) > 0 || q.Op >= queues.OpListKept) && state.Level < catalog.SafeDefaults {
-		call.reject(r.plannerInput(state).Below("keeping dead records needs", catalog.SafeDefaults))
+	if state := r.Catalog(); (len(q.Kept)+len(q.Delays) > 0 || q.Op >= queues.OpListKept) && state.Level < catalog.SafeDefaults {
+		call.reject(r.plannerInput(state).Below("keeping dead records or restoring delays needs", catalog.SafeDefaults))
 		return func() {}
 	}
 	w := &routedRequest{router: r, partition: p}

@@ -105,6 +105,8 @@ func (s *Session) describeQueue(c call, r *protocol.DescribeQueueRequest, seen e
 				*status = exchange.QueueStatus{Partition: status.Partition, Err: errZonesUnknown, Oldest: -1}
 			} else if len(status.KeptSpans) > 0 && !r.Kept {
 				*status = exchange.QueueStatus{Partition: status.Partition, Err: errKeptUnknown, Oldest: -1}
+			} else if !r.Kept || seen.Level < catalog.SafeDefaults {
+				status.Delays = nil // a backup that has them could not be restored to this cluster
 			}
 			resp.Partitions = append(resp.Partitions, s.queuePartition(seen.Topics.At(status.Partition.Topic), status))
 		}
@@ -156,6 +158,9 @@ func (s *Session) queuePartition(t *catalog.Topic, status *exchange.QueueStatus)
 	}
 	for _, span := range status.KeptSpans {
 		p.KeptOffsets = append(p.KeptOffsets, protocol.OffsetSpan(span))
+	}
+	for _, d := range status.Delays {
+		p.Delays = append(p.Delays, protocol.QueueDelay{First: d.First, Next: d.Next, Deliveries: int64(d.Count), Until: d.Until})
 	}
 	return p
 }

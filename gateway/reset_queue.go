@@ -2,6 +2,7 @@ package gateway
 
 import (
 	"fmt"
+	"math"
 	"slices"
 
 	"troupe/gateway/access"
@@ -42,6 +43,10 @@ func (s *Session) resetQueue(c call, r *protocol.ResetQueueRequest, seen exchang
 	}
 	for _, span := range r.KeptOffsets {
 		reset.Kept = append(reset.Kept, queues.Span(span))
+	}
+	for _, d := range r.Delays {
+		count := int16(max(-1, min(d.Deliveries, math.MaxInt16-1)))
+		reset.Delays = append(reset.Delays, queues.Delay{Span: queues.Span{First: d.First, Next: d.Next}, Count: count, Until: d.Until})
 	}
 	resets := slices.Repeat([]exchange.QueueReset{reset}, len(all))
 	for i, p := range all {
@@ -86,7 +91,7 @@ func partitionsToReset(seen exchange.CatalogView, r *protocol.ResetQueueRequest)
 		return nil, fmt.Errorf("the topic is not a mirror, or has been cut over: %w", queues.ErrInvalid)
 	case len(r.Partitions) > 0 && r.Topic == "":
 		return nil, fmt.Errorf("a request that lists partitions must also name a topic: %w", queues.ErrInvalid)
-	case len(r.Unfinished)+len(r.Zones)+len(r.KeptOffsets) > 0 && (r.To != protocol.ResetOffset || len(r.Partitions) != 1):
+	case len(r.Unfinished)+len(r.Zones)+len(r.KeptOffsets)+len(r.Delays) > 0 && (r.To != protocol.ResetOffset || len(r.Partitions) != 1):
 		return nil, fmt.Errorf("a request can list unfinished offsets only if it resets a single partition "+
 			"to a specific offset: %w", queues.ErrInvalid)
 	case len(r.Partitions) == 0:

@@ -240,6 +240,8 @@ type QueueReset struct {
 	Zones []queues.Zone
 	// Kept is queues.Request.Kept.
 	Kept []queues.Span
+	// Delays is queues.Request.Delays.
+	Delays []queues.Delay
 }
 
 // Reset moves a queue that is open for the partitions' topics. If it completes with an error, such as
@@ -288,7 +290,9 @@ func (q *Queues) reset(config *queues.Config, r *QueueReset, status *QueueStatus
 		case dryRun:
 			r.Offset = max(min(offset, status.HighWatermark), status.LogStart)
 		default:
-			request := queues.Request{Op: queues.OpReset, Offset: offset, Spans: r.Unfinished, Zones: r.Zones, Kept: r.Kept}
+			request := queues.Request{
+				Op: queues.OpReset, Offset: offset, Spans: r.Unfinished, Zones: r.Zones, Kept: r.Kept, Delays: r.Delays,
+			}
 			q.Do(config.Name, r.Partition, request, func(a queues.Answer) {
 				r.Err = a.Err
 				if a.Err == nil {

@@ -37,6 +37,9 @@ type ExportMetadataResponse struct {
 
 	CopiedRules []CopiedRule // those of Rules that are copies
 	CopiedUsers []CopiedUser // likewise
+
+	// OpenUntilFirstUser reports that this listener needs no login only because the cluster has never had a user.
+	OpenUntilFirstUser bool
 }
 
 // RetiredMirror is a mirror that was deleted after its cut-over.

@@ -15,6 +15,7 @@ func (m *ExportMetadataResponse) layout() []field {
 		listField("retired_mirrors", &m.RetiredMirrors, maxResponseItems),
 		settingsField("default_settings", &m.DefaultSettings),
 		listField("copied_rules", &m.CopiedRules, maxSecurityItems), listField("copied_users", &m.CopiedUsers, maxSecurityItems),
+		boolField("open_until_first_user", &m.OpenUntilFirstUser),
 	}
 }
 

@@ -49,7 +49,8 @@ type DescribeQueueRequest struct {
 	Detail bool // fills QueuePartition.Unfinished
 	// Zones makes Detail fill QueueSchedule.Zones too. Without it, a partition that has zones has an error.
 	Zones bool
-	// Kept makes Detail fill QueuePartition.KeptOffsets too. Without it, a partition that has any has an error.
+	// Kept makes Detail fill QueuePartition.KeptOffsets and Delays too. Without it, a partition that has kept records
+	// has an error.
 	Kept bool
 }
 
@@ -92,6 +93,8 @@ type QueuePartition struct {
 	// topic. They are not unfinished. KeptOffsets lists them, if the request asked for that.
 	Kept        int64
 	KeptOffsets []OffsetSpan
+	// Delays lists those of Unfinished that wait for a retry, if the request asked for KeptOffsets.
+	Delays []QueueDelay
 }
 
 // Uncounted returns how many offsets the counts omit because the queue has not started in the partition.
@@ -143,6 +146,8 @@ type ResetQueueRequest struct {
 	// KeptOffsets lists dead records below the position that the queue keeps, in addition to those that it
 	// has there; in a mirror, in their place. It has the needs of Zones, but with feature level 31.
 	KeptOffsets []OffsetSpan
+	// Delays lists those of Unfinished that wait for a retry. It has the needs of KeptOffsets.
+	Delays []QueueDelay
 }
 
 // ResetQueueResponse has a result for each partition, ordered by topic and number.

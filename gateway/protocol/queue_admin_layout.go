@@ -51,7 +51,7 @@ func (p *QueuePartition) layout() []field {
 		intField("dead_lettered", &p.DeadLettered, 0), intField("trimmed", &p.Trimmed, 0),
 		intField("redriven", &p.Redriven, 0), textField("limit", &p.Limit), textField("problem", &p.Problem),
 		listField("unfinished", &p.Unfinished, maxResponseItems), optionalField("schedule", &p.Schedule),
-		omitZero(intField("kept", &p.Kept, 0), &p.Kept), keptField(&p.KeptOffsets),
+		omitZero(intField("kept", &p.Kept, 0), &p.Kept), keptField(&p.KeptOffsets), delaysField(&p.Delays),
 	}
 }
 
@@ -64,7 +64,7 @@ func (m *ResetQueueRequest) layout() []field {
 		queueField(&m.Queue), textField("topic", &m.Topic), numbersField("partitions", &m.Partitions),
 		wordField("to", &m.To, resetToNames).required(), intField("offset", &m.Offset, 0), intField("time", &m.Time, 0),
 		listField("unfinished", &m.Unfinished, maxResponseItems), boolField("dry_run", &m.DryRun),
-		boolField("mirror_only", &m.MirrorOnly), zonesField(&m.Zones), keptField(&m.KeptOffsets),
+		boolField("mirror_only", &m.MirrorOnly), zonesField(&m.Zones), keptField(&m.KeptOffsets), delaysField(&m.Delays),
 	}
 }
 

@@ -40,7 +40,7 @@ func queueSamples() []sample {
 				LogStart: 10, HighWatermark: 50, Waiting: 1, Locked: 2, Delayed: 3, Dead: 4, OldestAgeMillis: 5,
 				Delivered: 6, Accepted: 7, Released: 8, Expired: 9, Rejected: 10, Exhausted: 11, DeadLettered: 12,
 				Trimmed: 13, Redriven: 14, Limit: "locks", Problem: "no such topic", Unfinished: spans,
-				Kept: 2, KeptOffsets: spans,
+				Kept: 2, KeptOffsets: spans, Delays: []QueueDelay{{3, 5, 1, 1700000000000}},
 				Schedule: &QueueSchedule{
 					Scheduled: 15, NextDue: 1700000000123, OverdueMillis: 16, HeldBytes: 17, Blocked: "a clock",
 					Zones: []QueueZone{{12, 30, 15, 1700000000123, 14, 1700000000456}},
@@ -50,7 +50,7 @@ func queueSamples() []sample {
 		{"ResetQueueRequest", &ResetQueueRequest{
 			Queue: "mail", Topic: "jobs", Partitions: []int32{3}, To: ResetOffset, Offset: 40, Time: 1700000000123,
 			Unfinished: spans, DryRun: true, MirrorOnly: true, Zones: []QueueZone{{12, 30, 15, -1, 14, 1700000000456}},
-			KeptOffsets: spans,
+			KeptOffsets: spans, Delays: []QueueDelay{{3, 5, 1, 1700000000000}},
 		}},
 		{"ResetQueueResponse", &ResetQueueResponse{Partitions: []ResetPartition{
 			{Topic: "jobs", Partition: 3, Err: sampleLeader(), Before: 12, Offset: 40},

@@ -1,8 +1,6 @@
 package protocol
 
 import (
-	"encoding/binary"
-
 	"troupe/partitions/id"
 )
 
@@ -40,43 +38,10 @@ func (s *QueueSchedule) layout() []field {
 	}
 }
 
-// zoneBytes is the encoded size of a QueueZone: its fields in order, as big-endian 64-bit integers.
-const zoneBytes = 6 * 8
-
-func (z *QueueZone) numbers() [6]*int64 {
-	return [...]*int64{
+func (z *QueueZone) numbers() []*int64 {
+	return []*int64{
 		(*int64)(&z.First), (*int64)(&z.Next), &z.Count, (*int64)(&z.Time), (*int64)(&z.Offset), (*int64)(&z.Latest),
 	}
 }
 
-// zonesField is a list of zones in one bin, which is left out if the list is empty. As maps, the zones
-// of a large queue would exceed MaxElements.
-func zonesField(v *[]QueueZone) field {
-	return field{
-		key:  "zones",
-		omit: func() bool { return len(*v) == 0 },
-		write: func(w *writer) {
-			b := make([]byte, 0, zoneBytes*len(*v))
-			for i := range *v {
-				for _, n := range (*v)[i].numbers() {
-					b = binary.BigEndian.AppendUint64(b, uint64(*n))
-				}
-			}
-			w.copied(b)
-		},
-		read: func(r *reader) {
-			b := r.bin()
-			if *v = nil; len(b)%zoneBytes != 0 {
-				r.fail("want a multiple of %d bytes, got %d", zoneBytes, len(b))
-				return
-			}
-			for len(b) > 0 {
-				var z QueueZone
-				for _, n := range z.numbers() {
-					*n, b = int64(binary.BigEndian.Uint64(b)), b[8:]
-				}
-				*v = append(*v, z)
-			}
-		},
-	}
-}
+func zonesField(v *[]QueueZone) field { return packedField("zones", v, (*QueueZone).numbers) }

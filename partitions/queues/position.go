@@ -64,6 +64,7 @@ func (q *queue) reset(c *call) error {
 	if n := target.load(q.config); n > MaxUnfinished {
 		return fmt.Errorf("%d unfinished records exceed the limit of %d per partition: %w", n, MaxUnfinished, ErrLimit)
 	}
+	q.restoreDelays(&target, c.Delays)
 	for r := range q.cover(Span{0, u.Next}) {
 		if r.Phase == Dead {
 			target.overwrite([]Range{r})
@@ -173,6 +174,7 @@ func (q *queue) status(detail bool) *Status {
 		for _, r := range q.Ranges {
 			s.Unfinished = appendSpan(s.Unfinished, r.Span)
 		}
+		s.Delays = q.delays()
 	}
 	return s
 }

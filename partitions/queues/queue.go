@@ -83,7 +83,7 @@ func (r *Request) validate() error {
 	case r.Offset < End:
 		return fmt.Errorf("offset %d is negative: %w", r.Offset, ErrInvalid)
 	}
-	return cmp.Or(checkSpans(r.Spans), checkSpans(r.Kept), CheckZones(r.Zones, math.MaxInt64))
+	return cmp.Or(checkSpans(r.Spans), checkSpans(r.Kept), checkDelays(r.Delays), CheckZones(r.Zones, math.MaxInt64))
 }
 
 func checkSpans(spans []Span) error {

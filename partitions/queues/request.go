@@ -72,12 +72,14 @@ type Request struct {
 
 	Offset id.Offset
 	Spans  []Span // ascending and disjoint
-	// Detail makes OpDescribe fill Status.Unfinished, Status.KeptSpans and ScheduleStatus.Zones.
+	// Detail makes OpDescribe fill Status.Unfinished, Status.Delays, Status.KeptSpans and ScheduleStatus.Zones.
 	Detail bool
 	// Zones are those that an OpReset restores.
 	Zones []Zone
 	// Kept has the kept records that an OpReset restores, ordered as Spans are. It needs feature level 31.
 	Kept []Span
+	// Delays are those of the Spans that an OpReset delays, ordered as they are. It needs feature level 31.
+	Delays []Delay
 }
 
 // Holder identifies a member of a Kafka share group. Kafka's protocol has no lock numbers, so for a
@@ -208,6 +210,8 @@ type Status struct {
 	// Request.Detail is set.
 	Kept      int64
 	KeptSpans []Span
+	// Delays lists the delayed records, if Request.Detail is set.
+	Delays []Delay
 }
 
 // Lag returns the number of unfinished records, without the scheduled ones that are not due.
@@ -223,7 +227,7 @@ type Totals struct {
 	Rejected     int64
 	Exhausted    int64 // reached the delivery limit
 	DeadLettered int64
-	Trimmed      int64 // deleted from the log before they were finished
+	Trimmed      int64 // deleted from the log, or lost in a gap of known size, before they were finished
 	Redriven     int64
 }
 

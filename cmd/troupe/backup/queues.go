@@ -40,6 +40,16 @@ type QueuePosition struct {
 	Zones []QueueZone `json:"zones,omitempty"`
 	// Kept lists the dead records that the queue keeps, in the form of Unfinished.
 	Kept [][2]id.Offset `json:"kept,omitempty"`
+	// Delays lists those of Unfinished that wait for a retry.
+	Delays []QueueDelay `json:"delays,omitempty"`
+}
+
+// QueueDelay has the fields of protocol.QueueDelay.
+type QueueDelay struct {
+	First      id.Offset    `json:"first"`
+	Next       id.Offset    `json:"next"`
+	Deliveries int64        `json:"deliveries"`
+	Until      id.Timestamp `json:"until"`
 }
 
 // QueueZone has the fields of protocol.QueueZone.
@@ -56,8 +66,8 @@ func (t QueueTopic) hasZones() bool {
 	return slices.ContainsFunc(t.Partitions, func(p QueuePosition) bool { return len(p.Zones) > 0 })
 }
 
-func (t QueueTopic) hasKept() bool {
-	return slices.ContainsFunc(t.Partitions, func(p QueuePosition) bool { return len(p.Kept) > 0 })
+func (t QueueTopic) hasKeptOrDelayed() bool {
+	return slices.ContainsFunc(t.Partitions, func(p QueuePosition) bool { return len(p.Kept)+len(p.Delays) > 0 })
 }
 
 // validSpans reports whether ranges are ascending, not empty, and below next.
@@ -129,6 +139,13 @@ func (q *Queue) validate(partitions map[string]int) error {
 			}
 			if !validSpans(p.Kept, p.Next) {
 				return fmt.Errorf("queue %q has invalid kept records in %s/%d", q.Name, t.Topic, i)
+			}
+			var delayed [][2]id.Offset
+			for _, d := range p.Delays {
+				delayed = append(delayed, [2]id.Offset{d.First, d.Next})
+			}
+			if !validSpans(delayed, p.Next) {
+				return fmt.Errorf("queue %q has invalid delayed records in %s/%d", q.Name, t.Topic, i)
 			}
 			var at id.Offset
 			for _, z := range p.Zones {
@@ -217,6 +234,9 @@ func positionsOf(q *protocol.DescribeQueueResponse, topics map[client.TopicID]*T
 		if p.Started {
 			position := &all[len(all)-1].Partitions[p.Partition]
 			position.Next, position.Unfinished, position.Kept = p.Next, savedSpans(p.Unfinished), savedSpans(p.KeptOffsets)
+			for _, d := range p.Delays {
+				position.Delays = append(position.Delays, QueueDelay(d))
+			}
 			for i := 0; p.Schedule != nil && i < len(p.Schedule.Zones); i++ {
 				position.Zones = append(position.Zones, QueueZone(p.Schedule.Zones[i]))
 			}
@@ -293,6 +313,9 @@ func (p QueuePosition) within(bounds Partition) protocol.ResetQueueRequest {
 	reset.Unfinished, reset.KeptOffsets = spansWithin(p.Unfinished, bounds.Start, end), spansWithin(p.Kept, bounds.Start, end)
 	for _, z := range p.Zones {
 		reset.Zones = append(reset.Zones, protocol.QueueZone(z)) // the broker clips them
+	}
+	for _, d := range p.Delays {
+		reset.Delays = append(reset.Delays, protocol.QueueDelay(d)) // likewise
 	}
 	return reset
 }

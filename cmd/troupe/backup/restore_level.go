@@ -54,8 +54,8 @@ func (r *restoration) checkLevel(ctx context.Context) error {
 	}
 	for _, q := range r.queues() {
 		for _, t := range q.Topics {
-			if cluster.Level < keptLevel && t.hasKept() {
-				need, causes[t.Topic] = max(need, keptLevel), t.Topic+" (has dead records that a queue keeps)"
+			if cluster.Level < keptLevel && t.hasKeptOrDelayed() {
+				need, causes[t.Topic] = max(need, keptLevel), t.Topic+" (has records that a queue keeps or delays)"
 			} else if cluster.Level < scheduleLevel && (t.hasZones() || catalog.Scheduled(r.savedSettings(q.Name))) {
 				need, causes[t.Topic] = max(need, scheduleLevel), t.Topic+" (is read by a scheduled queue)"
 			} else if cluster.Level < queueLevel {

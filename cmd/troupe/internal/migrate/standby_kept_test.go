@@ -37,3 +37,19 @@ func TestStandbyFollowsKeptRecords(t *testing.T) {
 	}
 	f.expect(fmt.Sprint(values), "[a c d]")
 }
+
+func TestCutoverKeepsRetryDelays(t *testing.T) {
+	f, source := newStandby(t)
+	q, err := source.Queue(f.ctx, "mail", []string{"orders"})
+	f.must(err)
+	got, err := q.Acquire(f.ctx, 1, 30*time.Second)
+	f.must(err)
+	f.must(f.copyOnce(RunOptions{})) // the delay will change nothing else
+	f.must(q.Acknowledge(f.ctx, client.Ack{Delivery: got[0], Type: client.AckRelease, Delay: time.Hour})[0])
+	f.must(f.copyOnce(RunOptions{}))
+	f.expectEqual()
+	f.must(f.cutOverWith(CutoverOptions{}))
+	described, err := f.Target.DescribeQueue(f.ctx, "mail")
+	f.must(err)
+	f.expect(fmt.Sprint(described.Partitions[0].Delayed), "1")
+}

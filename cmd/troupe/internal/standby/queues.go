@@ -112,7 +112,7 @@ type queueCopier struct {
 	*Pass
 	mirrored map[string]bool
 	zones    bool // the target can restore scheduled records
-	kept     bool // and the dead records that a queue keeps
+	kept     bool // and the dead records that a queue keeps, and delays
 }
 
 func (c queueCopier) mirrorsAmong(topics []string) []string {
@@ -248,16 +248,21 @@ func (c queueCopier) copyPosition(ctx context.Context, name string, want, have p
 		kept = nil
 	}
 	next, unfinished := positionFrom(start, want)
-	zones := zonesFrom(start, want)
+	zones, delays := zonesFrom(start, want), delaysFrom(start, want.Delays)
+	if len(delays) > 0 && !c.kept {
+		mirror.Addf(&c.Notes, "the retry delays of queue %q: the target is below feature level %d", name, catalog.SafeDefaults)
+		delays = nil
+	}
 	if n, u := positionFrom(start, have); have.Started && n == next && slices.Equal(u, unfinished) &&
-		slices.Equal(zonesFrom(start, have), zones) && slices.Equal(spansFrom(start, have.KeptOffsets), kept) {
+		slices.Equal(zonesFrom(start, have), zones) && slices.Equal(spansFrom(start, have.KeptOffsets), kept) &&
+		slices.EqualFunc(delaysFrom(start, have.Delays), delays, sameDelay) {
 		return nil
 	}
 	return c.apply(func() error {
 		// The broker limits the position to the records that are copied. A later pass raises it.
 		results, err := c.Target.ResetQueue(ctx, client.ResetQueueRequest{
 			Queue: name, Topic: want.Topic, Partitions: []int32{want.Partition}, To: protocol.ResetOffset, Offset: next,
-			Unfinished: unfinished, Zones: zones, KeptOffsets: kept, MirrorOnly: true,
+			Unfinished: unfinished, Zones: zones, KeptOffsets: kept, Delays: delays, MirrorOnly: true,
 		})
 		if err == nil && len(results) > 0 && results[0].Err != nil {
 			return results[0].Err
@@ -278,6 +283,24 @@ func zonesFrom(start id.Offset, p protocol.QueuePartition) (zones []protocol.Que
 		}
 	}
 	return zones
+}
+
+// delaysFrom returns a queue's delays without the offsets below start.
+func delaysFrom(start id.Offset, all []protocol.QueueDelay) (rest []protocol.QueueDelay) {
+	for _, d := range all {
+		if d.First = max(d.First, start); d.First < d.Next {
+			rest = append(rest, d)
+		}
+	}
+	return rest
+}
+
+// sameDelay reports whether have is a copy of want. A broker rounds the end of a delay up.
+func sameDelay(have, want protocol.QueueDelay) bool {
+	const slackMillis = 1000
+	late := have.Until - want.Until
+	have.Until = want.Until
+	return have == want && late >= 0 && late < slackMillis
 }
 
 // positionFrom returns a queue's position without the offsets below start. As in a backup, a queue that
