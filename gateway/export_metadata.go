@@ -40,7 +40,11 @@ func (s *Session) exportMetadata(c call, r *protocol.ExportMetadataRequest, _ ex
 			}
 			s.identity.TellChange("credentials exported", "users", state.Security.Users.Len())
 		}
-		c.replyWith(func() (protocol.Message, *protocol.Error) { return exported(state, r.Credentials), nil })
+		c.replyWith(func() (protocol.Message, *protocol.Error) {
+			resp := exported(state, r.Credentials)
+			resp.OpenUntilFirstUser = s.identity.OpenUntilFirstUser(state.Security)
+			return resp, nil
+		})
 	})
 }
 

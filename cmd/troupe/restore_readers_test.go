@@ -5,6 +5,7 @@ import (
 
 	"troupe/cmd/troupe/internal/cli"
 	"troupe/gateway/troupetest"
+	"troupe/simulation/testenv"
 )
 
 func TestRestoreGivesATopicNoNewReaders(t *testing.T) {
@@ -19,5 +20,21 @@ func TestRestoreGivesATopicNoNewReaders(t *testing.T) {
 		{"acl allow eve read topic:pay", cli.ExitOK, ""},
 		{restore, cli.ExitFailed, "may let User:eve read"},
 		{restore + " --accept-new-readers", cli.ExitOK, ""},
+	})
+}
+
+func TestCopyIsNotOpenedToClientsWithoutALogin(t *testing.T) {
+	testenv.Long(t)
+	source, dir := troupetest.Start(t, troupetest.WithTopic("pay", 1), troupetest.WithTopic("hr", 1)), t.TempDir()
+	runCases(t, "--broker="+source.Addr(), []commandCase{
+		{"acl allow bob read topic:pay", cli.ExitOK, ""},
+		{"backup " + dir, cli.ExitOK, ""},
+	})
+	migrate := "migrate run --topic hr --until-caught-up --from " + source.KafkaAddr()
+	runCases(t, "--broker="+consoleBroker(t).Gateway, []commandCase{
+		{"restore " + dir + " --topic pay", cli.ExitFailed, "without a login"},
+		{migrate, cli.ExitIncomplete, "without a login"},
+		{"restore " + dir + " --topic pay --accept-new-readers", cli.ExitOK, ""},
+		{migrate + " --accept-new-readers", cli.ExitOK, ""},
 	})
 }

@@ -31,3 +31,8 @@ func (i *Identity) Unrestricted(s *catalog.Security) bool { return i.permissions
 func (i *Identity) MayOrCluster(s *catalog.Security, op catalog.Operation, of catalog.ResourceType, name string) bool {
 	return i.May(s, op, of, name) || !operatorOnly(op, of, name) && !i.permissions(s).anonymous && i.MayCluster(s, op)
 }
+
+// OpenUntilFirstUser reports whether the listener admits clients without a login although nobody has chosen that.
+func (i *Identity) OpenUntilFirstUser(s *catalog.Security) bool {
+	return !i.policy.Open && i.policy.anonymous(s)
+}

@@ -110,7 +110,7 @@ func (d *Directory) restore(ctx context.Context, c *client.Client, m *Manifest, 
 		return nil, err
 	}
 	r.revoked, r.settings, r.quotas = r.revocations(), r.clusterSettings(), r.missingQuotas()
-	if err := cmp.Or(r.checkNewReaders(acls), r.spareDeletedTopics(ctx)); err != nil {
+	if err := cmp.Or(r.checkNewReaders(users, acls), r.spareDeletedTopics(ctx)); err != nil {
 		return nil, fmt.Errorf("nothing was restored: %w", err)
 	}
 	if len(users) > 0 && len(r.target.Users) == 0 && !o.Authenticated {

@@ -3,6 +3,7 @@ package backup
 import (
 	"cmp"
 	"context"
+	"errors"
 	"fmt"
 	"slices"
 	"strings"
@@ -53,8 +54,7 @@ func (r *restoration) users() []User {
 	users := slices.DeleteFunc(slices.Clone(r.manifest.Users), func(u User) bool { return len(u.Credentials) == 0 })
 	if n := len(r.manifest.Users) - len(users); n > 0 {
 		r.Observer.Warn(fmt.Sprintf("the backup has no credentials for %d of its users, so these users are not "+
-			"restored; create them with `troupe user create`. Until a user exists, loopback listeners accept clients "+
-			"without a login", n))
+			"restored; create them with `troupe user create`", n))
 	}
 	return users
 }
@@ -109,11 +109,17 @@ func aclsOf(all []ACL, resource, name, newName string, missing map[string]bool) 
 	return acls
 }
 
-// checkNewReaders returns an error if a topic would gain readers, once the cluster has the ACLs to restore. A topic that
-// an earlier run has created has passed this check.
-func (r *restoration) checkNewReaders(restored []protocol.Rule) error {
+// checkNewReaders returns an error if a topic would gain readers, once the cluster has the users and ACLs to restore. A
+// topic that an earlier run has created has passed this check.
+func (r *restoration) checkNewReaders(users []User, restored []protocol.Rule) error {
 	if r.AcceptNewReaders || len(r.manifest.ACLs)+len(r.manifest.Users) == 0 { // then anyone could read the original
 		return nil
+	}
+	isNew := func(t Topic) bool { return r.ids[t.Name] == 0 }
+	staysOpen := r.target.OpenUntilFirstUser && len(users) == 0 && r.settings[catalog.OIDCIssuer] == ""
+	if staysOpen && !r.sameCluster() && slices.ContainsFunc(r.topics, isNew) {
+		return errors.New("the backup's cluster had users or ACLs, but in this one any local client could read the topics " +
+			"without a login; first create a user with `troupe user create`, or pass --accept-new-readers")
 	}
 	var original []protocol.Rule
 	for _, acl := range r.manifest.ACLs {
@@ -122,7 +128,7 @@ func (r *restoration) checkNewReaders(restored []protocol.Rule) error {
 	before, after := aclrule.ToCatalog(original), aclrule.ToCatalog(slices.Concat(r.target.Rules, restored))
 	for _, t := range r.topics {
 		from := cmp.Or(r.originalName, t.Name)
-		if gained := catalog.GainedReaders(before, id.Topic(from), after, id.Topic(t.Name)); len(gained) > 0 && r.ids[t.Name] == 0 {
+		if gained := catalog.GainedReaders(before, id.Topic(from), after, id.Topic(t.Name)); len(gained) > 0 && isNew(t) {
 			return fmt.Errorf("the cluster's ACLs may let %s read topic %q, who could not read %q when it was backed up; "+
 				"change the ACLs, choose another name with --topic and --as, or pass --accept-new-readers",
 				strings.Join(gained[:min(len(gained), 5)], ", "), t.Name, from)

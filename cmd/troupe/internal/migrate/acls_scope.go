@@ -103,10 +103,15 @@ func (s aclScope) keepDenials(lifted []protocol.Rule, o *mirror.Omissions) []pro
 	})
 }
 
-// newReadersError reports that the target's own ACLs would give a new mirror readers that its topic does not have.
+// newReadersError reports that a new mirror would have readers that its topic does not have. Without principals, they
+// are the clients that do not log in.
 type newReadersError struct{ principals []string }
 
 func (e *newReadersError) Error() string {
+	if len(e.principals) == 0 {
+		return "the source has ACLs, but in the target any local client could read it without a login; first create a user " +
+			"there with `troupe user create`, or pass --accept-new-readers"
+	}
 	return fmt.Sprintf("the target's ACLs may let %s read it, and the source's do not; change them, or pass --accept-new-readers",
 		strings.Join(e.principals[:min(len(e.principals), 5)], ", "))
 }
@@ -118,21 +123,41 @@ func (m *Migration) refuseNewReaders(ctx context.Context, exports map[string]top
 		return nil
 	}
 	target, err := m.Target.ExportMetadata(ctx, false)
-	if err != nil || len(target.Rules) == 0 {
+	if err != nil || len(target.Rules) == 0 && !target.OpenUntilFirstUser {
 		return err
 	}
 	acls, err := m.exportKafkaACLs(ctx)
 	if err != nil || !acls.complete || len(acls.rules) == 0 { // then anyone may read the source, for all that is known
 		return err
 	}
+	opens, err := m.opensToAnonymous(ctx, target)
+	if err != nil {
+		return err
+	}
 	before, after := aclrule.ToCatalog(acls.rules), aclrule.ToCatalog(slices.Concat(acls.rules, target.Rules))
 	for name, e := range exports {
 		if _, exists := targets[name]; !exists && e.Err == nil {
-			if gained := catalog.GainedReaders(before, id.Topic(name), after, id.Topic(name)); len(gained) > 0 {
+			if gained := catalog.GainedReaders(before, id.Topic(name), after, id.Topic(name)); len(gained) > 0 || opens {
 				e.Err = &newReadersError{gained}
 				exports[name] = e
 			}
 		}
 	}
 	return nil
+}
+
+// opensToAnonymous reports whether the target will admit clients without a login, unlike a source that has ACLs.
+func (m *Migration) opensToAnonymous(ctx context.Context, target *client.ExportMetadataResponse) (bool, error) {
+	if !target.OpenUntilFirstUser {
+		return false, nil
+	}
+	l, err := m.link(ctx)
+	if err != nil || l.client == nil {
+		return true, err
+	}
+	source, err := l.client.ExportMetadata(ctx, false)
+	if err != nil {
+		return true, fmt.Errorf("cannot read the source's users: %v", err)
+	}
+	return !source.OpenUntilFirstUser && !(m.Native.CopiesUsers() && len(source.Users) > 0), nil
 }
