@@ -18,6 +18,8 @@ type activeGroup struct {
 	// order.
 	changing bool
 	after    []func()
+	// storingRun is set while the command of storeRun is in flight.
+	storingRun bool
 	// leaving are the members that the next change removes.
 	leaving   []leaving
 	classic   classic
@@ -65,6 +67,7 @@ func (c *Coordinator) startSession(g *activeGroup, m *Member) {
 	a := c.sessionFor(g, m.ID, m.Instance)
 	a.member, a.session = true, time.Duration(m.Session)*time.Millisecond
 	c.renewSession(a)
+	c.storeRun(c.machine.Group(g.name))
 }
 
 // renewSession restarts a member's session timeout.

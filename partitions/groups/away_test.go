@@ -126,6 +126,7 @@ func TestAwayBytes(t *testing.T) {
 	consumers.send(emptyBeat("a", EpochAway))
 	var text strings.Builder
 	for _, h := range []*host{streams, consumers} {
+		clear(h.machine.horizons) // another test pins their bytes
 		g, restored, snapshot := h.machine.Group("g"), NewStateMachine(), h.machine.Snapshot()
 		if err := restored.Restore(snapshot); err != nil || !g.Members[0].Away || !cmp.Equal(g, restored.Group("g")) {
 			t.Errorf("restoring %+v: %v\n%s", g, err, cmp.Diff(g, restored.Group("g")))

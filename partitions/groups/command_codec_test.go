@@ -32,7 +32,7 @@ func commands() []command {
 	fill(reflect.ValueOf(streams.Put[0].Thread).Elem())
 	return append(all, &share, &discard{Group: "g"},
 		&copyCommits{"g", 3, true, []copiedCommit{{Commit{Partition: first, Offset: 7, Metadata: "m"}, true}}},
-		streams, &shutDown{"g", "a"}, &subscribe{"g", []Subscription{{Topic: 16, Partitions: 3}}, true})
+		streams, &shutDown{"g", "a"}, &subscribe{"g", []Subscription{{Topic: 16, Partitions: 3}}, true, 7})
 }
 
 // pinned compares text with a file in testdata.

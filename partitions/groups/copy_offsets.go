@@ -120,6 +120,12 @@ func (f *StateMachine) takesCopy(group string, o copiedCommit) bool {
 	return !o.CutOver || o.Offset > stored.Offset
 }
 
+// isCopy reports whether a stored offset is the source's.
+func (f *StateMachine) isCopy(key offsetKey) bool {
+	last, copied := f.copies[key]
+	return copied && !last.replaced
+}
+
 // noteCommit records that a stored offset is no longer a copy.
 func (f *StateMachine) noteCommit(key offsetKey) {
 	if last, copied := f.copies[key]; copied && !last.replaced {

@@ -3,6 +3,7 @@ package groups
 import (
 	"cmp"
 
+	"troupe/partitions/catalog"
 	"troupe/partitions/codec"
 	"troupe/partitions/id"
 )
@@ -26,6 +27,8 @@ type keptHorizon struct {
 	// imported is set from when a group arrives with a restore or a migration until the end of its first run that commits.
 	// The times of this cluster do not say which of the copied topics it had seen.
 	imported bool
+	// began is the start of the current run, or 0. A new coordinator could not tell it from the sessions.
+	began id.Timestamp
 }
 
 // horizon returns a group's horizon, or 0 if it has none.
@@ -58,7 +61,16 @@ func (f *StateMachine) keepHorizon(g *Group, began id.Timestamp) {
 	}
 	ran := len(g.Members) > 0 || !found && g.Kind != Offsets
 	kept.resumes = kept.resumes || ran && len(g.Commits) > 0
+	kept.began = cmp.Or(kept.began, began)
 	f.horizons[g.Name] = kept
+}
+
+// keepRun is keepHorizon for a running group, in a command that needs feature level catalog.SafeDefaults.
+func (f *StateMachine) keepRun(g *Group, began id.Timestamp) {
+	if _, found := f.horizons[g.Name]; !found && began != 0 {
+		f.horizons[g.Name] = keptHorizon{time: cmp.Or(horizonOfCommits(g), began)}
+	}
+	f.keepHorizon(g, began)
 }
 
 // beforeCommit prepares a group's horizon for a commit. One without a member, such as a reset, must not move it.
@@ -81,10 +93,25 @@ func (f *StateMachine) markImported(g *Group) {
 	}
 }
 
-// endRun advances the horizon of a group whose last member has left, if its run committed.
+// storeRun proposes the start of a group's run, unless that is stored or on its way.
+func (c *Coordinator) storeRun(g *Group) {
+	if g == nil || len(g.Members) == 0 || g.Kind == Share || c.machine.horizons[g.Name].began != 0 ||
+		c.term == 0 || !c.atLevel(catalog.SafeDefaults) {
+		return
+	}
+	if active, oldest := c.groups[g.Name], c.oldestSession(g, anyMember); oldest != nil && !active.storingRun {
+		active.storingRun = true
+		c.propose(&subscribe{Group: g.Name, Began: oldest.began}, func(error) { active.storingRun = false })
+	}
+}
+
+// endRun is called when a group's last member has left. It advances the horizon if the run committed.
 func (f *StateMachine) endRun(g *Group) {
-	if kept := f.horizons[g.Name]; kept.committed {
+	if kept, found := f.horizons[g.Name]; kept.committed {
 		f.horizons[g.Name] = keptHorizon{time: cmp.Or(horizonOfCommits(g), kept.time), resumes: true}
+	} else if found {
+		kept.began = 0
+		f.horizons[g.Name] = kept
 	}
 }
 
@@ -99,7 +126,7 @@ func (f *StateMachine) beforePurge(g *Group) {
 
 // codeHorizon codes a group's kept horizon in a snapshot. The time is 0 if it has none:
 //
-//	time varint | unless it is 0: committed u8 | resumes u8 | imported u8
+//	time varint | unless it is 0: committed u8 | resumes u8 | imported u8 | began varint
 func (f *StateMachine) codeHorizon(c *codec.Coder, group string) {
 	kept := f.horizons[group]
 	if codec.Int(c, &kept.time); kept.time == 0 {
@@ -108,6 +135,7 @@ func (f *StateMachine) codeHorizon(c *codec.Coder, group string) {
 	c.Bool(&kept.committed)
 	c.Bool(&kept.resumes)
 	c.Bool(&kept.imported)
+	codec.Int(c, &kept.began)
 	if c.Reading() {
 		f.horizons[group] = kept
 	}

@@ -25,7 +25,7 @@ type StateMachine struct {
 	copies  map[offsetKey]lastCopy // each key has a commit
 	// subscriptions has a key only for groups that exist. Each list is ordered by topic, and not empty.
 	subscriptions map[string][]Subscription
-	// horizons has a key for groups that have run, or whose commits have changed, since their first subscription.
+	// horizons has a key for groups that have run at feature level 31, or whose commits have changed since their first subscription.
 	// Each key is a group that exists, and no time is 0.
 	horizons map[string]keptHorizon
 	// former is in the order of deletion, and has no name twice.

@@ -506,6 +506,7 @@ func withStreamsGroup(t testing.TB) *host {
 
 func TestStreamsBytes(t *testing.T) {
 	h := withStreamsGroup(t)
+	clear(h.machine.horizons) // as at feature level 30
 	restored, snapshot := NewStateMachine(), h.machine.Snapshot()
 	if err := restored.Restore(snapshot); err != nil || !cmp.Equal(h.machine.groups, restored.groups) {
 		t.Errorf("restoring: %v\n%s", err, cmp.Diff(h.machine.groups, restored.groups))

@@ -85,7 +85,7 @@ type FetchSubscriptions struct {
 type Subscriptions struct {
 	Outcome
 	All []Subscription // ordered by topic
-	// Joined is set if the group has had no commits, to when the client joined. Such a group may never commit, and
+	// Joined is set if the group has had no commits, to the start of its current run. Such a group may never commit, and
 	// must not read the same records at every start. So only partitions that were added since then count.
 	Joined id.Timestamp
 }
@@ -121,6 +121,8 @@ type subscribe struct {
 	Topics []Subscription // Since is ignored
 	// Imported says that a restore or a migration has brought the group, which has not run in this cluster.
 	Imported bool
+	// Began is when the group's current run began, or 0 for the time of the command.
+	Began id.Timestamp
 }
 
 func (*subscribe) kind() commandKind { return kindSubscribe }
@@ -129,6 +131,7 @@ func (k *subscribe) code(c *codec.Coder) {
 	codec.Text(c, &k.Group)
 	codec.List(c, &k.Topics, func(e *Subscription) { e.code(c) })
 	c.Bool(&k.Imported)
+	codec.Int(c, &k.Began)
 }
 
 func (k *subscribe) apply(f *StateMachine, at id.Timestamp) error {
@@ -147,7 +150,7 @@ func (k *subscribe) apply(f *StateMachine, at id.Timestamp) error {
 		}
 	}
 	if len(g.Members) > 0 {
-		f.keepHorizon(g, at)
+		f.keepRun(g, cmp.Or(k.Began, at))
 	}
 	if k.Imported {
 		f.markImported(g)
@@ -223,12 +226,12 @@ func (c *Coordinator) fetchSubscriptions(req *pendingRequest, q *FetchSubscripti
 		if g := c.machine.Group(q.Group); err == nil && g != nil {
 			a.All = c.machine.copySubscriptions(q.Group)
 			if !c.machine.resumes(g) {
-				a.Joined = max(1, asker.began)
+				a.Joined = max(1, cmp.Or(c.machine.horizons[q.Group].began, asker.began))
 			}
 		}
 		c.respond(req, a)
 	}
-	k, oldest := &subscribe{Group: q.Group}, c.oldestSession(g, func(*Member) bool { return true })
+	k, oldest := &subscribe{Group: q.Group}, c.oldestSession(g, anyMember)
 	for _, topic := range q.Topics {
 		if t := c.topics.Topics.At(topic); t != nil && c.subscribed(g, topic) {
 			c.addSubscription(k, topic, c.machine.readsFromCreation(g, oldest.nextTopic, t))
@@ -283,6 +286,8 @@ func (c *Coordinator) previewSubscriptions(g *Group, topics []id.TopicID) *Subsc
 	}
 	return &Subscriptions{All: all}
 }
+
+func anyMember(*Member) bool { return true }
 
 // oldestSession returns the oldest session among some members of a group, or nil. The group may be nil.
 func (c *Coordinator) oldestSession(g *Group, counts func(*Member) bool) (oldest *memberSession) {
@@ -343,17 +348,19 @@ func (c *Coordinator) subscribeToCommitted(group string, commits []Commit, byToo
 	for i := range commits {
 		switch topic := commits[i].Partition.Topic; {
 		case i > 0 && topic == commits[i-1].Partition.Topic:
-		case !byTool && c.isLoading(topic):
-			c.sweep.loading[topic] = true
-		default:
+		case byTool || !c.isLoading(topic):
 			c.addSubscription(&k, topic, byTool)
+		case c.machine.isCopy(offsetKey{group, commits[i].Partition}): // from before the feature level
+			c.addSubscription(&k, topic, true)
+		default:
+			c.sweep.loading[topic] = true
 		}
 	}
 	if len(k.Topics) == 0 {
 		done()
 		return
 	}
-	k.Imported = byTool && c.isImported(group, k.Topics)
+	k.Imported = c.isImported(group, k.Topics)
 	c.propose(&k, func(error) { done() }) // the commits have succeeded in any case
 }
 
@@ -361,11 +368,32 @@ func (c *Coordinator) subscribeToCommitted(group string, commits []Commit, byToo
 func (c *Coordinator) isImported(group string, topics []Subscription) bool {
 	g := c.machine.Group(group)
 	return g != nil && g.Kind == Offsets && slices.ContainsFunc(topics, func(s Subscription) bool {
-		return c.topics.Topics.At(s.Topic).Restore.SuspendsRetention()
+		return s.Partitions == 0 && c.topics.Topics.At(s.Topic).Restore.SuspendsRetention()
 	})
 }
 
-// subscribeAll is subscribeToCommitted for all commits of all groups. It also removes the subscriptions to purged topics.
+// subscribeToRunning proposes the subscriptions that a group lacks for the topics of its members. They ask where to start
+// only when they get a partition, which can have been before the cluster had the feature level.
+func (c *Coordinator) subscribeToRunning(g *Group) {
+	oldest := c.oldestSession(g, anyMember)
+	if oldest == nil || g.Kind == Share {
+		return
+	}
+	c.storeRun(g)
+	k := subscribe{Group: g.Name}
+	for _, topic := range g.TopicsRead(c.topics) {
+		_, found := FindSubscription(c.machine.subscriptions[g.Name], topic)
+		if !found && !c.isLoading(topic) && !slices.ContainsFunc(g.Commits, func(o Commit) bool { return o.Partition.Topic == topic }) {
+			c.addSubscription(&k, topic, c.machine.readsFromCreation(g, oldest.nextTopic, c.topics.Topics.At(topic)))
+		}
+	}
+	if len(k.Topics) > 0 {
+		c.propose(&k, func(error) {})
+	}
+}
+
+// subscribeAll subscribes all groups to the topics of their commits and members. It also removes the subscriptions to
+// purged topics.
 func (c *Coordinator) subscribeAll() {
 	if c.term == 0 || !c.atLevel(catalog.SafeDefaults) {
 		return
@@ -375,6 +403,7 @@ func (c *Coordinator) subscribeAll() {
 	purged := map[id.TopicID]bool{}
 	for _, name := range c.machine.names() {
 		c.subscribeToCommitted(name, c.machine.groups[name].Commits, false, func() {})
+		c.subscribeToRunning(c.machine.groups[name])
 		for _, s := range c.machine.subscriptions[name] {
 			if c.isPurged(s.Topic) && c.machine.topics[s.Topic] == 0 { // otherwise forgetTopics does it
 				purged[s.Topic] = true

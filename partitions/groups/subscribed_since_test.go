@@ -231,6 +231,54 @@ func TestCommittedTopicsCountFromUpgradeAndCopiesFromCreation(t *testing.T) {
 	}
 }
 
+func TestFirstRunOutlastsItsCoordinator(t *testing.T) {
+	h := newHost(t, Limits{Session: time.Hour})
+	h.c.Know(atNewestLevel())
+	ask[*Beaten](h, joinBeat("a")) // its topic does not exist yet
+	joined := h.now.Time
+	h.pass(time.Second)
+	state := atNewestLevel("t:2")
+	state.Topic("t").Created = h.now.Time
+	h.pass(time.Second)
+	h.failOver()
+	h.c.Know(state)
+	fetch := &FetchSubscriptions{Group: "g", Topics: []id.TopicID{first.Topic}}
+	if got := ask[*Subscriptions](h, fetch); got.Joined != joined || len(got.All) != 1 || got.All[0].Partitions != 0 {
+		t.Errorf("got %+v, want the topic from its creation, and a run since %d", got, joined)
+	}
+	ask[*Left](h, &Leave{Group: "g", Members: []Leaving{{Member: "a"}}})
+	h.pass(time.Second)
+	ask[*Beaten](h, joinBeat("b"))
+	if got := ask[*Subscriptions](h, fetch); got.Joined != h.now.Time {
+		t.Errorf("the next run began at %d, want %d", got.Joined, h.now.Time)
+	}
+}
+
+func TestStandbyFromBeforeTheUpgradeCountsFromCreation(t *testing.T) {
+	h, state := newHost(t, Limits{}), atNewestLevel("t:2")
+	state.Topic("t").Restore = catalog.RestoreState{Backup: 1, Phase: catalog.RestoreLoading, Mirror: true}
+	older := *state
+	older.Level = catalog.SafeDefaults - 1
+	h.c.Know(&older)
+	ask[*OffsetsCopied](h, &CopyOffsets{Group: "g", Offsets: []Commit{{Partition: first, Offset: 5}}})
+	h.c.Know(state)
+	h.run()
+	h.expectSubscriptions("g", Subscription{Topic: first.Topic, Since: h.now.Time})
+}
+
+func TestRunningMembersSubscribeAtTheUpgrade(t *testing.T) {
+	h, state := newHost(t, Limits{}), atNewestLevel("t:2")
+	older := *state
+	older.Level = catalog.SafeDefaults - 1
+	h.c.Know(&older)
+	ask[*Beaten](h, joinBeat("a"))
+	h.pass(time.Second)
+	h.expectSubscriptions("g")
+	h.c.Know(state)
+	h.run()
+	h.expectSubscriptions("g", Subscription{first.Topic, h.now.Time, 2, nil})
+}
+
 func TestCopiedGroupSkipsNoCopiedTopic(t *testing.T) {
 	for phase, want := range map[catalog.RestorePhase]int{catalog.RestoreLoading: 2, catalog.RestoreConfirmed: 1} {
 		h, state := newHost(t, Limits{}), atNewestLevel("t:2", "u:1")
@@ -270,10 +318,10 @@ func TestSubscriptionEndsWithItsTopic(t *testing.T) {
 
 func TestSnapshotWithSubscriptionsKeepsItsBytes(t *testing.T) {
 	f := everything()
-	if err := (&subscribe{"tool", []Subscription{{Topic: 17, Partitions: 1}, {Topic: 16, Partitions: 3, Deletions: []Deletion{{1, 8}}}}, false}).apply(f, 9); err != nil {
+	if err := (&subscribe{"tool", []Subscription{{Topic: 17, Partitions: 1}, {Topic: 16, Partitions: 3, Deletions: []Deletion{{1, 8}}}}, false, 0}).apply(f, 9); err != nil {
 		t.Fatal(err)
 	}
-	f.horizons["tool"] = keptHorizon{time: 7, committed: true, imported: true}
+	f.horizons["tool"] = keptHorizon{time: 7, committed: true, imported: true, began: 8}
 	b, restored := f.Snapshot(), NewStateMachine()
 	pinned(t, "snapshot-subscriptions.txt", fmt.Sprintf("%x\n", b))
 	if err := restored.Restore(b); err != nil || !cmp.Equal(restored.subscriptions, f.subscriptions) {
