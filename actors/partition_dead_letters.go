@@ -97,7 +97,7 @@ func (j letterJob) start() {
 	case w.producer == 0:
 		j.initProducer()
 	default:
-		j.build(source.Name, topic.Effective())
+		j.build(source, topic.Effective())
 	}
 }
 
@@ -136,11 +136,12 @@ func (j letterJob) initProducer() {
 }
 
 // build reads the originals and builds the next batch on the pool.
-func (j letterJob) build(source id.Topic, settings partitions.Settings) {
+func (j letterJob) build(source *catalog.Topic, settings partitions.Settings) {
 	r, producer, sequence := j.r, j.w.producer, j.w.sequence
 	o := queues.LetterOptions{
-		Topic: source, Partition: r.partition.Number, Lend: r.inflate.lend, Now: r.clocks.forClients().Time,
+		Topic: source.Name, Partition: r.partition.Number, Lend: r.inflate.lend, Now: r.clocks.forClients().Time,
 		MaxBatchBytes: settings.MaxBatchBytes, RequireKey: settings.RequireKey, Cluster: r.router.Catalog().Cluster,
+		OriginalsExpire: source.InheritsExpiry(),
 	}
 	var b letterBatch
 	r.tier.Read(&tiering.Read{Kind: WorkRead, Name: "dead letters", Wait: tiering.QueueWait, Work: func(log partitions.Log) error {

@@ -53,6 +53,12 @@ func (t *Topic) EndsHolds(after *Topic) bool {
 	return t.resumed().Retention.Inherited && now.ByAge && !now.Inherited
 }
 
+// InheritsExpiry reports whether the topic's records expire by a limit that nobody has chosen for it.
+func (t *Topic) InheritsExpiry() bool {
+	retention := t.resumed().Retention
+	return retention.ByAge && retention.Inherited
+}
+
 // resumed is Effective with the limits that a restore has suspended.
 func (t *Topic) resumed() partitions.Settings {
 	confirmed := *t

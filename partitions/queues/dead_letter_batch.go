@@ -40,6 +40,8 @@ type LetterOptions struct {
 	// MaxBatchBytes and RequireKey are settings of the dead-letter topic.
 	MaxBatchBytes int
 	RequireKey    bool
+	// OriginalsExpire is set if inherited retention deletes a job once it has its dead letter. The letter must then be whole.
+	OriginalsExpire bool
 }
 
 // LetterPartition returns the partition of the dead-letter topic for a partition's dead letters.
@@ -157,6 +159,11 @@ func (b *letterBuilder) add(original batch.Record, copied Copy) error {
 		size = batch.RecordBound(original.Key, original.Value, b.headers)
 		if batch.HeaderSize+size <= limit && len(b.headers) <= maxLetterHeaders {
 			break
+		}
+		if b.OriginalsExpire && copied == CopyComplete {
+			return fmt.Errorf("the job at offset %d of %s/%d would expire without a copy, because that needs %d bytes and %d headers; "+
+				"raise the dead-letter topic's max.message.bytes of %d, or give topic %[2]s its own retention.ms", b.next, b.Topic,
+				b.Partition, batch.HeaderSize+size, len(b.headers), limit)
 		}
 		letter.Copy = CopyTooLarge
 		if !shrink(&original) {

@@ -140,6 +140,11 @@ func TestDeadLetterOfLargeRecord(t *testing.T) {
 			!bytes.Equal(r.Key, c.key) || len(own) != c.headers {
 			t.Errorf("large %s: got %+v with key %q, %d headers and %d bytes", name, d, r.Key, len(own), len(r.Value))
 		}
+		expiring := log.options(c.maxBytes)
+		expiring.OriginalsExpire = true
+		if _, _, err := letterJob(true, rejectedSpan(0, 1)).Build(expiring); err == nil || !strings.Contains(err.Error(), "without a copy") {
+			t.Errorf("large %s of an original that expires: %v", name, err)
+		}
 	}
 }
 
