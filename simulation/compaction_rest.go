@@ -5,6 +5,7 @@ import (
 	"maps"
 	"os"
 	"slices"
+	"strconv"
 	"strings"
 	"time"
 
@@ -71,7 +72,7 @@ func (c *compactionChecker) finish(admin *compactionAdmin, t *Topic, number int3
 		return true
 	}
 	if h.requested.maxLag == 0 || !aging {
-		if h.point().Through < h.next {
+		if h.point().Through < c.restEnd(h) {
 			admin.force(t, number)
 		}
 	}
@@ -83,6 +84,21 @@ func (c *compactionChecker) finish(admin *compactionAdmin, t *Topic, number int3
 	return h.unfinished == ""
 }
 
+// restEnd returns the offset up to which a partition must be compacted or uploaded in the end.
+func (c *compactionChecker) restEnd(h *keyedHistory) id.Offset {
+	if open := c.world.transactions.stuck(h); open != nil {
+		return min(h.next, max(h.start, open.first))
+	}
+	return h.next
+}
+
+// heldSegment reports whether a segment of the log begins after a transaction that need not end.
+func (c *compactionChecker) heldSegment(h *keyedHistory, name string) bool {
+	open := c.world.transactions.stuck(h)
+	first, err := strconv.ParseUint(name, 10, 64)
+	return open != nil && err == nil && id.Index(first) > open.index
+}
+
 // unfinished returns why a partition is not fully compacted, or "".
 func (c *compactionChecker) unfinished(h *keyedHistory, purge bool) string {
 	cluster := c.world.cluster
@@ -90,13 +106,13 @@ func (c *compactionChecker) unfinished(h *keyedHistory, purge bool) string {
 	if voters == nil {
 		return "it has no stable leader"
 	}
-	purged := h.point().Purged
+	end, purged := c.restEnd(h), h.point().Purged
 	if purge {
-		purged = h.next
+		purged = end
 	}
 	live := liveSet{}
-	for i := h.below(h.start); i < len(h.Records); i++ {
-		if h.survives(i, h.next, purged) {
+	for i := h.below(h.start); i < h.below(end); i++ {
+		if h.survives(i, end, purged) {
 			live.records, live.bytes = live.records+1, live.bytes+int64(h.origins[i].size)
 		}
 	}
@@ -124,12 +140,12 @@ type liveSet struct{ records, bytes int64 }
 const maxRecordOverhead = batch.HeaderSize + 200
 
 func (c *compactionChecker) unfinishedReplica(h *keyedHistory, l *recordedLog, purged id.Offset, live liveSet) string {
-	o, m := &c.world.options, l.manifest()
-	if m.Through < h.next && h.start < h.next {
-		return fmt.Sprintf("has compacted only up to offset %d, but the log ends at offset %d", m.Through, h.next)
+	o, m, end := &c.world.options, l.manifest(), c.restEnd(h)
+	if m.Through < end && h.start < end {
+		return fmt.Sprintf("has compacted only up to offset %d, but the log ends at offset %d", m.Through, end)
 	}
-	for i := h.below(h.start); i < len(h.Records); i++ {
-		if h.survives(i, h.next, m.Purged) && !h.survives(i, h.next, purged) {
+	for i := h.below(h.start); i < h.below(end); i++ {
+		if h.survives(i, end, m.Purged) && !h.survives(i, end, purged) {
 			return fmt.Sprintf("still has the tombstone at offset %d", h.Records[i].Offset)
 		}
 	}
@@ -140,6 +156,7 @@ func (c *compactionChecker) unfinishedReplica(h *keyedHistory, l *recordedLog, p
 		info, err := e.Info()
 		panicOnError(err)
 		switch name := e.Name(); {
+		case disk.IsSegment(name) && c.heldSegment(h, name):
 		case disk.IsSegment(name):
 			logBytes += info.Size()
 		case strings.HasPrefix(name, compaction.SegmentPrefix) || strings.HasSuffix(name, disk.TempSuffix):

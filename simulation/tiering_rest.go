@@ -141,7 +141,7 @@ func (c *tieringChecker) awaitsLostBroker(topic id.TopicID) bool {
 // unfinishedPartition returns why a partition of a tiered topic is not at rest, or "".
 func (c *tieringChecker) unfinishedPartition(h *keyedHistory, t *catalog.Topic) string {
 	w, state := c.world, h.tiered()
-	local := max(h.start, state.End)
+	local, end := max(h.start, state.End), w.compaction.restEnd(h)
 	limit := func(name string) (int64, bool) {
 		n, err := strconv.ParseInt(t.Settings[name], 10, 64)
 		return n, err == nil && n >= 0 && uploads(t)
@@ -157,8 +157,8 @@ func (c *tieringChecker) unfinishedPartition(h *keyedHistory, t *catalog.Topic) 
 		return "still lists a deleted segment"
 	case discards(t) && state.End > h.start:
 		return "still has tiered records"
-	case byAge && w.aging(h.partition) && !w.isMirrorTopic(h.topic) && len(h.Range(local, h.next)) > 0:
-		return fmt.Sprintf("has not uploaded the records below offset %d", h.next)
+	case byAge && w.aging(h.partition) && !w.isMirrorTopic(h.topic) && local < end && len(h.Range(local, end)) > 0:
+		return fmt.Sprintf("has not uploaded the records below offset %d", end)
 	}
 	voters := w.cluster.voters(h.partition)
 	if voters == nil {

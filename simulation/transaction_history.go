@@ -84,6 +84,7 @@ type loggedBatch struct {
 
 type openTransaction struct {
 	partitions.Begin
+	index   id.Index // of its EntryBegin
 	first   id.Offset
 	batches []*loggedBatch
 }
@@ -104,7 +105,7 @@ func (x *transactionWorkload) apply(h *keyedHistory, e *proposal) {
 				"but the producer's previous transaction %+v has no marker yet",
 				e.Index, h.partition, begin, l.open[i].Begin))
 		}
-		l.open = append(l.open, &openTransaction{Begin: begin, first: l.end})
+		l.open = append(l.open, &openTransaction{Begin: begin, index: e.Index, first: l.end})
 	case partitions.EntryBatch:
 		x.applyBatch(h, e)
 	}

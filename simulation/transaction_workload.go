@@ -239,6 +239,16 @@ func (x *transactionWorkload) excused() bool {
 	})
 }
 
+// stuck returns a partition's oldest open transaction if that need not finish, and otherwise nil. The
+// partition itself may be sound: a coordinator decides nothing for an id while a marker of that id's
+// previous transaction is rejected elsewhere.
+func (x *transactionWorkload) stuck(h *keyedHistory) *openTransaction {
+	if h.transactions == nil || len(h.transactions.open) == 0 || !x.excused() {
+		return nil
+	}
+	return h.transactions.open[0]
+}
+
 // finish runs after the faults. Every producer must commit a transaction, every open transaction
 // must end, and the copying group must copy all its input.
 func (x *transactionWorkload) finish() bool {

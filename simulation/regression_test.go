@@ -1,0 +1,24 @@
+package simulation
+
+import (
+	"testing"
+	"time"
+
+	"troupe/simulation/testenv"
+)
+
+// wantPass replays a seed that has failed.
+func wantPass(t *testing.T, seed uint64, nodes int) {
+	t.Helper()
+	testenv.Long(t)
+	if !apart(t) {
+		return
+	}
+	if r := Run(Config{Seed: seed, Nodes: nodes, Length: 20 * time.Second}); r.Violation != nil {
+		t.Errorf("%v\nreplay: %s", r.Violation, r.Replay())
+	}
+}
+
+// A quarantined partition rejects a repeated marker, so the producer's next transaction stays open in a
+// sound one.
+func TestCompactionEndsAtAStuckTransaction(t *testing.T) { wantPass(t, 113400176, 1) }
