@@ -51,7 +51,8 @@ type DeadLetterAccessError struct {
 func (e *DeadLetterAccessError) Error() string {
 	if e.Unknown {
 		return fmt.Sprintf("queue %q cannot read topic %q, because the cluster does not know who chose its dead-letter "+
-			"topic; check who may read that topic, and choose it again with `troupe queue alter --dead-letters`",
+			"topic; check who may read that topic, and choose it again with `troupe queue alter --dead-letters`, "+
+			"or with `troupe queue create --dead-letters` if the queue has no topic yet",
 			e.Queue, e.Topic)
 	}
 	return fmt.Sprintf("queue %q cannot read topic %q, because its dead-letter topic was chosen by %v, which has no "+

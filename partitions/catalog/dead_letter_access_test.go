@@ -81,6 +81,17 @@ func TestQueuesFromBeforeQueueKeys(t *testing.T) {
 	}
 }
 
+// Kafka's tools can give a queue its settings before it exists, and `troupe queue alter` refuses such a queue.
+func TestUnknownDeadLetterUserOfAQueueWithoutTopics(t *testing.T) {
+	s := withTopics(t, Queues)
+	s.want(setQueue(QueueDeadLetterTopic, "dead"), nil)
+	s.want(Raise{Level: SafeDefaults}, nil)
+	s.want(allowRead("ann", "a"), nil)
+	if err := s.want(open("q", 16), queues.ErrInvalid).Err; !strings.Contains(err.Error(), "troupe queue create --dead-letters") {
+		t.Errorf("got %v", err)
+	}
+}
+
 func TestQueueKeysCommandFormats(t *testing.T) {
 	for want, c := range map[string]Command{
 		"0124" + "0171" + "0110" + "02" + "01": OpenQueue{
