@@ -128,7 +128,9 @@ func (m *shareMember) heartbeat(at catalog.Listener) {
 			w.marks.count(MarkQueueMemberExpired)
 			m.epoch = openingEpoch
 		case errKafkaInvalidRequest, errKafkaServer:
-			w.violate(oracle.NewViolation("refused", "a valid heartbeat from %s failed: %v", m.name, err))
+			if why := r.(*kmsg.ShareGroupHeartbeatResponse).ErrorMessage; why == nil || !m.queue.admin.handlesRefusal(*why) {
+				w.violate(oracle.NewViolation("refused", "a valid heartbeat from %s failed: %v", m.name, err))
+			}
 		}
 		x.after(200*time.Millisecond, func() { m.heartbeat(m.heartbeats.Bootstrap()) })
 	})

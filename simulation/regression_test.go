@@ -22,3 +22,6 @@ func wantPass(t *testing.T, seed uint64, nodes int) {
 // A quarantined partition rejects a repeated marker, so the producer's next transaction stays open in a
 // sound one.
 func TestCompactionEndsAtAStuckTransaction(t *testing.T) { wantPass(t, 113400176, 1) }
+
+// A queue gets its dead-letter topic at feature level 9, and its first topic only at level 31, with an ACL.
+func TestDeadLetterTopicIsChosenAgainAfterAnUpgrade(t *testing.T) { wantPass(t, 113300360, 4) }
