@@ -51,7 +51,7 @@ func (x *disaster) intact(p id.Partition) bool {
 	// A replica that has silently lost committed entries can win an election, and those that have them diverge.
 	for r, known := range x.logs.replicas { // any order: into a set
 		if known.partition == p && known.diverged && x.torn[p] {
-			hit[r] = true
+			hit[r.Replica] = true
 		}
 	}
 	return 2*len(hit) < min(len(was.Replicas), len(is.Replicas))

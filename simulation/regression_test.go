@@ -25,3 +25,6 @@ func TestCompactionEndsAtAStuckTransaction(t *testing.T) { wantPass(t, 113400176
 
 // A queue gets its dead-letter topic at feature level 9, and its first topic only at level 31, with an ACL.
 func TestDeadLetterTopicIsChosenAgainAfterAnUpgrade(t *testing.T) { wantPass(t, 113300360, 4) }
+
+// A restored catalog leader commits a reassignment that the abandoned history had replaced.
+func TestRestoredTailReassignsWithAUsedID(t *testing.T) { wantPass(t, 113300137, 5) }

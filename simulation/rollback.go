@@ -161,6 +161,7 @@ func (x *rollback) inject(kind Fault) bool {
 			x.startWithin(b, downtime)
 		}
 	}
+	x.logs.scanRunning()
 	for _, b := range hit {
 		x.lose(b, restores[b])
 	}

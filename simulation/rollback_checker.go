@@ -2,6 +2,7 @@ package simulation
 
 import (
 	"bytes"
+	"cmp"
 	"fmt"
 	"maps"
 	"slices"
@@ -25,9 +26,13 @@ type forkChecker struct {
 	moved map[id.Partition]bool // a reassignment was under way while the snapshots were taken
 	// recovered has the deadlocked partitions in which the operator has given up one history.
 	recovered map[id.Partition]bool
-	// replicas has what is known of each replica since the rollback.
-	replicas map[id.Replica]*forkReplica
+	// replicas has what is known of each replica since the rollback. The histories may share an ID.
+	replicas map[partitions.Placed]*forkReplica
 	terms    map[id.Partition][]id.Term // in which leaders were elected since then
+	// unsure has the replicas that the catalog's uncommitted entries from before the loss would add.
+	unsure map[partitions.Placed]id.Partition
+	// scanned has the catalog's replicas whose entries are reflected in unsure.
+	scanned map[partitions.Placed]bool
 }
 
 type forkReplica struct {
@@ -61,8 +66,9 @@ type forkDisk struct {
 func newForkChecker(x *rollback) *forkChecker {
 	return &forkChecker{
 		phase: x, world: x.world, disks: map[*Broker]*forkDisk{}, lossy: map[*Broker]bool{},
-		replicas: map[id.Replica]*forkReplica{}, terms: map[id.Partition][]id.Term{},
+		replicas: map[partitions.Placed]*forkReplica{}, terms: map[id.Partition][]id.Term{},
 		moved: map[id.Partition]bool{}, recovered: map[id.Partition]bool{},
+		unsure: map[partitions.Placed]id.Partition{}, scanned: map[partitions.Placed]bool{},
 	}
 }
 
@@ -91,21 +97,21 @@ func (d *forkDisk) Create(p id.Partition, r id.Replica, initial *partitions.Chec
 	if initial == nil && c.world.injecting && !c.afterLoss() {
 		c.moved[p] = true
 	}
-	if initial != nil && d.requestedBeforeLoss(p.Topic) {
-		delete(c.world.replicas.replicas, r)
+	if wanted, found := c.unsure[d.placed(r)]; !found || wanted != p || c.world.replicas.replicas[r] == nil {
+		c.world.replicas.created(p, r, d.broker.identity)
 	}
-	c.world.replicas.created(p, r, d.broker.identity)
 	return d.Logs.Create(p, r, initial, s)
 }
 
-// requestedBeforeLoss reports whether a topic may stem from a command in a snapshot's uncommitted tail.
-// That precedes the skip of IDs, so the abandoned history may have given its IDs to another topic.
-func (d *forkDisk) requestedBeforeLoss(topic id.TopicID) bool {
-	s := d.broker.node.Router().Catalog()
-	if !d.checker.afterLoss() || s == nil || s.Topics.At(topic) == nil {
-		return false
-	}
-	return slices.Contains(d.checker.phase.load.unsure, s.Topics.At(topic).Name)
+func (d *forkDisk) placed(r id.Replica) partitions.Placed {
+	return partitions.Placed{Replica: r, Node: d.broker.identity}
+}
+
+// sortedReplicas returns the keys of replicas in a fixed order.
+func (c *forkChecker) sortedReplicas() []partitions.Placed {
+	return slices.SortedFunc(maps.Keys(c.replicas), func(a, b partitions.Placed) int {
+		return cmp.Or(cmp.Compare(a.Replica, b.Replica), cmp.Compare(a.Node, b.Node))
+	})
 }
 
 // Open implements actors.Disk.
@@ -116,10 +122,13 @@ func (d *forkDisk) Open(p id.Partition, r id.Replica) (partitions.Log, error) {
 		return nil, err
 	}
 	d.open[r] = log
-	known := d.checker.replicas[r]
-	if known == nil {
+	if p == catalog.Partition() && d.checker.afterLoss() {
+		d.scanOpened(r, log)
+	}
+	known := d.checker.replicas[d.placed(r)]
+	if known == nil || known.partition != p {
 		known = &forkReplica{partition: p, broker: d.broker}
-		d.checker.replicas[r] = known
+		d.checker.replicas[d.placed(r)] = known
 	}
 	if found := log.Recovered(); known.diverged {
 		end := max(found.HardState.Commit, known.applied)
@@ -163,7 +172,7 @@ func equalEntries(a, b partitions.Entry) bool {
 
 func (d *forkDisk) watch(r *partitions.Replica) {
 	s := r.RaftStatus()
-	known := d.checker.replicas[s.Replica]
+	known := d.checker.replicas[d.placed(s.Replica)]
 	if s.Role == partitions.RoleLeader && d.status[s.Replica].Role != s.Role {
 		d.broker.world.recordElection(known.partition, s.Replica, s.Term)
 		d.checker.terms[known.partition] = append(d.checker.terms[known.partition], s.Term)
@@ -209,7 +218,7 @@ func (d *forkDisk) SaveQuarantine(p id.Partition, r id.Replica, q partitions.Sto
 		c.world.violate(falseQuarantine(p, r, q))
 	}
 	delete(d.status, r) // it has left Raft, even if its last status looks caught up
-	err, known := d.Logs.SaveQuarantine(p, r, q), c.replicas[r]
+	err, known := d.Logs.SaveQuarantine(p, r, q), c.replicas[d.placed(r)]
 	if known.reached = true; q.Diverged {
 		c.world.marks.count(MarkDiverged)
 		known.diverged, known.stored = true, known.stored || err == nil
@@ -246,7 +255,7 @@ func (c *forkChecker) stranded(p id.Partition) bool {
 	}
 	a := c.world.operator.assignment(p)
 	return c.recovered[p] || c.deadlocked(p) || slices.ContainsFunc(a.Replicas, func(r partitions.Placed) bool {
-		known := c.replicas[r.Replica]
+		known := c.replicas[r]
 		return known != nil && !known.diverged && known.assignment > a.Version
 	})
 }
@@ -304,9 +313,8 @@ func storedPartitions(s *catalog.State) []id.Partition {
 // check compares all replicas with their leaders, once none is behind.
 func (c *forkChecker) check() {
 	s := c.world.operator.catalog()
-	for _, r := range slices.Sorted(maps.Keys(c.replicas)) {
-		known := c.replicas[r]
-		placed := partitions.Placed{Replica: r, Node: known.broker.identity}
+	for _, placed := range c.sortedReplicas() {
+		r, known := placed.Replica, c.replicas[placed]
 		a, exists := s.Assignment(known.partition)
 		if !exists || c.stranded(known.partition) {
 			continue

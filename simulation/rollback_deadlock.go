@@ -3,7 +3,6 @@ package simulation
 import (
 	"errors"
 	"fmt"
-	"maps"
 	"slices"
 	"strings"
 
@@ -33,7 +32,7 @@ func (c *forkChecker) deadlocked(p id.Partition) bool {
 
 // conflicts reports whether a voter has the other history than r, or is quarantined as diverged.
 func (c *forkChecker) conflicts(r *forkReplica, voter partitions.Placed) bool {
-	other := c.replicas[voter.Replica]
+	other := c.replicas[voter]
 	return other != nil && other.stored || voter.Node == r.rival
 }
 
@@ -48,12 +47,12 @@ func (c *forkChecker) lacksRemovedVoter(a catalog.Assignment) bool {
 	removed := func(voter partitions.Placed) bool { return !slices.Contains(a.Replicas, voter) }
 	lacks := false
 	for _, placed := range a.Replicas {
-		r := c.replicas[placed.Replica]
+		r := c.replicas[placed]
 		if r != nil && r.stored {
 			continue
 		}
 		lost := func(voter partitions.Placed) bool {
-			other := c.replicas[voter.Replica] // of two rivals, only the one with the higher term gets a vote
+			other := c.replicas[voter] // of two rivals, only the one with the higher term gets a vote
 			return removed(voter) || c.conflicts(r, voter) || other != nil && other.rival == placed.Node
 		}
 		if r == nil || !blocksQuorum(r.voters, lost) {
@@ -81,7 +80,7 @@ func (x *rollback) resolveDeadlocks() bool {
 	c := x.logs
 	for _, p := range storedPartitions(x.world.operator.catalog()) {
 		var rivals []*Broker
-		for _, r := range slices.Sorted(maps.Keys(c.replicas)) {
+		for _, r := range c.sortedReplicas() {
 			for _, b := range x.brokers {
 				if known := c.replicas[r]; known.partition == p && known.rival == b.identity {
 					rivals = append(rivals, b, known.broker)

@@ -23,7 +23,7 @@ func TestOnlyAConflictWithMostNewVotersIsADeadlock(t *testing.T) {
 	} {
 		checker := newForkChecker(&rollback{})
 		for _, r := range c.diverged {
-			checker.replicas[r] = &forkReplica{diverged: true, stored: true}
+			checker.replicas[incoming[r-1]] = &forkReplica{diverged: true, stored: true}
 		}
 		if got := checker.lacksNewVoters(&c.own); got != c.want {
 			t.Errorf("%s: got %t, want %t", name, got, c.want)
@@ -35,20 +35,22 @@ func TestRemovedVoterIsADeadlockOnlyIfNoHistoryHasAQuorum(t *testing.T) {
 	placed := func(r id.Replica) partitions.Placed { return partitions.Placed{Replica: r, Node: id.Node(10 + r)} }
 	before := []partitions.Placed{placed(1), placed(2), placed(4)}
 	after := []partitions.Placed{placed(1), placed(2), placed(3)}
-	type replicas = map[id.Replica]*forkReplica
+	type replicas = map[partitions.Placed]*forkReplica
 	for name, c := range map[string]struct {
 		change func(replicas, *catalog.Assignment)
 		want   bool
 	}{
 		"deadlocked":               {func(replicas, *catalog.Assignment) {}, true},
-		"no rivals":                {func(r replicas, _ *catalog.Assignment) { r[1].rival = 0 }, false},
-		"new voters have a quorum": {func(r replicas, _ *catalog.Assignment) { r[3].stored = false }, false},
-		"no voter was removed":     {func(r replicas, _ *catalog.Assignment) { r[1].voters = after }, false},
-		"a replica has not opened": {func(r replicas, _ *catalog.Assignment) { delete(r, 2) }, false},
+		"no rivals":                {func(r replicas, _ *catalog.Assignment) { r[placed(1)].rival = 0 }, false},
+		"new voters have a quorum": {func(r replicas, _ *catalog.Assignment) { r[placed(3)].stored = false }, false},
+		"no voter was removed":     {func(r replicas, _ *catalog.Assignment) { r[placed(1)].voters = after }, false},
+		"a replica has not opened": {func(r replicas, _ *catalog.Assignment) { delete(r, placed(2)) }, false},
 		"the old voter still runs": {func(_ replicas, a *catalog.Assignment) { a.Version++ }, false},
 	} {
 		checker, a := newForkChecker(&rollback{}), catalog.Assignment{Replicas: after}
-		checker.replicas = replicas{1: {voters: before, rival: 12}, 2: {voters: after}, 3: {voters: after, stored: true}}
+		checker.replicas = replicas{
+			placed(1): {voters: before, rival: 12}, placed(2): {voters: after}, placed(3): {voters: after, stored: true},
+		}
 		c.change(checker.replicas, &a)
 		if got := checker.lacksRemovedVoter(a); got != c.want {
 			t.Errorf("%s: got %t, want %t", name, got, c.want)

@@ -24,8 +24,7 @@ type rollbackLoad struct {
 	instance *engine.Life // of the clients, which are replaced after the rollback
 	running  bool
 	topics   []*rollbackTopic
-	names    int        // topics requested so far
-	unsure   []id.Topic // those requested while the snapshots were taken
+	names    int // topics requested so far
 	calls    []*routerCall
 }
 
@@ -166,9 +165,6 @@ func (l *rollbackLoad) createTopic() {
 	command := catalog.CreateTopic{
 		Name: id.Topic(fmt.Sprintf("restored-%d", l.names)), Partitions: 1, Placements: make([][]id.Node, 1),
 		Settings: x.tieredSettings(),
-	}
-	if l.running && !x.logs.afterLoss() {
-		l.unsure = append(l.unsure, command.Name)
 	}
 	for _, i := range x.random.Perm(len(x.brokers))[:l.replicas()] {
 		command.Placements[0] = append(command.Placements[0], x.brokers[i].identity)
