@@ -17,6 +17,8 @@ func TestGroupDeleteTopic(t *testing.T) {
 	}
 	runCases(t, "--broker="+broker.Addr(), []commandCase{
 		{"group delete billing --topic=", cli.ExitUsage, "--topic is empty"},
+		{"group reset billing --to end --topic=", cli.ExitUsage, "--topic is empty"},
+		{"acl allow ann read topic:a --host=", cli.ExitUsage, "--host is empty"},
 		{"group delete billing --topic orders,refund", cli.ExitFailed, "no offsets in topic refund"},
 		{"group delete billing --topic refunds", cli.ExitOK, "deleted 2 offsets of group billing in topic refunds"},
 	})

@@ -123,6 +123,9 @@ Exit codes: 0 success, 1 failure, 2 usage error, 10 unhealthy. See ` + "`troupe 
 			if n, err := c.Flags().GetInt32("partition"); err == nil && n < -1 {
 				return fmt.Errorf("invalid value %d for --partition: must be 0 or more; omit it for all partitions", n)
 			}
+			if err := cli.CheckSelections(c); err != nil {
+				return err
+			}
 			s.Started = true
 			s.RememberConnection(c.Root().PersistentFlags())
 			return nil

@@ -11,6 +11,7 @@ import (
 	"time"
 
 	"github.com/spf13/cobra"
+	"github.com/spf13/pflag"
 
 	"troupe/cmd/troupe/config"
 	"troupe/cmd/troupe/internal/position"
@@ -47,6 +48,24 @@ func OneArgument(what string) cobra.PositionalArgs {
 		}
 		return nil
 	}
+}
+
+// CheckSelections rejects an empty value, such as an unset shell variable, for a flag that narrows what a command acts on.
+func CheckSelections(c *cobra.Command) error {
+	for _, name := range []string{"topic", "add-topic", "exclude-topic", "group", "exclude-group", "host"} {
+		flag := c.Flags().Lookup(name)
+		if flag == nil || !flag.Changed {
+			continue
+		}
+		values := []string{flag.Value.String()}
+		if list, ok := flag.Value.(pflag.SliceValue); ok {
+			values = list.GetSlice()
+		}
+		if len(values) == 0 || slices.Contains(values, "") {
+			return fmt.Errorf("--%s is empty; give it a value, or omit it", name)
+		}
+	}
+	return nil
 }
 
 // ParseRate parses a limit in bytes per second.

@@ -2,7 +2,6 @@ package backup
 
 import (
 	"context"
-	"errors"
 	"fmt"
 	"os"
 	"path/filepath"
@@ -108,10 +107,6 @@ func oneBackupDirectory(c *cobra.Command, arguments []string) error {
 	if len(arguments) != 1 || arguments[0] == "" {
 		return fmt.Errorf("expected one backup directory or s3:// URL, got %s",
 			withoutCredentials(fmt.Sprintf("%q", arguments)))
-	}
-	// An empty value, such as an unset shell variable, would otherwise select all topics.
-	if topics, _ := c.Flags().GetStringSlice("topic"); c.Flags().Changed("topic") && len(topics) == 0 {
-		return errors.New("--topic is empty; omit the flag to select all topics")
 	}
 	if objectstore.IsURL(arguments[0]) {
 		return nil

@@ -102,8 +102,6 @@ func checkRestoreFlags(c *cobra.Command, o backup.RestoreOptions, group string) 
 	switch r := o.Replicas; {
 	case r != 0 && r != 1 && r != 3 && r != 5:
 		return terminal.Usagef("invalid value %d for --replicas: must be 1, 3 or 5", r)
-	case c.Flags().Changed("group") && group == "":
-		return terminal.Usagef("--group is empty; it must be a group name")
 	case group != "" && (o.As != "" || r != 0 || o.AllAccess || o.SchemasOnly):
 		return terminal.Usagef("--group cannot be combined with --as, --replicas, --all-access or --schemas-only")
 	case c.Flags().Changed("as") && o.As == "":

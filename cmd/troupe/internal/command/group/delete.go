@@ -32,9 +32,6 @@ members, as long as none of them subscribes to the topic.`,
 		Args:              oneGroup,
 		ValidArgsFunction: groupNames(s),
 		RunE: func(c *cobra.Command, arguments []string) error {
-			if c.Flags().Changed("topic") && (len(topics) == 0 || slices.Contains(topics, "")) {
-				return terminal.Usagef("--topic is empty; omit it to delete the whole group")
-			}
 			return s.WithClient(c.Context(), func(broker *client.Client) error {
 				if err := view.RejectQueue(c.Context(), broker, arguments[0], "delete"); err != nil {
 					return err

@@ -141,10 +141,6 @@ func (f *migrateFlags) loadNative() error {
 
 // withTarget calls use with a migration that has no source.
 func (f *migrateFlags) withTarget(c *cobra.Command, s *cli.Session, use func(*migrate.Migration) error) error {
-	// An empty value, such as an unset shell variable, would otherwise select all topics.
-	if topics := f.selection.Topics; c.Flags().Changed("topic") && (len(topics) == 0 || slices.Contains(topics, "")) {
-		return terminal.Usagef("--topic is empty; omit the flag to select all topics")
-	}
 	f.line.out = s.Hints(s.Problems)
 	defer f.line.show("")
 	err := s.WithClient(c.Context(), func(target *client.Client) error {

@@ -34,9 +34,6 @@ Stop the workers first. The command fails while the queue has members (Kafka sha
 		ValidArgsFunction: queueNames(s),
 		RunE: func(c *cobra.Command, arguments []string) error {
 			req.Queue = arguments[0]
-			if c.Flags().Changed("topic") && len(req.Topics) == 0 {
-				return terminal.Usagef("--topic is empty; leave it out to delete the whole queue")
-			}
 			return s.WithClient(c.Context(), func(broker *client.Client) error {
 				return deleteQueue(c.Context(), s, broker, req, ifExists, dryRun)
 			})

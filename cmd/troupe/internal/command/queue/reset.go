@@ -42,8 +42,6 @@ looks like a Unix time is refused.`,
 			case to == "":
 				return terminal.Usagef("specify the position with --to (start, end, an offset, a time such as " +
 					"2015-05-17, or a relative time such as -1h)")
-			case c.Flags().Changed("topic") && req.Topic == "":
-				return terminal.Usagef("--topic is empty; leave it out to reset the queue in all its topics")
 			case partition < -1:
 				return terminal.Usagef("invalid value %d for --partition: must not be negative", partition)
 			case partition >= 0 && req.Topic == "":
