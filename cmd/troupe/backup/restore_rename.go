@@ -7,6 +7,8 @@ import (
 	"regexp"
 	"slices"
 	"strings"
+
+	"troupe/partitions/catalog"
 )
 
 // A topic that is restored under another name usually coexists with its successor, whose consumers
@@ -49,10 +51,15 @@ func (r *restoration) rename(chosen []Topic) error {
 		m.Groups = append(m.Groups, renamed)
 	}
 	for _, q := range keepTopics(r.manifest.Queues, func(topic string) bool { return topic == from }) {
-		if !q.internal() {
-			r.Observer.Warn(fmt.Sprintf("queue %q is not restored for topic %s, because its workers would process "+
-				"the restored records", q.Name, r.As))
+		if q.internal() {
+			continue
 		}
+		advice := ""
+		if catalog.Scheduled(r.savedSettings(q.Name)) {
+			advice = "; it was scheduled, so give a new queue its schedule with `troupe queue create`, or jobs run before they are due"
+		}
+		r.Observer.Warn(fmt.Sprintf("queue %q is not restored for topic %s, because its workers would process "+
+			"the restored records%s", q.Name, r.As, advice))
 	}
 	r.manifest = &m
 	return nil

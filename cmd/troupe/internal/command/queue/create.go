@@ -4,6 +4,7 @@ import (
 	"cmp"
 	"context"
 	"errors"
+	"fmt"
 	"time"
 
 	"github.com/spf13/cobra"
@@ -102,6 +103,8 @@ func createQueue(ctx context.Context, s *cli.Session, broker *client.Client, nam
 	topic := cmp.Or(settings[catalog.QueueDeadLetterTopic], created.Settings[catalog.QueueDeadLetterTopic])
 	if topic != "" {
 		dead = "dead letters go to " + topic
+	} else if cluster, err := broker.DescribeCluster(ctx); err == nil && cluster.Level < int64(catalog.SafeDefaults) {
+		dead += fmt.Sprintf(", and below feature level %d so are those that fail too often", catalog.SafeDefaults)
 	}
 	err = s.Printf("created queue %s on %s; %s\n", view.Printable(name), view.TopicsText(topics), dead)
 	printDelayLimits(s, limits)
