@@ -113,6 +113,9 @@ func (q *queueChange) require(op catalog.Operation, of catalog.ResourceType, nam
 
 func (q *queueChange) check() error {
 	name := q.settings.Name
+	if !q.bare {
+		q.settings = q.settings.WithCopies(q.seen.State)
+	}
 	if q.changesSettings() {
 		err := cmp.Or(q.require(catalog.OperationAlterConfigs, catalog.ResourceGroup, name),
 			q.seen.CheckQueueTopics(name), q.settings.Check(q.seen.State), q.settings.CheckHeldLetters(q.seen.State))
@@ -125,6 +128,9 @@ func (q *queueChange) check() error {
 	replaced := named || slices.Contains(q.settings.Unset, catalog.QueueDeadLetterTopic)
 	err := q.checkOpen()
 	if err != nil && !(replaced && errors.As(err, new(*catalog.DeadLetterAccessError))) {
+		return err
+	}
+	if err := q.settings.CheckUnscheduledQueues(q.seen.State, topicIDs(q.added), q.seen.ListsGroup); err != nil {
 		return err
 	}
 	if topic != "" {
@@ -148,7 +154,6 @@ func (q *queueChange) check() error {
 	if err := checkServing(q.seen, q.added); err != nil || topic == "" {
 		return err
 	}
-	q.settings = q.settings.WithCopies(q.seen.State)
 	if err := q.planDeadLetters(id.Topic(topic)); err != nil {
 		return fmt.Errorf("dead-letter topic %q: %w", topic, err)
 	}

@@ -167,7 +167,8 @@ func (a alteration) scopedCommand(seen exchange.CatalogView) (command catalog.Al
 	command = command.WithCopies(seen.State)
 	if len(command.Set)+len(command.Unset) > 0 {
 		err = cmp.Or(checkDeadLetterTopic(seen, command), command.Check(seen.State),
-			command.CheckProtectedCopies(seen.State), command.CheckHeldLetters(seen.State))
+			command.CheckProtectedCopies(seen.State), command.CheckHeldLetters(seen.State),
+			command.CheckUnscheduledQueues(seen.State, nil, seen.ListsGroup))
 	}
 	if a.of == kmsg.ConfigResourceTypeBroker && errors.Is(err, catalog.ErrInvalidSetting) {
 		err = fmt.Errorf("%w: %w", err, errInvalidRequest) // Kafka's code for an invalid broker setting

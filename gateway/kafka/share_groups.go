@@ -302,7 +302,7 @@ func checkDeadLetterTopic(seen exchange.CatalogView, command catalog.AlterSettin
 		value := strings.TrimSpace(command.Set[name])
 		return value != "" && value != seen.Stored(command.Scope, command.Name)[name]
 	}
-	if changes(catalog.QueueDeadLetterTopic) || changes(catalog.QueueCopyRecords) {
+	if changes(catalog.QueueDeadLetterTopic) || changes(catalog.QueueCopyRecords) || changes(catalog.QueueCopyProtection) {
 		if err := seen.CheckQueueTopics(command.Name); err != nil {
 			return err
 		}

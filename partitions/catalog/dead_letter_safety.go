@@ -19,8 +19,9 @@ func (c AlterSettings) WithCopies(s *State) AlterSettings {
 	if strings.TrimSpace(c.Set[QueueDeadLetterTopic]) != "" && !stored && !set && !slices.Contains(c.Unset, QueueCopyRecords) {
 		c.Set = maps.Clone(c.Set)
 		c.Set[QueueCopyRecords] = "true"
+		return c
 	}
-	return c
+	return c.withChosenCopies(s)
 }
 
 // CheckHeldLetters rejects a command that takes a queue away from a dead-letter topic with inherited retention.

@@ -62,3 +62,34 @@ func (s *State) CheckWorkerOpen(queue string, topics ...id.TopicID) error {
 	}
 	return nil
 }
+
+// CheckUnscheduledQueues is CheckWorkerOpen in the other order. It returns an error if a change of a queue's settings and
+// topics makes a topic accept due times, although a queue that is there already would ignore them without anyone having
+// chosen that. The error names that queue only if visible allows it.
+func (c AlterSettings) CheckUnscheduledQueues(s *State, added []id.TopicID, visible func(queue string) bool) error {
+	settings, err := c.result(s)
+	if after := scheduleOf(settings); err != nil || c.Scope != ScopeGroup || !after.byTimestamp || !after.protected {
+		return nil
+	}
+	if q := s.Queue(c.Name); q != nil {
+		added = slices.AppendSeq(slices.Clip(added), q.Topics.Keys())
+	}
+	for _, topic := range added {
+		t := s.Topics.At(topic)
+		if s.hasScheduledQueue(topic) || t.Restore.Phase == RestoreLoading {
+			continue
+		}
+		for _, other := range s.QueuesOf(topic) {
+			if other == c.Name || s.Queue(other).Internal() || s.GroupSettings.At(other)[QueueSchedule] != "" {
+				continue
+			}
+			which := "another queue"
+			if visible(other) {
+				which = fmt.Sprintf("queue %q", other)
+			}
+			return fmt.Errorf("%s reads topic %q too, and would deliver its records before they are due; delete that queue, "+
+				"schedule it too, or set %s=none on it to accept that: %w", which, t.Name, QueueSchedule, ErrInvalidSetting)
+		}
+	}
+	return nil
+}

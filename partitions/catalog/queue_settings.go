@@ -80,6 +80,7 @@ var queueSettings = []Setting{
 	}.revisedAt(Queues, func(old *Setting) { old.check = nil }),
 	boolean(QueueCopyRecords, false, "whether a dead letter includes the record's key, value and headers; "+
 		"setting the dead-letter topic turns this on, unless it has a value"),
+	copyProtectionSetting,
 }
 
 // atLeast gives a 32-bit setting a range without an upper limit.
@@ -92,7 +93,7 @@ func atLeast(minimum int64) func(*Setting) {
 // KafkaHas reports whether Kafka has a group setting with the given name.
 func KafkaHas(groupSetting string) bool {
 	switch groupSetting {
-	case QueueBackoff, QueueMaxBackoff, QueueOrder, QueueSchedule, QueueDelay, QueueScheduleProtection:
+	case QueueBackoff, QueueMaxBackoff, QueueOrder, QueueSchedule, QueueDelay, QueueScheduleProtection, QueueCopyProtection:
 		return false
 	}
 	return true
@@ -174,7 +175,7 @@ func (c AlterSettings) checkQueueSettings(s *State, settings groupValues) error 
 		return fmt.Errorf("queue %q reads topic %q, so it cannot use that topic for dead letters: %w",
 			c.Name, t.Name, ErrInvalidSetting)
 	}
-	return cmp.Or(s.checkSchedule(c.Name, settings), c.checkChosenBy(s, settings))
+	return cmp.Or(s.checkSchedule(c.Name, settings), c.checkChosenBy(s, settings), s.checkNewLetterReaders(c.Name, settings))
 }
 
 // UpgradeGroupSettings returns a copy of the settings of a group in a backup, with the values that

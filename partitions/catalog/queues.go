@@ -1,6 +1,7 @@
 package catalog
 
 import (
+	"cmp"
 	"fmt"
 	"maps"
 	"slices"
@@ -195,7 +196,7 @@ func (c OpenQueue) Check(s *State) error {
 			return err
 		}
 	}
-	return s.checkJoiningTopics(c.Name, missing)
+	return cmp.Or(s.checkJoiningTopics(c.Name, missing), s.checkLetterReaders(s.GroupSettings.At(c.Name), missing))
 }
 
 // Check implements QueueCommand.
