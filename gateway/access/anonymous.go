@@ -32,7 +32,7 @@ func (i *Identity) MayOrCluster(s *catalog.Security, op catalog.Operation, of ca
 	return i.May(s, op, of, name) || !operatorOnly(op, of, name) && !i.permissions(s).anonymous && i.MayCluster(s, op)
 }
 
-// OpenUntilFirstUser reports whether the listener admits clients without a login although nobody has chosen that.
+// OpenUntilFirstUser reports whether the listener admits clients without a login by default, and not because it is Open.
 func (i *Identity) OpenUntilFirstUser(s *catalog.Security) bool {
 	return !i.policy.Open && i.policy.anonymous(s)
 }

@@ -44,7 +44,7 @@ func TestQueueACLs(t *testing.T) {
 			}
 		}
 	}
-	must(root.CreateQueue(ctx, "mail", []string{"jobs", "wages"}, deadLettersTo("dead")))
+	must(root.CreateQueue(ctx, "mail", []string{"jobs", "wages"}, withNewReaders(deadLettersTo("dead"))))
 	enqueue(t, root, "wages", 0, "secret")
 	enqueue(t, root, "jobs", 0, "a", "b")
 
@@ -179,5 +179,14 @@ func TestDeadLetterTopicExposesNoLaterTopic(t *testing.T) {
 	alter := client.AlterQueueRequest{Queue: "native", AddTopics: wages}
 	rejected(root.AlterQueue(ctx, alter))
 	alter.Settings = deadLettersTo("dead")
+	if _, err := root.AlterQueue(ctx, alter); err == nil || !strings.Contains(err.Error(), "may let User:ann read") {
+		t.Errorf("got %v, want a refusal because ann would read the wages", err)
+	}
+	alter.Settings = withNewReaders(alter.Settings)
 	succeeds(root.AlterQueue(ctx, alter))
+}
+
+func withNewReaders(settings map[string]string) map[string]string {
+	settings[catalog.QueueCopyProtection] = "false"
+	return settings
 }

@@ -9,7 +9,7 @@ import (
 	"troupe/partitions/id"
 )
 
-// Dead letters are copies by default, so they would show a topic's records to whoever may read the dead-letter topic.
+// Dead letters are copies by default, so they would show a topic's records to all readers of the dead-letter topic.
 
 // QueueCopyProtection is the group setting that refuses such a gain of readers.
 const QueueCopyProtection = "errors.deadletterqueue.copy.protection"
@@ -55,4 +55,20 @@ func (s *State) checkNewLetterReaders(queue string, settings groupValues) error 
 		return nil
 	}
 	return s.checkLetterReaders(settings, slices.Collect(q.Topics.Keys()))
+}
+
+// copyExpiringJobs turns copies on in the queues that have a dead-letter topic from before SafeDefaults, and whose failed
+// jobs would otherwise be lost to inherited retention. It leaves a queue alone if the copies would gain readers.
+func (s *State) copyExpiringJobs() {
+	for name, q := range s.Queues.All() {
+		settings, topics := maps.Clone(s.GroupSettings.At(name)), slices.Collect(q.Topics.Keys())
+		expires := slices.ContainsFunc(topics, func(t id.TopicID) bool { return s.Topics.At(t).InheritsExpiry() })
+		if settings[QueueDeadLetterTopic] == "" || settings[QueueCopyRecords] != "" || !expires {
+			continue
+		}
+		if settings[QueueCopyRecords] = "true"; s.checkLetterReaders(settings, topics) == nil {
+			s.GroupSettings = s.GroupSettings.With(name, settings)
+			s.reconfigureQueue(name)
+		}
+	}
 }

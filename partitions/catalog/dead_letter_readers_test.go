@@ -32,6 +32,29 @@ func TestDeadLettersGainNoReadersByDefault(t *testing.T) {
 	s.want(open("q", 17), nil)
 }
 
+func TestUpgradeCopiesJobsThatWouldExpire(t *testing.T) {
+	s := withTopics(t, SafeDefaults-1)
+	jobs := s.want(kafkaTopic("jobs", ""), nil).Topic.ID
+	want := map[string]bool{"dead": true, "public": false, "chosen": false, "unlimited": false}
+	for name := range want {
+		set, topic := QueueDeadLetterTopic+"="+name, jobs
+		if name == "chosen" {
+			set += " " + QueueCopyRecords + "=false"
+		} else if name == "unlimited" {
+			topic = 16
+		}
+		s.want(AlterSettings{Scope: ScopeGroup, Name: name, Set: pairs(set)}, nil)
+		s.want(open(name, topic), nil)
+	}
+	s.want(allowRead("bob", "public"), nil)
+	s.want(Raise{Level: SafeDefaults}, nil)
+	for name, copies := range want {
+		if got := s.machine.State().QueueSettings(name).CopyRecords; got != copies {
+			t.Errorf("queue %s copies its jobs: %v", name, got)
+		}
+	}
+}
+
 func TestFirstScheduledQueueNeedsTheOthersToHaveChosen(t *testing.T) {
 	s := withTopics(t, SafeDefaults)
 	s.want(open("typo", 16), nil)

@@ -53,7 +53,7 @@ func (t *Topic) EndsHolds(after *Topic) bool {
 	return t.resumed().Retention.Inherited && now.ByAge && !now.Inherited
 }
 
-// InheritsExpiry reports whether the topic's records expire by a limit that nobody has chosen for it.
+// InheritsExpiry reports whether the topic's records expire by a limit that it inherits.
 func (t *Topic) InheritsExpiry() bool {
 	retention := t.resumed().Retention
 	return retention.ByAge && retention.Inherited
