@@ -77,13 +77,14 @@ func TestGroupSkipsNoPartitionWithoutCommit(t *testing.T) {
 // In each case, the last partition of t is new and has a record when the member first asks where to start.
 func TestGroupSkipsNoNewTopic(t *testing.T) {
 	for name, c := range map[string]struct {
-		exists, commits, recreated, restarts bool
-		want                                 int64
+		exists, commits, recreated, restarts, overlaps bool
+		want                                           int64
 	}{
 		"created while the member runs":               {},
 		"grown while a member without commits runs":   {exists: true},
 		"grown before a member without commits joins": {exists: true, restarts: true, want: -1},
 		"created before the member joins":             {restarts: true, want: -1},
+		"created before a member replaces another":    {restarts: true, overlaps: true},
 		"grown while the group is stopped":            {exists: true, commits: true, restarts: true},
 		"recreated while the group is stopped":        {exists: true, commits: true, recreated: true, restarts: true},
 	} {
@@ -144,8 +145,11 @@ func TestGroupSkipsNoNewTopic(t *testing.T) {
 			if c.restarts {
 				for written := time.Now().UnixMilli(); time.Now().UnixMilli() == written; {
 				}
-				beat("second", 0)
+				if c.overlaps {
+					beat("second", 0)
+				}
 				beat("first", -1)
+				beat("second", 0)
 			}
 			if got := fetchedOffsets(t, kafka, last); got[0] != c.want {
 				t.Errorf("the member starts at %d, want %d", got[0], c.want)

@@ -74,10 +74,8 @@ func TestQueuesSurviveARestore(t *testing.T) {
 	must(from.RedriveQueue(ctx, "mail", client.MissingKeep))
 	work(t, from, "mail", 17, func(offset id.Offset) client.Ack {
 		switch offset {
-		case 2:
+		case 2, 5, 6:
 			return client.Ack{Type: client.AckRenew}
-		case 5, 6:
-			return client.Ack{Type: client.AckRelease, Delay: time.Hour}
 		case 9:
 			return reject(offset)
 		}
