@@ -7,6 +7,7 @@ import (
 	"errors"
 	"fmt"
 	"net/http"
+	"net/url"
 	"strings"
 
 	"troupe/gateway/protocol"
@@ -101,7 +102,10 @@ func (c *call) refuseIgnoredPromises() error {
 	if c.r.URL.RawQuery == "" {
 		return nil
 	}
-	query := c.r.URL.Query()
+	query, err := url.ParseQuery(c.r.URL.RawQuery)
+	if err != nil {
+		return invalidf("invalid query: %v; for parameters, use POST /v1/topics/TOPIC/records", err)
+	}
 	for _, name := range []string{"in", "at", "expect_end"} {
 		if query.Has(name) {
 			return invalidf("this route has no parameter %s; use POST /v1/topics/TOPIC/records", name)

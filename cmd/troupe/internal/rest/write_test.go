@@ -333,7 +333,7 @@ func TestDueTime(t *testing.T) {
 		t.Errorf("retention would delete %s", got)
 	}
 	p.want(400, "before they are due", "POST /v1/queues/mistyped/acquire?topic=t", "")
-	for _, path := range []string{"t?in=50m", "t/partitions/0?at=2030-01-01T00:00:00Z", "t?expect_end=0"} {
+	for _, path := range []string{"t?in=50m", "t?in=50m%", "t/partitions/0?at=2030-01-01T00:00:00Z", "t?expect_end=0"} {
 		p.want(400, "use POST /v1/", "POST /topics/"+path, `{"records":[{"value":"eA=="}]}`, "Content-Type: application/json")
 	}
 

@@ -90,7 +90,8 @@ func CountQueue(partitions []client.QueuePartition, topic string) QueueCounts {
 			}
 		}
 	}
-	c.Dead, c.Lag = c.Rejected+c.Exhausted, c.Waiting+c.InFlight+c.Delayed+c.DeadPending
+	c.Dead = max(c.Rejected+c.Exhausted, c.Kept) // a restore brings kept records, but no totals
+	c.Lag = c.Waiting + c.InFlight + c.Delayed + c.DeadPending
 	return c
 }
 
