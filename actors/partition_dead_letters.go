@@ -97,6 +97,10 @@ func (j letterJob) start() {
 	case w.producer == 0:
 		j.initProducer()
 	default:
+		if err := state.CheckDeadLetters(j.Config.Name, source); err != nil {
+			j.fail(err)
+			return
+		}
 		j.build(source, topic.Effective())
 	}
 }

@@ -126,15 +126,15 @@ func (q *queueChange) check() error {
 	topic, named := q.settings.Set[catalog.QueueDeadLetterTopic]
 	topic = strings.TrimSpace(topic) // as the catalog stores it
 	replaced := named || slices.Contains(q.settings.Unset, catalog.QueueDeadLetterTopic)
+	if topic != "" {
+		q.settings.ChosenBy = q.seen.ChosenBy()
+	}
 	err := q.checkOpen()
 	if err != nil && !(replaced && errors.As(err, new(*catalog.DeadLetterAccessError))) {
 		return err
 	}
 	if err := q.settings.CheckUnscheduledQueues(q.seen.State, topicIDs(q.added), q.seen.ListsGroup); err != nil {
 		return err
-	}
-	if topic != "" {
-		q.settings.ChosenBy = q.seen.ChosenBy()
 	}
 	if !replaced && len(q.added) > 0 && !q.bare {
 		topic = q.seen.Stored(catalog.ScopeGroup, name)[catalog.QueueDeadLetterTopic]

@@ -6,6 +6,7 @@ import (
 	"slices"
 	"strings"
 	"testing"
+	"time"
 
 	"github.com/twmb/franz-go/pkg/kerr"
 	"github.com/twmb/franz-go/pkg/kgo"
@@ -13,6 +14,7 @@ import (
 	"github.com/twmb/franz-go/pkg/sasl/scram"
 
 	"troupe/gateway/client"
+	"troupe/gateway/protocol"
 	"troupe/gateway/troupetest"
 	"troupe/partitions/catalog"
 )
@@ -182,6 +184,10 @@ func TestDeadLetterTopicExposesNoLaterTopic(t *testing.T) {
 	if _, err := root.AlterQueue(ctx, alter); err == nil || !strings.Contains(err.Error(), "may let User:ann read") {
 		t.Errorf("got %v, want a refusal because ann would read the wages", err)
 	}
+	if _, err := root.CreateQueue(ctx, "refused", wages, deadLettersTo("dead")); err == nil ||
+		b.Inside().Catalog().GroupSettings.At("refused") != nil {
+		t.Errorf("got %v, want a refusal before any change", err)
+	}
 	alter.Settings = withNewReaders(alter.Settings)
 	succeeds(root.AlterQueue(ctx, alter))
 }
@@ -189,4 +195,33 @@ func TestDeadLetterTopicExposesNoLaterTopic(t *testing.T) {
 func withNewReaders(settings map[string]string) map[string]string {
 	settings[catalog.QueueCopyProtection] = "false"
 	return settings
+}
+
+func TestDeadLettersWaitWhileTheyWouldGainReaders(t *testing.T) {
+	t.Parallel()
+	b := troupetest.Start(t, troupetest.WithTopic("pay", 1), troupetest.WithUser("analyst", "the password", "read topic:*"))
+	ctx, root := t.Context(), b.Client(t)
+	must := func(_ any, err error) {
+		t.Helper()
+		if err != nil {
+			t.Fatal(err)
+		}
+	}
+	must(root.CreateQueue(ctx, "q", []string{"pay"}, deadLettersTo("dead")))
+	must(nil, root.PutRules(ctx, []protocol.Rule{{User: "analyst", Host: "*", Deny: true, Operation: "read", Resource: "topic", Name: "pay"}}))
+	enqueue(t, root, "pay", 0, "card")
+	q, err := root.Queue(ctx, "q", nil)
+	must(nil, err)
+	got, err := q.Acquire(ctx, 1, time.Minute)
+	must(nil, err)
+	must(nil, q.Acknowledge(ctx, client.Ack{Delivery: got[0], Type: client.AckReject})[0])
+	for {
+		described, err := root.DescribeQueue(ctx, "q")
+		must(nil, err)
+		if p := described.Partitions[0]; p.DeadLettered > 0 {
+			t.Fatal("the dead letter was written")
+		} else if strings.Contains(p.Problem, "User:analyst") {
+			return
+		}
+	}
 }

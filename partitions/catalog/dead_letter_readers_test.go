@@ -8,6 +8,12 @@ import (
 	"troupe/partitions/id"
 )
 
+func denyRead(user, topic string) PutRules {
+	c := allowRead(user, topic)
+	c.Rules[0].Permission = PermissionDeny
+	return c
+}
+
 func TestDeadLettersGainNoReadersByDefault(t *testing.T) {
 	s := withTopics(t, SafeDefaults)
 	alter := func(set string) AlterSettings {
@@ -22,8 +28,20 @@ func TestDeadLettersGainNoReadersByDefault(t *testing.T) {
 	s.want(open("q", 16), nil)
 	s.want(open("q", 17), ErrInvalidSetting)
 	s.want(alter(QueueDeadLetterTopic+"=public"), ErrInvalidSetting)
-	s.want(allowRead("eve", "dead"), nil)
+	for _, later := range []struct {
+		acl  PutRules
+		want error
+	}{{allowRead("eve", "dead"), nil}, {allowRead("analyst", "*"), nil}, {denyRead("analyst", "a"), ErrNewReaders}} {
+		s.want(later.acl, nil)
+		if err := s.machine.State().CheckDeadLetters("q", s.machine.State().Topic("a")); !errors.Is(err, later.want) {
+			t.Errorf("after %v: got %v, want %v", later.acl, err, later.want)
+		}
+	}
 	s.want(alter(QueueOrder+"=key"), nil) // a later ACL blocks no other change
+	s.want(KeepDeletedTopics{}, nil)
+	s.hide(16)
+	s.want(UndeleteTopic{Topic: 16}, ErrNewReaders)
+	s.want(UndeleteTopic{Topic: 16, AllowNewReaders: true}, nil)
 
 	s.want(alter(QueueCopyRecords+"=false"), nil)
 	s.want(alter(QueueDeadLetterTopic+"=public"), nil)
@@ -35,19 +53,26 @@ func TestDeadLettersGainNoReadersByDefault(t *testing.T) {
 func TestUpgradeCopiesJobsThatWouldExpire(t *testing.T) {
 	s := withTopics(t, SafeDefaults-1)
 	jobs := s.want(kafkaTopic("jobs", ""), nil).Topic.ID
-	want := map[string]bool{"dead": true, "public": false, "chosen": false, "unlimited": false}
+	want := map[string]bool{"dead": true, "public": false, "chosen": false, "unlimited": false, "shared": true}
 	for name := range want {
 		set, topic := QueueDeadLetterTopic+"="+name, jobs
 		if name == "chosen" {
 			set += " " + QueueCopyRecords + "=false"
+		} else if name == "shared" {
+			set += " " + QueueCopyRecords + "=true"
 		} else if name == "unlimited" {
 			topic = 16
 		}
 		s.want(AlterSettings{Scope: ScopeGroup, Name: name, Set: pairs(set)}, nil)
 		s.want(open(name, topic), nil)
 	}
-	s.want(allowRead("bob", "public"), nil)
+	s.want(allowRead("bob", "*"), nil)
+	s.want(denyRead("bob", "jobs"), nil)
+	s.want(denyRead("bob", "dead"), nil)
 	s.want(Raise{Level: SafeDefaults}, nil)
+	if err := s.machine.State().CheckDeadLetters("shared", s.machine.State().Topic("jobs")); err != nil {
+		t.Errorf("the upgrade has stopped dead letters: %v", err)
+	}
 	for name, copies := range want {
 		if got := s.machine.State().QueueSettings(name).CopyRecords; got != copies {
 			t.Errorf("queue %s copies its jobs: %v", name, got)
@@ -68,9 +93,14 @@ func TestFirstScheduledQueueNeedsTheOthersToHaveChosen(t *testing.T) {
 			t.Errorf("visible %v: %v", visible, err)
 		}
 	}
-	if err := errors.Join(check(scheduled, true, 17), check(QueueDelay+"=5s", true, 16)); err != nil {
+	if err := check(scheduled, true, 17); err != nil {
 		t.Error(err)
 	}
+	s.want(setQueue(QueueDelay, "5s"), nil)
+	if check("", true, 16) == nil || s.machine.State().CheckWorkerOpen("q", 16) == nil {
+		t.Error("a scheduled queue can add the topic")
+	}
+	s.want(setQueue(QueueDelay, "0"), nil)
 	s.want(open("q", 16), nil)
 	if check(scheduled, true) == nil {
 		t.Error("an existing queue can be scheduled")

@@ -59,7 +59,11 @@ func (s *State) resumeQueues(t *Topic, allowNewReaders bool) error {
 			return fmt.Errorf("queue %q would copy records to a dead-letter topic that was chosen by %v, which has "+
 				"no read permission on %q: %w", q.name, *chooser, t.Name, ErrNewReaders)
 		}
-		if err := checkScheduledTopic(s.GroupSettings.At(q.name), t); err != nil {
+		settings := s.GroupSettings.At(q.name)
+		if err := checkScheduledTopic(settings, t); err != nil {
+			return err
+		}
+		if err := s.checkLetterReaders(settings, []id.TopicID{t.ID}, ErrNewReaders); err != nil && !allowNewReaders {
 			return err
 		}
 		s.queueIndex.suspended = s.queueIndex.suspended.Without(queue)

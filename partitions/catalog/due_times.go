@@ -45,12 +45,15 @@ func (s *State) hasScheduledQueue(topic id.TopicID) bool {
 	return slices.ContainsFunc(s.QueuesOf(topic), func(q string) bool { return Scheduled(s.GroupSettings.At(q)) })
 }
 
-// CheckWorkerOpen returns an error if a worker must not add topics to a queue, or create it with them:
-// another queue holds their records back, and this one would deliver them at once without anyone
-// having chosen that. It is not part of OpenQueue.Check, because an explicit creation is such a choice.
+// A topic's scheduled queues and its other ones meet only if someone has chosen that: by creating an unscheduled queue
+// explicitly beside a scheduled one, or by giving it QueueSchedule. The two checks below cover both orders.
+
+// CheckWorkerOpen returns an error if a worker must not add topics to a queue, or create it with them, because that
+// queue or another would deliver records before they are due. It is not part of OpenQueue.Check, because an explicit
+// creation is a choice.
 func (s *State) CheckWorkerOpen(queue string, topics ...id.TopicID) error {
 	if settings := s.GroupSettings.At(queue); Scheduled(settings) || settings[QueueSchedule] != "" {
-		return nil
+		return s.checkUnscheduledQueues(queue, settings, topics, func(string) bool { return false })
 	}
 	for _, topic := range topics {
 		if s.QueueID(queue, topic) != 0 || !s.hasScheduledQueue(topic) {
@@ -63,24 +66,30 @@ func (s *State) CheckWorkerOpen(queue string, topics ...id.TopicID) error {
 	return nil
 }
 
-// CheckUnscheduledQueues is CheckWorkerOpen in the other order. It returns an error if a change of a queue's settings and
-// topics makes a topic accept due times, although a queue that is there already would ignore them without anyone having
-// chosen that. The error names that queue only if visible allows it.
+// CheckUnscheduledQueues returns an error if a change of a queue's settings and topics gives a topic its first scheduled
+// queue, while another would ignore the due times. The error names that queue only if visible allows it.
 func (c AlterSettings) CheckUnscheduledQueues(s *State, added []id.TopicID, visible func(queue string) bool) error {
-	settings, err := c.result(s)
-	if after := scheduleOf(settings); err != nil || c.Scope != ScopeGroup || !after.byTimestamp || !after.protected {
+	if c.Scope != ScopeGroup {
 		return nil
+	}
+	settings := s.GroupSettings.At(c.Name)
+	if len(c.Set)+len(c.Unset) > 0 {
+		settings, _ = c.result(s) // Check reports the error
 	}
 	if q := s.Queue(c.Name); q != nil {
 		added = slices.AppendSeq(slices.Clip(added), q.Topics.Keys())
 	}
-	for _, topic := range added {
-		t := s.Topics.At(topic)
-		if s.hasScheduledQueue(topic) || t.Restore.Phase == RestoreLoading {
-			continue
-		}
+	return s.checkUnscheduledQueues(c.Name, settings, added, visible)
+}
+
+func (s *State) checkUnscheduledQueues(queue string, settings groupValues, topics []id.TopicID, visible func(string) bool) error {
+	if schedule := scheduleOf(settings); !schedule.enabled() || !schedule.protected {
+		return nil
+	}
+	for _, topic := range topics {
 		for _, other := range s.QueuesOf(topic) {
-			if other == c.Name || s.Queue(other).Internal() || s.GroupSettings.At(other)[QueueSchedule] != "" {
+			chosen := other == queue || s.Queue(other).Internal() || s.GroupSettings.At(other)[QueueSchedule] != ""
+			if chosen || s.hasScheduledQueue(topic) || s.Topics.At(topic).Restore.Phase == RestoreLoading {
 				continue
 			}
 			which := "another queue"
@@ -88,7 +97,7 @@ func (c AlterSettings) CheckUnscheduledQueues(s *State, added []id.TopicID, visi
 				which = fmt.Sprintf("queue %q", other)
 			}
 			return fmt.Errorf("%s reads topic %q too, and would deliver its records before they are due; delete that queue, "+
-				"schedule it too, or set %s=none on it to accept that: %w", which, t.Name, QueueSchedule, ErrInvalidSetting)
+				"schedule it too, or set %s=none on it to accept that: %w", which, s.Topics.At(topic).Name, QueueSchedule, ErrInvalidSetting)
 		}
 	}
 	return nil

@@ -196,7 +196,7 @@ func (c OpenQueue) Check(s *State) error {
 			return err
 		}
 	}
-	return cmp.Or(s.checkJoiningTopics(c.Name, missing), s.checkLetterReaders(s.GroupSettings.At(c.Name), missing))
+	return cmp.Or(s.checkJoiningTopics(c.Name, missing), s.checkLetterReaders(s.GroupSettings.At(c.Name), missing, ErrInvalidSetting))
 }
 
 // Check implements QueueCommand.
