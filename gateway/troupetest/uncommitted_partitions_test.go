@@ -55,8 +55,8 @@ func TestGroupSkipsNoPartitionWithoutCommit(t *testing.T) {
 			member := franz(t, seeds, kgo.ClientID("app"), kgo.ConsumerGroup("g"), kgo.ConsumeTopics("t"), kgo.DisableAutoCommit())
 			records := slices.DeleteFunc(franzReads(t, member, 2), func(r *kgo.Record) bool { return r.Partition != 0 })
 			write(1, 2)
-			if got := fetchedOffsets(t, member, 0, 1, 2); slices.Max(got) >= 0 {
-				t.Errorf("a group that never commits got %v", got)
+			if got := fetchedOffsets(t, member, 0, 1, 2); !slices.Equal(got, []int64{-1, c.want[1], -1}) {
+				t.Errorf("before its first commit, the group got %v", got)
 			}
 			if err := member.CommitRecords(t.Context(), records...); err != nil {
 				t.Fatal(err)
@@ -74,17 +74,18 @@ func TestGroupSkipsNoPartitionWithoutCommit(t *testing.T) {
 	}
 }
 
-// In each case, the last partition of t is new and has a record when the member first asks where to start.
+// In each case, the last partition of t has a record when the member first asks where to start.
 func TestGroupSkipsNoNewTopic(t *testing.T) {
 	for name, c := range map[string]struct {
-		exists, commits, recreated, restarts, overlaps bool
-		want                                           int64
+		exists, commits, recreated, restarts, unchanged, early bool
+		want                                                   int64
 	}{
 		"created while the member runs":               {},
 		"grown while a member without commits runs":   {exists: true},
-		"grown before a member without commits joins": {exists: true, restarts: true, want: -1},
-		"created before the member joins":             {restarts: true, want: -1},
-		"created before a member replaces another":    {restarts: true, overlaps: true},
+		"grown before a member without commits joins": {exists: true, restarts: true},
+		"created before the member joins":             {restarts: true},
+		"empty when a member without commits left":    {exists: true, restarts: true, unchanged: true},
+		"written before the group's first member":     {exists: true, unchanged: true, early: true, restarts: true, want: -1},
 		"grown while the group is stopped":            {exists: true, commits: true, restarts: true},
 		"recreated while the group is stopped":        {exists: true, commits: true, recreated: true, restarts: true},
 	} {
@@ -121,12 +122,18 @@ func TestGroupSkipsNoNewTopic(t *testing.T) {
 				check(err)
 				check(kerr.ErrorForCode(resp.Topics[0].Partitions[0].ErrorCode))
 			}
+			if c.early {
+				check(franz(t, seeds).ProduceSync(t.Context(), &kgo.Record{Topic: "t"}).FirstErr())
+				for written := time.Now().UnixMilli(); time.Now().UnixMilli() == written; {
+				}
+			}
 			beat("first", 0)
 			var last int32
 			if c.exists {
 				fetchedOffsets(t, kafka, 0)
 			}
 			switch {
+			case c.unchanged:
 			case c.recreated:
 				_, err := admin.ClusterSettings(t.Context(), map[string]string{catalog.DeletedTopicRetention: "1d"}, nil)
 				check(err)
@@ -144,9 +151,6 @@ func TestGroupSkipsNoNewTopic(t *testing.T) {
 			check(producer.ProduceSync(t.Context(), &kgo.Record{Topic: "t", Partition: last}).FirstErr())
 			if c.restarts {
 				for written := time.Now().UnixMilli(); time.Now().UnixMilli() == written; {
-				}
-				if c.overlaps {
-					beat("second", 0)
 				}
 				beat("first", -1)
 				beat("second", 0)

@@ -126,8 +126,8 @@ func (c *change) apply(f *StateMachine, at id.Timestamp) error {
 	}
 	if runs := len(g.Members) > 0; runs && !ran {
 		f.keepHorizon(g, at)
-	} else if !runs {
-		f.endRun(g)
+	} else if !runs && ran {
+		f.endRun(g, at)
 	}
 	g.Emptied = 0
 	if len(g.Members) == 0 {

@@ -27,7 +27,8 @@ type keptHorizon struct {
 	// imported is set from when a group arrives with a restore or a migration until the end of its first run that commits.
 	// The times of this cluster do not say which of the copied topics it had seen.
 	imported bool
-	// began is the start of the current run, or 0. A new coordinator could not tell it from the sessions.
+	// began is the start of the current run, or 0. A new coordinator could not tell it from the sessions. A run that has
+	// not committed may have had nothing to commit, so the next one counts from discoveryMillis before its end.
 	began id.Timestamp
 }
 
@@ -106,11 +107,11 @@ func (c *Coordinator) storeRun(g *Group) {
 }
 
 // endRun is called when a group's last member has left. It advances the horizon if the run committed.
-func (f *StateMachine) endRun(g *Group) {
+func (f *StateMachine) endRun(g *Group, at id.Timestamp) {
 	if kept, found := f.horizons[g.Name]; kept.committed {
 		f.horizons[g.Name] = keptHorizon{time: cmp.Or(horizonOfCommits(g), kept.time), resumes: true}
-	} else if found {
-		kept.began = 0
+	} else if found && kept.began != 0 {
+		kept.began = max(kept.began, at-discoveryMillis)
 		f.horizons[g.Name] = kept
 	}
 }

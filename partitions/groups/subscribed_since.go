@@ -85,8 +85,8 @@ type FetchSubscriptions struct {
 type Subscriptions struct {
 	Outcome
 	All []Subscription // ordered by topic
-	// Joined is set if the group has had no commits, to the start of its current run. Such a group may never commit, and
-	// must not read the same records at every start. So only partitions that were added since then count.
+	// Joined is set if the group has had no commits, to keptHorizon.began. Such a group may never commit, and
+	// must not read the same records at every start. So only partitions whose records are all newer count.
 	Joined id.Timestamp
 }
 

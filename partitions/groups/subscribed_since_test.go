@@ -246,11 +246,15 @@ func TestFirstRunOutlastsItsCoordinator(t *testing.T) {
 	if got := ask[*Subscriptions](h, fetch); got.Joined != joined || len(got.All) != 1 || got.All[0].Partitions != 0 {
 		t.Errorf("got %+v, want the topic from its creation, and a run since %d", got, joined)
 	}
-	ask[*Left](h, &Leave{Group: "g", Members: []Leaving{{Member: "a"}}})
-	h.pass(time.Second)
-	ask[*Beaten](h, joinBeat("b"))
-	if got := ask[*Subscriptions](h, fetch); got.Joined != h.now.Time {
-		t.Errorf("the next run began at %d, want %d", got.Joined, h.now.Time)
+	for _, runs := range []time.Duration{time.Second, 2 * discoveryMillis * time.Millisecond} {
+		h.pass(runs)
+		ask[*Left](h, &Leave{Group: "g", Members: []Leaving{{Member: "a"}}})
+		want := max(joined, h.now.Time-discoveryMillis)
+		h.pass(time.Minute)
+		ask[*Beaten](h, joinBeat("a"))
+		if got := ask[*Subscriptions](h, fetch); got.Joined != want {
+			t.Errorf("after a run of %v, records count from %d, want %d", runs, got.Joined, want)
+		}
 	}
 }
 
@@ -293,7 +297,7 @@ func TestCopiedGroupSkipsNoCopiedTopic(t *testing.T) {
 		}
 		g := h.machine.Group("g")
 		h.machine.horizons["g"] = keptHorizon{time: 1, committed: true, imported: true}
-		h.machine.endRun(g)
+		h.machine.endRun(g, h.now.Time)
 		if got := ask[*Subscriptions](h, preview).All; len(got) != 1 {
 			t.Errorf("after a run: subscriptions %v", got)
 		}
