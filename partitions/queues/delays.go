@@ -51,8 +51,10 @@ func (q *queue) restoreDelays(target *State, delays []Delay) {
 		left := min(int64(d.Until-(v.Time-v.Ahead)), MaxDelay.Milliseconds())
 		for r := range target.cover(d.Span) {
 			if left > 0 && r.Phase == Available {
-				delayed := Range{Span: r.Span, Phase: Delayed, Count: d.Count}
-				changes = append(changes, q.timed(delayed, time.Duration(left)*time.Millisecond))
+				delayed := q.timed(Range{Span: r.Span, Phase: Delayed, Count: d.Count}, time.Duration(left)*time.Millisecond)
+				// If it can be the rest of a back-off, it counts as one, so that a lower back-off shortens it.
+				delayed.Millis = max(delayed.Millis, int32(q.config.backoff(d.Count).Milliseconds()))
+				changes = append(changes, delayed)
 			}
 		}
 	}

@@ -3,6 +3,8 @@ package queues
 import (
 	"testing"
 	"time"
+
+	"troupe/partitions/id"
 )
 
 func TestResetRestoresDelays(t *testing.T) {
@@ -30,4 +32,15 @@ func TestResetRestoresDelays(t *testing.T) {
 
 	reset.Delays = []Delay{{Span: Span{0, 1}, Count: -1}}
 	wantError(t, target.do(reset).Err, ErrInvalid)
+}
+
+func TestLowerBackoffShortensARestoredOne(t *testing.T) {
+	r := newRig(t, func(c *Config) { c.Backoff, c.MaxBackoff = time.Hour, time.Hour })
+	r.produceN(2)
+	in := func(d time.Duration) id.Timestamp { return r.view.Time + id.Timestamp(d.Milliseconds()) }
+	delays := []Delay{{Span{0, 1}, 1, in(time.Minute)}, {Span{1, 2}, 1, in(2 * time.Hour)}}
+	wantError(t, r.do(Request{Op: OpReset, Offset: 2, Spans: []Span{{0, 2}}, Delays: delays}).Err, nil)
+	r.take(9, "")
+	r.configure(func(c *Config) { c.Backoff = 0 })
+	r.take(9, "0#2")
 }
