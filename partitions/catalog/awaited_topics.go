@@ -26,39 +26,37 @@ func (s *State) awaitTopic(t *Topic) {
 	}
 	all := slices.Clip(s.queueIndex.awaited)
 	for _, name := range s.QueuesOf(t.ID) {
-		if !s.Queue(name).Internal() {
-			all = append(all, awaitedTopic{name, t.Name})
+		if a := (awaitedTopic{name, t.Name}); !s.Queue(name).Internal() && !slices.Contains(all, a) {
+			all = append(all, a)
 		}
 	}
 	s.queueIndex.awaited = all[max(0, len(all)-maxAwaited):]
 }
 
-// dropAwaited removes and returns the entries that match.
-func (s *State) dropAwaited(match func(awaitedTopic) bool) (dropped []awaitedTopic) {
-	if !slices.ContainsFunc(s.queueIndex.awaited, match) {
-		return nil
+// dropAwaited removes the entries that match.
+func (s *State) dropAwaited(match func(awaitedTopic) bool) {
+	if all := s.queueIndex.awaited; slices.ContainsFunc(all, match) {
+		s.queueIndex.awaited = append([]awaitedTopic(nil), slices.DeleteFunc(slices.Clone(all), match)...)
 	}
-	var kept []awaitedTopic
-	for _, a := range s.queueIndex.awaited {
-		if match(a) {
-			dropped = append(dropped, a)
-		} else {
-			kept = append(kept, a)
-		}
-	}
-	s.queueIndex.awaited = kept
-	return dropped
 }
 
 // rejoinQueues adds a new topic to the queues that await its name, as far as OpenQueue allows. A restored topic is left
-// out, because its backup has its queues and their positions.
+// out, because its backup has its queues and their positions. The other queues go on waiting.
 func (s *State) rejoinQueues(t *Topic) {
-	for _, a := range s.dropAwaited(func(a awaitedTopic) bool { return a.topic == t.Name }) {
-		if t.Restore.Phase == NotRestored && (OpenQueue{Name: a.queue, Topics: []id.TopicID{t.ID}}).Check(s) == nil {
+	for _, a := range s.queueIndex.awaited {
+		if a.topic == t.Name && t.Restore.Phase == NotRestored && (OpenQueue{Name: a.queue, Topics: []id.TopicID{t.ID}}).Check(s) == nil {
 			s.LastQueue++
 			s.addQueueTopic(s.QueueSettings(a.queue), t.ID, s.LastQueue, opening{at: t.Created, earliest: true})
 		}
 	}
+}
+
+// awaitsScheduled reports whether a scheduled queue has read an earlier topic of the same name, and could not rejoin.
+func (s *State) awaitsScheduled(topic id.TopicID) bool {
+	t := s.Topics.At(topic)
+	return t != nil && slices.ContainsFunc(s.queueIndex.awaited, func(a awaitedTopic) bool {
+		return a.topic == t.Name && Scheduled(s.GroupSettings.At(a.queue))
+	})
 }
 
 func (s *State) encodeAwaited(b []byte) []byte {

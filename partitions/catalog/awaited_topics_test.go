@@ -65,8 +65,9 @@ func TestQueueDoesNotRejoin(t *testing.T) {
 			s.want(setQueue(QueueSchedule, "timestamp"), nil)
 			s.want(open("q", 16), nil)
 			s.want(DeleteTopic{Topic: 16}, nil)
-			if _, readers := s.recreate(c.create); readers != "" || len(s.machine.State().queueIndex.awaited) > 0 {
-				t.Errorf("queues %q, awaited %v", readers, s.machine.State().queueIndex.awaited)
+			created, readers := s.recreate(c.create)
+			if err := s.machine.State().CheckWorkerOpen("typo", created); readers != "" || (err != nil) != (c.level == SafeDefaults) {
+				t.Errorf("queues %q; a mistyped worker gets %v", readers, err)
 			}
 		})
 	}

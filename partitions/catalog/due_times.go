@@ -56,7 +56,7 @@ func (s *State) CheckWorkerOpen(queue string, topics ...id.TopicID) error {
 		return s.checkUnscheduledQueues(queue, settings, topics, func(string) bool { return false })
 	}
 	for _, topic := range topics {
-		if s.QueueID(queue, topic) != 0 || !s.hasScheduledQueue(topic) {
+		if s.QueueID(queue, topic) != 0 || !s.hasScheduledQueue(topic) && !s.awaitsScheduled(topic) {
 			continue
 		}
 		return fmt.Errorf("topic %q has a scheduled queue, and queue %q would deliver its records before they are due; "+

@@ -46,7 +46,7 @@ type queueIndex struct {
 	readers sorted.Map[id.TopicID, []string] // names of queues, ascending and never empty
 
 	suspended sorted.Map[queues.ID, suspendedQueue] // not in State.Queues
-	awaited   []awaitedTopic                        // oldest first; no live topic has their names
+	awaited   []awaitedTopic                        // oldest first; distinct
 }
 
 // opening is what QueueOpened and QueueDefaultStart return.
@@ -260,6 +260,7 @@ func (c DeleteQueue) apply(next *State) (Result, error) {
 func (s *State) addQueueTopic(config queues.Config, topic id.TopicID, q queues.ID, o opening) {
 	name, index := config.Name, &s.queueIndex
 	config.Topic = topic
+	s.dropAwaited(func(a awaitedTopic) bool { return a.queue == name && a.topic == s.Topics.At(topic).Name })
 	s.Queues = s.Queues.With(name, &Queue{Name: name, Topics: s.Queue(name).Topics.With(topic, q)})
 	readers := slices.Clone(s.QueuesOf(topic))
 	at, _ := slices.BinarySearch(readers, name)

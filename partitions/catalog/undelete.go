@@ -65,7 +65,6 @@ func (c UndeleteTopic) apply(next *State) (Result, error) {
 		t.Reused = max(at, t.Reused+1)
 	}
 	next.unlistDeleted(d)
-	next.dropAwaited(func(a awaitedTopic) bool { return a.topic == t.Name || a.topic == c.KeepAs })
 	next.Undeletions++
 	next.add(&t) // boundDeleted has left room for it
 	if c.Replace != 0 {
