@@ -114,9 +114,6 @@ func findUnreadStart(b Broker, p id.Partition, s *groups.Subscriptions, done fun
 	i, deleted := subscription.FindDeletion(p.Number)
 	added := p.Number >= subscription.Partitions
 	switch {
-	case s.Joined == groups.NotJoined:
-		done(-1, nil)
-		return
 	case s.Joined != 0 && added:
 		find.Time = s.Joined
 	case s.Joined != 0:
@@ -140,8 +137,6 @@ func findUnreadStart(b Broker, p id.Partition, s *groups.Subscriptions, done fun
 			done(-1, fmt.Errorf("cannot find where to start in partition %d, which has no committed offset (%v): %w",
 				p.Number, a.Err, partitions.ErrNotReady))
 		case a.Offset > a.LogStart:
-			done(-1, nil)
-		case s.Joined != 0 && !added && a.HighWatermark == a.LogStart: // a new group has no offsets, as in Kafka
 			done(-1, nil)
 		default:
 			done(a.LogStart, nil)

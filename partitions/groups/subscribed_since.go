@@ -3,7 +3,6 @@ package groups
 import (
 	"cmp"
 	"fmt"
-	"math"
 	"slices"
 
 	"troupe/partitions"
@@ -89,9 +88,6 @@ type Subscriptions struct {
 	// must not read the same records at every start. So only partitions whose records are all newer count.
 	Joined id.Timestamp
 }
-
-// NotJoined is Subscriptions.Joined in a preview. No partition counts for a member that has yet to join.
-const NotJoined id.Timestamp = math.MaxInt64
 
 // At returns the group's partition.
 func (q *FetchSubscriptions) At() id.Partition { return PartitionOf(q.Group) }
@@ -267,7 +263,9 @@ func (c *Coordinator) previewSubscriptions(g *Group, topics []id.TopicID) *Subsc
 	case g == nil:
 		return &Subscriptions{}
 	case !c.machine.resumes(g):
-		return &Subscriptions{All: c.machine.copySubscriptions(g.Name), Joined: NotJoined}
+		// As if its run ended now. A copy makes these offsets commits, from which a group that never commits would always start.
+		joined := max(1, c.machine.horizons[g.Name].began, c.now.Time-discoveryMillis)
+		return &Subscriptions{All: c.machine.copySubscriptions(g.Name), Joined: joined}
 	case c.topics == nil:
 		return &Subscriptions{Outcome: Outcome{errTopicUnknown}}
 	}
