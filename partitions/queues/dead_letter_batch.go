@@ -40,6 +40,8 @@ type LetterOptions struct {
 	// MaxBatchBytes and RequireKey are settings of the dead-letter topic.
 	MaxBatchBytes int
 	RequireKey    bool
+	// Copy includes the records even without Config.CopyRecords.
+	Copy bool
 	// OriginalsExpire is set if inherited retention deletes a job once it has its dead letter. The letter must then be whole.
 	OriginalsExpire bool
 }
@@ -48,15 +50,15 @@ type LetterOptions struct {
 // As in Kafka, they all go to the same one, which keeps the order of each key.
 func LetterPartition(source int32, partitions int) int32 { return source % int32(partitions) }
 
-// Build returns one uncompressed batch with the dead letters of the job's records below through. It
-// returns an error only if it cannot build the first dead letter.
+// Build returns one batch with the dead letters of the job's records below through. It is uncompressed, unless it has
+// one letter that fits only so. Build returns an error only if it cannot build the first dead letter.
 func (j *DeadLetters) Build(o LetterOptions) (letters *batch.Builder, through id.Offset, err error) {
 	b := letterBuilder{LetterOptions: o, job: j, out: batch.NewBuilder(batch.None), rest: j.Records}
 	if len(j.Records) == 0 {
 		return nil, 0, fmt.Errorf("no dead records: %w", ErrInvalid)
 	}
 	b.next = j.Records[0].First
-	if j.Config.CopyRecords {
+	if j.Config.CopyRecords || o.Copy {
 		err = b.addCopies()
 	} else {
 		err = b.addBare(math.MaxInt64, CopyDisabled)
@@ -81,6 +83,8 @@ type letterBuilder struct {
 	// through follows the offset of the last dead letter in out.
 	through id.Offset
 	headers []batch.RecordHeader
+	codec   batch.Codec // of the batch that has the next original
+	full    bool        // out takes no further letter
 }
 
 // pending reports whether a record below end still needs its dead letter.
@@ -130,6 +134,7 @@ func (b *letterBuilder) addFromBatch(stored []byte) error {
 		return err
 	}
 	var walkErr error
+	b.codec = h.Codec()
 	b.Lend(func(d *batch.Decompressor) {
 		// Stricter limits applied when the batch was produced.
 		walkErr = d.Walk(stored, 1<<30, math.MaxInt32, func(r *batch.Record) bool {
@@ -157,7 +162,10 @@ func (b *letterBuilder) add(original batch.Record, copied Copy) error {
 	for {
 		b.headers = letter.AppendHeaders(append(b.headers[:0], original.Headers...))
 		size = batch.RecordBound(original.Key, original.Value, b.headers)
-		if batch.HeaderSize+size <= limit && len(b.headers) <= maxLetterHeaders {
+		if b.full || b.out.Count() > 0 && b.out.Size()+size > min(limit, letterBatchBytes) {
+			return errBatchFull
+		}
+		if len(b.headers) <= maxLetterHeaders && (batch.HeaderSize+size <= limit || b.compress(&original, limit)) {
 			break
 		}
 		if b.OriginalsExpire && copied == CopyComplete {
@@ -171,10 +179,7 @@ func (b *letterBuilder) add(original batch.Record, copied Copy) error {
 				batch.HeaderSize+size, limit)
 		}
 	}
-	switch {
-	case b.out.Count() > 0 && b.out.Size()+size > min(limit, letterBatchBytes):
-		return errBatchFull
-	case b.RequireKey && original.Key == nil:
+	if b.RequireKey && original.Key == nil {
 		return fmt.Errorf("the topic is compacted, but the dead letter for offset %d has no key; "+
 			"set the topic's cleanup.policy to delete", b.next)
 	}
@@ -188,6 +193,17 @@ func (b *letterBuilder) add(original batch.Record, copied Copy) error {
 		}
 	}
 	return nil
+}
+
+// compress reports whether the first letter fits if it is compressed as its original was. It is then the only one.
+func (b *letterBuilder) compress(original *batch.Record, limit int) bool {
+	trial := batch.NewBuilder(b.codec)
+	trial.Append(b.Now, original.Key, original.Value, b.headers)
+	if built, err := trial.Build(0, 0, 0); err != nil || len(built) > limit {
+		return false
+	}
+	b.out, b.full = batch.NewBuilder(b.codec), true
+	return true
 }
 
 // shrink removes the value of a record, or else its headers, or else its key. It reports whether

@@ -133,7 +133,7 @@ func TestDeadLetterOfLargeRecord(t *testing.T) {
 		"many headers": {batch.Record{Key: small, Headers: slices.Repeat(header(nil), 1020)}, 1 << 20, small, 0},
 	} {
 		var log letterLog
-		log.add(t, 0, batch.Zstd, c.original)
+		log.add(t, 0, batch.None, c.original)
 		letters, _ := buildLetters(t, letterJob(true, rejectedSpan(0, 1)), log.options(c.maxBytes))
 		r := letters[0]
 		if d, own, _ := ParseDeadLetter(r.Headers); d.Copy != CopyTooLarge || r.Value != nil ||
@@ -144,6 +144,20 @@ func TestDeadLetterOfLargeRecord(t *testing.T) {
 		expiring.OriginalsExpire = true
 		if _, _, err := letterJob(true, rejectedSpan(0, 1)).Build(expiring); err == nil || !strings.Contains(err.Error(), "without a copy") {
 			t.Errorf("large %s of an original that expires: %v", name, err)
+		}
+	}
+}
+
+func TestLargeDeadLetterIsCompressedAsItsOriginal(t *testing.T) {
+	var log letterLog
+	small, large := batch.Record{Value: []byte("small")}, batch.Record{Value: make([]byte, 5000)}
+	log.add(t, 0, batch.Zstd, small, large, small)
+	o := log.options(1000)
+	o.Copy, o.OriginalsExpire = true, true
+	for first, want := range []batch.Record{small, large, small} {
+		letters, _ := buildLetters(t, letterJob(false, rejectedSpan(id.Offset(first), 3)), o)
+		if len(letters) != 1 || !bytes.Equal(letters[0].Value, want.Value) {
+			t.Errorf("from offset %d: %d letters, the first with %d bytes", first, len(letters), len(letters[0].Value))
 		}
 	}
 }
