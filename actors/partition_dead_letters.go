@@ -97,11 +97,12 @@ func (j letterJob) start() {
 	case w.producer == 0:
 		j.initProducer()
 	default:
-		if err := state.CheckDeadLetters(j.Config.Name, source); err != nil {
+		copies, err := state.CopiesLetters(j.Config.Name, source)
+		if err != nil {
 			j.fail(err)
 			return
 		}
-		j.build(source, topic.Effective())
+		j.build(source, topic.Effective(), copies)
 	}
 }
 
@@ -140,12 +141,12 @@ func (j letterJob) initProducer() {
 }
 
 // build reads the originals and builds the next batch on the pool.
-func (j letterJob) build(source *catalog.Topic, settings partitions.Settings) {
+func (j letterJob) build(source *catalog.Topic, settings partitions.Settings, copies bool) {
 	r, producer, sequence := j.r, j.w.producer, j.w.sequence
 	o := queues.LetterOptions{
 		Topic: source.Name, Partition: r.partition.Number, Lend: r.inflate.lend, Now: r.clocks.forClients().Time,
 		MaxBatchBytes: settings.MaxBatchBytes, RequireKey: settings.RequireKey, Cluster: r.router.Catalog().Cluster,
-		OriginalsExpire: source.InheritsExpiry(),
+		Copy: copies, OriginalsExpire: source.InheritsExpiry(),
 	}
 	var b letterBatch
 	r.tier.Read(&tiering.Read{Kind: WorkRead, Name: "dead letters", Wait: tiering.QueueWait, Work: func(log partitions.Log) error {

@@ -38,3 +38,21 @@ func TestCopyIsNotOpenedToClientsWithoutALogin(t *testing.T) {
 		{migrate + " --accept-new-readers", cli.ExitOK, ""},
 	})
 }
+
+func TestRestoreChecksTheQueuesThatATopicJoins(t *testing.T) {
+	source, dir := troupetest.Start(t, troupetest.WithTopic("pay", 1), troupetest.WithTopic("later", 1)), t.TempDir()
+	runCases(t, "--broker="+source.Addr(), []commandCase{
+		{"queue create charge --topic pay --dead-letters failed", cli.ExitOK, ""},
+		{"queue create mail --topic later --scheduled", cli.ExitOK, ""},
+		{"backup " + dir, cli.ExitOK, ""},
+	})
+	restore := "restore " + dir + " --topic "
+	runCases(t, "--broker="+troupetest.Start(t, troupetest.WithTopic("now", 1)).Addr(), []commandCase{
+		{"queue create mail --topic now", cli.ExitOK, ""},
+		{restore + "later --dry-run", cli.ExitFailed, "before they are due"},
+		{"acl allow support read topic:fail*", cli.ExitOK, ""},
+		{restore + "pay", cli.ExitFailed, "may let User:support read them"},
+		{restore + "pay --accept-new-readers", cli.ExitOK, ""},
+		{"queue describe charge", cli.ExitOK, "copy.protection"},
+	})
+}

@@ -51,12 +51,20 @@ func (s *State) rejoinQueues(t *Topic) {
 	}
 }
 
+// awaiting returns the queues that await a name.
+func (s *State) awaiting(topic id.Topic) (names []string) {
+	for _, a := range s.queueIndex.awaited {
+		if a.topic == topic {
+			names = append(names, a.queue)
+		}
+	}
+	return names
+}
+
 // awaitsScheduled reports whether a scheduled queue has read an earlier topic of the same name, and could not rejoin.
 func (s *State) awaitsScheduled(topic id.TopicID) bool {
 	t := s.Topics.At(topic)
-	return t != nil && slices.ContainsFunc(s.queueIndex.awaited, func(a awaitedTopic) bool {
-		return a.topic == t.Name && Scheduled(s.GroupSettings.At(a.queue))
-	})
+	return t != nil && slices.ContainsFunc(s.awaiting(t.Name), s.isScheduled)
 }
 
 func (s *State) encodeAwaited(b []byte) []byte {

@@ -69,6 +69,9 @@ func TestQueueDoesNotRejoin(t *testing.T) {
 			if err := s.machine.State().CheckWorkerOpen("typo", created); readers != "" || (err != nil) != (c.level == SafeDefaults) {
 				t.Errorf("queues %q; a mistyped worker gets %v", readers, err)
 			}
+			if holders := s.machine.State().Holders(created); (len(holders) == 1) != (c.level == SafeDefaults) {
+				t.Errorf("holders %v", holders)
+			}
 		})
 	}
 }

@@ -4,76 +4,52 @@ import (
 	"fmt"
 	"maps"
 	"slices"
-	"strings"
 
 	"troupe/partitions/id"
 )
 
 // Dead letters are copies by default, so they would show a topic's records to all readers of the dead-letter topic.
+// The catalog refuses a change of a queue that would add readers so, and a broker checks again before it writes.
 
 // QueueCopyProtection is the group setting that refuses such a gain of readers.
 const QueueCopyProtection = "errors.deadletterqueue.copy.protection"
 
 var copyProtectionSetting = boolean(QueueCopyProtection, true, "whether to reject a topic or a dead-letter topic if the "+
-	"copies would have readers that the originals do not; in a cluster with ACLs, setting "+QueueCopyRecords+
-	"=true turns this off").addedAt(SafeDefaults)
+	"copies would have readers that the originals do not").addedAt(SafeDefaults)
 
-// withChosenCopies returns the command with QueueCopyProtection turned off, if its client has turned copies on.
-func (c AlterSettings) withChosenCopies(s *State) AlterSettings {
-	_, set := c.Set[QueueCopyProtection]
-	turnsOn := strings.EqualFold(strings.TrimSpace(c.Set[QueueCopyRecords]), "true") &&
-		s.Stored(c.Scope, c.Name)[QueueCopyRecords] != "true"
-	if turnsOn && !set && !slices.Contains(c.Unset, QueueCopyProtection) && s.Level >= SafeDefaults && len(s.Security.Rules) > 0 {
-		c.Set = maps.Clone(c.Set)
-		c.Set[QueueCopyProtection] = "false"
-	}
-	return c
+// ProtectsCopies reports whether a queue with the given settings writes copies, and must not give them new readers.
+func ProtectsCopies(settings map[string]string) bool {
+	return settings[QueueDeadLetterTopic] != "" && settings[QueueCopyRecords] == "true" && settings[QueueCopyProtection] != "false"
 }
 
-// protectsCopies reports whether a queue with the given settings writes copies, and must not give them new readers.
-func (s *State) protectsCopies(settings groupValues) bool {
-	return s.Level >= SafeDefaults && settings[QueueDeadLetterTopic] != "" && settings[QueueCopyRecords] == "true" &&
-		settings[QueueCopyProtection] != "false"
+// UnchosenReaders is GainedReaders for a topic's dead letters, without those whose ACL names the dead-letter topic exactly.
+func UnchosenReaders(rules []Rule, topic, letters id.Topic) []string {
+	return slices.DeleteFunc(GainedReaders(rules, topic, rules, letters), func(principal string) bool {
+		return slices.ContainsFunc(rules, func(r Rule) bool {
+			return r.Principal == principal && r.Permission == PermissionAllow && r.governsReads() &&
+				r.Pattern == PatternLiteral && r.Name == string(letters)
+		})
+	})
 }
 
-func errLetterReaders(gained []string, from, to id.Topic, kind error) error {
+func errLetterReaders(gained []string, from, to id.Topic) error {
 	return fmt.Errorf("the ACLs may let %s read dead-letter topic %q, which would get copies of the records of topic %q, "+
-		"but not that topic; change the ACLs, or to accept that, set %s=false on the queue: %w",
-		sample(gained), to, from, QueueCopyProtection, kind)
+		"but not that topic; change the ACLs, or to accept that, set %s=false on the queue",
+		sample(gained), to, from, QueueCopyProtection)
 }
 
 // checkLetterReaders rejects topics whose records would gain readers as dead letters of a queue with the given settings.
-// A copy that is still loading is left to CheckDeadLetters.
+// A restore checks the topics that it is loading itself.
 func (s *State) checkLetterReaders(settings groupValues, topics []id.TopicID, kind error) error {
-	if !s.protectsCopies(settings) {
+	if s.Level < SafeDefaults || !ProtectsCopies(settings) {
 		return nil
 	}
 	letters, rules := id.Topic(settings[QueueDeadLetterTopic]), s.Security.Rules
 	for _, topic := range topics {
 		t := s.Topics.At(topic)
 		if gained := GainedReaders(rules, t.Name, rules, letters); len(gained) > 0 && t.Restore.Phase != RestoreLoading {
-			return errLetterReaders(gained, t.Name, letters, kind)
+			return fmt.Errorf("%w: %w", errLetterReaders(gained, t.Name, letters), kind)
 		}
-	}
-	return nil
-}
-
-// CheckDeadLetters returns why a queue must not write the dead letters of a topic now, or nil. It covers what no
-// command of the queue has seen, such as a restore or a later ACL. An ACL that names the dead-letter topic is a choice.
-func (s *State) CheckDeadLetters(queue string, t *Topic) error {
-	settings := s.GroupSettings.At(queue)
-	if !s.protectsCopies(settings) {
-		return nil
-	}
-	letters := id.Topic(settings[QueueDeadLetterTopic])
-	gained := slices.DeleteFunc(GainedReaders(s.Security.Rules, t.Name, s.Security.Rules, letters), func(principal string) bool {
-		return slices.ContainsFunc(s.Security.Rules, func(r Rule) bool {
-			return r.Principal == principal && r.Permission == PermissionAllow && r.governsReads() &&
-				r.Pattern == PatternLiteral && r.Name == string(letters)
-		})
-	})
-	if len(gained) > 0 {
-		return errLetterReaders(gained, t.Name, letters, ErrNewReaders)
 	}
 	return nil
 }
@@ -87,24 +63,38 @@ func (s *State) checkNewLetterReaders(queue string, settings groupValues) error 
 	return s.checkLetterReaders(settings, slices.Collect(q.Topics.Keys()), ErrInvalidSetting)
 }
 
-// raiseDeadLetters adapts the queues that have a dead-letter topic from before SafeDefaults. One whose copies have other
-// readers already goes on writing them. One without copies gets them if its failed jobs would otherwise be lost to inherited
-// retention, unless they would gain readers.
-func (s *State) raiseDeadLetters() {
-	for name, q := range s.Queues.All() {
-		settings, topics := maps.Clone(s.GroupSettings.At(name)), slices.Collect(q.Topics.Keys())
-		expires := slices.ContainsFunc(topics, func(t id.TopicID) bool { return s.Topics.At(t).InheritsExpiry() })
-		switch {
-		case s.checkLetterReaders(settings, topics, ErrNewReaders) != nil:
-			settings[QueueCopyProtection] = "false"
-		case settings[QueueDeadLetterTopic] == "" || settings[QueueCopyRecords] != "" || !expires:
-			continue
-		default:
-			if settings[QueueCopyRecords] = "true"; s.checkLetterReaders(settings, topics, ErrNewReaders) != nil {
-				continue
-			}
+// CopiesLetters reports whether a queue's dead letters of a topic include their records, or why it must not write any now.
+// That covers ACLs from after the queue's last change. Without QueueCopyRecords, it copies the records that would
+// otherwise be lost to inherited retention, unless they would gain readers.
+func (s *State) CopiesLetters(queue string, t *Topic) (bool, error) {
+	settings, rules := s.GroupSettings.At(queue), s.Security.Rules
+	letters := id.Topic(settings[QueueDeadLetterTopic])
+	switch {
+	case s.Level < SafeDefaults:
+	case settings[QueueCopyRecords] == "":
+		return t.InheritsExpiry() && len(GainedReaders(rules, t.Name, rules, letters)) == 0, nil
+	case ProtectsCopies(settings):
+		if gained := UnchosenReaders(rules, t.Name, letters); len(gained) > 0 {
+			return false, errLetterReaders(gained, t.Name, letters)
 		}
-		s.GroupSettings = s.GroupSettings.With(name, settings)
-		s.reconfigureQueue(name)
+	}
+	return settings[QueueCopyRecords] == "true", nil
+}
+
+// acceptLetterReaders turns a queue's QueueCopyProtection off if it would hold back the dead letters of a topic.
+func (s *State) acceptLetterReaders(queue string, t *Topic) {
+	if _, err := s.CopiesLetters(queue, t); err != nil {
+		settings := maps.Clone(s.GroupSettings.At(queue))
+		settings[QueueCopyProtection] = "false"
+		s.GroupSettings = s.GroupSettings.With(queue, settings)
+	}
+}
+
+// keepLetterReaders lets the queues from before SafeDefaults go on writing dead letters for the readers that they have.
+func (s *State) keepLetterReaders() {
+	for name, q := range s.Queues.All() {
+		for topic := range q.Topics.Keys() {
+			s.acceptLetterReaders(name, s.Topics.At(topic))
+		}
 	}
 }

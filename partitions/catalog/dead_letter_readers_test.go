@@ -29,12 +29,12 @@ func TestDeadLettersGainNoReadersByDefault(t *testing.T) {
 	s.want(open("q", 17), ErrInvalidSetting)
 	s.want(alter(QueueDeadLetterTopic+"=public"), ErrInvalidSetting)
 	for _, later := range []struct {
-		acl  PutRules
-		want error
-	}{{allowRead("eve", "dead"), nil}, {allowRead("analyst", "*"), nil}, {denyRead("analyst", "a"), ErrNewReaders}} {
+		acl   PutRules
+		waits bool
+	}{{allowRead("eve", "dead"), false}, {allowRead("analyst", "*"), false}, {denyRead("analyst", "a"), true}} {
 		s.want(later.acl, nil)
-		if err := s.machine.State().CheckDeadLetters("q", s.machine.State().Topic("a")); !errors.Is(err, later.want) {
-			t.Errorf("after %v: got %v, want %v", later.acl, err, later.want)
+		if _, err := s.machine.State().CopiesLetters("q", s.machine.State().Topic("a")); (err != nil) != later.waits {
+			t.Errorf("after %v: got %v", later.acl, err)
 		}
 	}
 	s.want(alter(QueueOrder+"=key"), nil) // a later ACL blocks no other change
@@ -42,40 +42,39 @@ func TestDeadLettersGainNoReadersByDefault(t *testing.T) {
 	s.hide(16)
 	s.want(UndeleteTopic{Topic: 16}, ErrNewReaders)
 	s.want(UndeleteTopic{Topic: 16, AllowNewReaders: true}, nil)
-
-	s.want(alter(QueueCopyRecords+"=false"), nil)
-	s.want(alter(QueueDeadLetterTopic+"=public"), nil)
-	s.want(alter(QueueCopyRecords+"=true "+QueueCopyProtection+"=true"), ErrInvalidSetting)
-	s.want(alter(QueueCopyRecords+"=true"), nil)
+	if copies, err := s.machine.State().CopiesLetters("q", s.machine.State().Topic("a")); !copies || err != nil {
+		t.Errorf("after the readers were accepted: %v, %v", copies, err)
+	}
 	s.want(open("q", 17), nil)
+
+	s.want(alter(QueueCopyRecords+"=false "+QueueCopyProtection+"=true"), nil)
+	s.want(alter(QueueCopyRecords+"=true"), ErrInvalidSetting)
 }
 
-func TestUpgradeCopiesJobsThatWouldExpire(t *testing.T) {
+func TestEarlierQueuesCopyJobsThatWouldExpire(t *testing.T) {
 	s := withTopics(t, SafeDefaults-1)
-	jobs := s.want(kafkaTopic("jobs", ""), nil).Topic.ID
+	jobs := s.want(kafkaTopic("jobs", ""), nil).Topic
 	want := map[string]bool{"dead": true, "public": false, "chosen": false, "unlimited": false, "shared": true}
-	for name := range want {
-		set, topic := QueueDeadLetterTopic+"="+name, jobs
-		if name == "chosen" {
-			set += " " + QueueCopyRecords + "=false"
-		} else if name == "shared" {
-			set += " " + QueueCopyRecords + "=true"
-		} else if name == "unlimited" {
-			topic = 16
+	topicOf := func(queue string) *Topic {
+		if queue == "unlimited" {
+			return s.machine.State().Topic("a")
 		}
+		return jobs
+	}
+	for name := range want {
+		set := QueueDeadLetterTopic + "=" + name + map[string]string{
+			"chosen": " " + QueueCopyRecords + "=false", "shared": " " + QueueCopyRecords + "=true",
+		}[name]
 		s.want(AlterSettings{Scope: ScopeGroup, Name: name, Set: pairs(set)}, nil)
-		s.want(open(name, topic), nil)
+		s.want(open(name, topicOf(name).ID), nil)
 	}
 	s.want(allowRead("bob", "*"), nil)
 	s.want(denyRead("bob", "jobs"), nil)
 	s.want(denyRead("bob", "dead"), nil)
 	s.want(Raise{Level: SafeDefaults}, nil)
-	if err := s.machine.State().CheckDeadLetters("shared", s.machine.State().Topic("jobs")); err != nil {
-		t.Errorf("the upgrade has stopped dead letters: %v", err)
-	}
 	for name, copies := range want {
-		if got := s.machine.State().QueueSettings(name).CopyRecords; got != copies {
-			t.Errorf("queue %s copies its jobs: %v", name, got)
+		if got, err := s.machine.State().CopiesLetters(name, topicOf(name)); got != copies || err != nil {
+			t.Errorf("queue %s copies its jobs: %v, %v", name, got, err)
 		}
 	}
 }
@@ -104,6 +103,10 @@ func TestFirstScheduledQueueNeedsTheOthersToHaveChosen(t *testing.T) {
 	s.want(open("q", 16), nil)
 	if check(scheduled, true) == nil {
 		t.Error("an existing queue can be scheduled")
+	}
+	s.want(DeleteTopic{Topic: 16}, nil)
+	if check(scheduled, true) == nil {
+		t.Error("a queue can be scheduled while its topic is deleted")
 	}
 	s.want(AlterSettings{Scope: ScopeGroup, Name: "typo", Set: pairs(QueueSchedule + "=none")}, nil)
 	if err := check(scheduled, true); err != nil {

@@ -11,25 +11,15 @@ import (
 
 // Gateways apply these rules to their clients' requests. They are no part of the replicated command.
 
-// WithCopies returns the command with QueueCopyRecords turned on, if it names a dead-letter topic or resets that setting,
-// and nothing else decides it. A dead letter without a copy is useless once its original has expired.
+// WithCopies returns the command with QueueCopyRecords turned on, if it names a dead-letter topic and nothing
+// else decides that setting. A dead letter without a copy is useless once its original has expired.
 func (c AlterSettings) WithCopies(s *State) AlterSettings {
-	stored := s.Stored(c.Scope, c.Name)
-	topic, named := c.Set[QueueDeadLetterTopic]
-	if !named && !slices.Contains(c.Unset, QueueDeadLetterTopic) {
-		topic = stored[QueueDeadLetterTopic]
-	}
+	_, stored := s.Stored(c.Scope, c.Name)[QueueCopyRecords]
 	_, set := c.Set[QueueCopyRecords]
-	reset := slices.Index(c.Unset, QueueCopyRecords)
-	if set || strings.TrimSpace(topic) == "" || reset < 0 && (!named || stored[QueueCopyRecords] != "") {
-		return c.withChosenCopies(s)
+	if strings.TrimSpace(c.Set[QueueDeadLetterTopic]) != "" && !stored && !set && !slices.Contains(c.Unset, QueueCopyRecords) {
+		c.Set = maps.Clone(c.Set)
+		c.Set[QueueCopyRecords] = "true"
 	}
-	if reset >= 0 {
-		c.Unset = slices.Concat(c.Unset[:reset], c.Unset[reset+1:])
-	}
-	on := map[string]string{QueueCopyRecords: "true"}
-	maps.Copy(on, c.Set)
-	c.Set = on
 	return c
 }
 

@@ -19,17 +19,6 @@ func TestDeadLetterTopicGetsCopiesUnlessChosenOtherwise(t *testing.T) {
 	}
 }
 
-func TestResetOfCopiesRestoresTheSafeDefault(t *testing.T) {
-	s := withSafeDefaults(t)
-	s.want(AlterSettings{Scope: ScopeGroup, Name: "mail", Set: pairs(QueueDeadLetterTopic + "=dead " + QueueCopyRecords + "=false")}, nil)
-	for _, unset := range [][]string{{QueueCopyRecords}, {QueueCopyRecords, QueueDeadLetterTopic}} {
-		s.want(AlterSettings{Scope: ScopeGroup, Name: "mail", Unset: unset}.WithCopies(s.machine.State()), nil)
-		if got := s.machine.State().QueueSettings("mail").CopyRecords; got != (len(unset) == 1) {
-			t.Errorf("without %v, copying is %v", unset, got)
-		}
-	}
-}
-
 func TestQueueDoesNotLeaveItsLettersToInheritedRetention(t *testing.T) {
 	s := withSafeDefaults(t)
 	jobs := s.want(kafkaTopic("jobs", ""), nil).Topic.ID

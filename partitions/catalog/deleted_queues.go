@@ -66,6 +66,7 @@ func (s *State) resumeQueues(t *Topic, allowNewReaders bool) error {
 		if err := s.checkLetterReaders(settings, []id.TopicID{t.ID}, ErrNewReaders); err != nil && !allowNewReaders {
 			return err
 		}
+		s.acceptLetterReaders(q.name, t)
 		s.queueIndex.suspended = s.queueIndex.suspended.Without(queue)
 		s.addQueueTopic(config, t.ID, queue, q.opened)
 	}

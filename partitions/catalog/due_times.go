@@ -2,6 +2,7 @@ package catalog
 
 import (
 	"fmt"
+	"maps"
 	"slices"
 
 	"troupe/partitions/id"
@@ -42,8 +43,10 @@ func (d DueTimes) Refusal(topic string) error {
 }
 
 func (s *State) hasScheduledQueue(topic id.TopicID) bool {
-	return slices.ContainsFunc(s.QueuesOf(topic), func(q string) bool { return Scheduled(s.GroupSettings.At(q)) })
+	return slices.ContainsFunc(s.QueuesOf(topic), s.isScheduled)
 }
+
+func (s *State) isScheduled(queue string) bool { return Scheduled(s.GroupSettings.At(queue)) }
 
 // A topic's scheduled queues and its other ones meet only if someone has chosen that: by creating an unscheduled queue
 // explicitly beside a scheduled one, or by giving it QueueSchedule. The two checks below cover both orders.
@@ -82,14 +85,28 @@ func (c AlterSettings) CheckUnscheduledQueues(s *State, added []id.TopicID, visi
 	return s.checkUnscheduledQueues(c.Name, settings, added, visible)
 }
 
+// checkUnscheduledQueues covers some topics, and those that the queue awaits.
 func (s *State) checkUnscheduledQueues(queue string, settings groupValues, topics []id.TopicID, visible func(string) bool) error {
 	if schedule := scheduleOf(settings); !schedule.enabled() || !schedule.protected {
 		return nil
 	}
+	readers := map[id.Topic][]string{}
 	for _, topic := range topics {
-		for _, other := range s.QueuesOf(topic) {
-			chosen := other == queue || s.Queue(other).Internal() || s.GroupSettings.At(other)[QueueSchedule] != ""
-			if chosen || s.hasScheduledQueue(topic) || s.Topics.At(topic).Restore.Phase == RestoreLoading {
+		if t := s.Topics.At(topic); t != nil && t.Restore.Phase != RestoreLoading {
+			readers[t.Name] = s.QueuesOf(topic)
+		}
+	}
+	for _, a := range s.queueIndex.awaited {
+		if a.queue == queue && s.Topic(a.topic) == nil {
+			readers[a.topic] = s.awaiting(a.topic)
+		}
+	}
+	for _, topic := range slices.Sorted(maps.Keys(readers)) {
+		if slices.ContainsFunc(readers[topic], s.isScheduled) {
+			continue
+		}
+		for _, other := range readers[topic] {
+			if other == queue || s.Queue(other).Internal() || s.GroupSettings.At(other)[QueueSchedule] != "" {
 				continue
 			}
 			which := "another queue"
@@ -97,7 +114,7 @@ func (s *State) checkUnscheduledQueues(queue string, settings groupValues, topic
 				which = fmt.Sprintf("queue %q", other)
 			}
 			return fmt.Errorf("%s reads topic %q too, and would deliver its records before they are due; delete that queue, "+
-				"schedule it too, or set %s=none on it to accept that: %w", which, s.Topics.At(topic).Name, QueueSchedule, ErrInvalidSetting)
+				"schedule it too, or set %s=none on it to accept that: %w", which, topic, QueueSchedule, ErrInvalidSetting)
 		}
 	}
 	return nil

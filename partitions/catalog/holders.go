@@ -20,7 +20,11 @@ func (s *State) Holders(topic id.TopicID) (all []partitions.Holder) {
 	for _, name := range s.QueuesOf(topic) {
 		all = append(all, partitions.Holder{Name: name, Queue: s.QueueID(name, topic)})
 	}
-	if s.Topics.At(topic) == nil {
+	if s.Topics.At(topic) != nil {
+		for _, name := range s.awaiting(t.Name) {
+			all = append(all, partitions.Holder{Name: name})
+		}
+	} else {
 		for queue, q := range s.queueIndex.suspended.All() {
 			if q.topic == topic {
 				all = append(all, partitions.Holder{Name: q.name, Queue: queue})

@@ -207,7 +207,7 @@ func (c Raise) apply(next *State) (Result, error) {
 	}
 	if from < SafeDefaults && c.Level >= SafeDefaults {
 		next.markUnknownSources()
-		next.raiseDeadLetters()
+		next.keepLetterReaders()
 	}
 	if from < SafeDeletion && c.Level >= SafeDeletion {
 		next.vacated = next.inferVacated()

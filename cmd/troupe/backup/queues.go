@@ -11,7 +11,6 @@ import (
 	"troupe/cmd/internal/task"
 	"troupe/gateway/client"
 	"troupe/gateway/protocol"
-	"troupe/partitions/catalog"
 	"troupe/partitions/id"
 )
 
@@ -275,9 +274,6 @@ func (r *restoration) restoreQueues(ctx context.Context, queues []Queue) error {
 		if err := r.client.RestoreQueue(ctx, q.Name, names); err != nil {
 			return err
 		}
-		if err := r.checkSchedule(ctx, q.Name); err != nil {
-			return err
-		}
 	}
 	return task.Each(ctx, resets, workers, r.resetQueue)
 }
@@ -288,21 +284,6 @@ func (r *restoration) savedSettings(queue string) map[string]string {
 		return r.manifest.Groups[i].Settings
 	}
 	return nil
-}
-
-// checkSchedule fails if a scheduled queue has other settings in the cluster, under which it would deliver
-// the restored records before they are due.
-func (r *restoration) checkSchedule(ctx context.Context, queue string) error {
-	saved := r.savedSettings(queue)
-	if !catalog.Scheduled(saved) {
-		return nil
-	}
-	described, err := r.client.DescribeQueue(ctx, queue)
-	if err == nil && len(described.Defaults) > 0 && catalog.DeliversSooner(saved, described.Settings) {
-		err = fmt.Errorf("queue %q would deliver the restored records before they are due; give it the backup's %s and %s "+
-			"with `troupe queue alter`, and run the restore again", queue, catalog.QueueSchedule, catalog.QueueDelay)
-	}
-	return err
 }
 
 // within returns the reset that restores a position in a partition. The partition can end below the

@@ -121,11 +121,7 @@ func (r *restoration) checkNewReaders(users []User, restored []protocol.Rule) er
 		return errors.New("the backup's cluster had users or ACLs, but in this one any local client could read the topics " +
 			"without a login; first create a user with `troupe user create`, or pass --accept-new-readers")
 	}
-	var original []protocol.Rule
-	for _, acl := range r.manifest.ACLs {
-		original = append(original, protocol.Rule(acl))
-	}
-	before, after := aclrule.ToCatalog(original), aclrule.ToCatalog(slices.Concat(r.target.Rules, restored))
+	before, after := r.savedRules(), aclrule.ToCatalog(slices.Concat(r.target.Rules, restored))
 	for _, t := range r.topics {
 		from := cmp.Or(r.originalName, t.Name)
 		if gained := catalog.GainedReaders(before, id.Topic(from), after, id.Topic(t.Name)); len(gained) > 0 && isNew(t) {
@@ -135,6 +131,15 @@ func (r *restoration) checkNewReaders(users []User, restored []protocol.Rule) er
 		}
 	}
 	return nil
+}
+
+// savedRules returns the backup's ACLs.
+func (r *restoration) savedRules() []catalog.Rule {
+	var all []protocol.Rule
+	for _, acl := range r.manifest.ACLs {
+		all = append(all, protocol.Rule(acl))
+	}
+	return aclrule.ToCatalog(all)
 }
 
 // revocations returns the certificate revocations to restore.

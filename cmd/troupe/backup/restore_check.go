@@ -31,6 +31,9 @@ func (r *restoration) check(ctx context.Context, users []User, acls []protocol.R
 		err = r.checkReaders(ctx)
 	}
 	if err == nil {
+		err = r.checkQueues(acls)
+	}
+	if err == nil {
 		err = r.checkCatalog(ctx, r.checkRequest(users, acls))
 	}
 	if err == nil {

@@ -119,6 +119,11 @@ func printLetters(ctx context.Context, s *cli.Session, broker *client.Client, qu
 	case err == nil:
 		fmt.Fprintf(s.Problems, "Queue %s has no dead records to redrive.\n", view.Printable(queue))
 	}
+	if described, err := broker.DescribeQueue(ctx, queue); err == nil {
+		if n := view.CountQueue(described.Partitions, "").DeadPending; n > 0 {
+			fmt.Fprintf(s.Problems, "Dead records whose letters are not written yet: %d; see `troupe queue describe`.\n", n)
+		}
+	}
 	if more {
 		fmt.Fprintln(s.Problems, "There are more dead records; see them with --all or --output json.")
 	}

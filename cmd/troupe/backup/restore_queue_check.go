@@ -1,0 +1,76 @@
+package backup
+
+import (
+	"fmt"
+	"maps"
+	"slices"
+	"strings"
+
+	"troupe/gateway/aclrule"
+	"troupe/gateway/protocol"
+	"troupe/partitions/catalog"
+	"troupe/partitions/id"
+)
+
+// A restored topic joins a queue with the settings that the queue has in this cluster, or else with the backup's.
+
+// checkQueues returns an error if a queue would deliver the restored records early, or show them to new readers.
+func (r *restoration) checkQueues(restored []protocol.Rule) error {
+	own := map[string]map[string]string{}
+	for _, g := range r.target.Groups {
+		own[g.Group] = g.Settings
+	}
+	after := aclrule.ToCatalog(slices.Concat(r.target.Rules, restored))
+	for _, q := range r.queues() {
+		saved, settings := r.savedSettings(q.Name), own[q.Name]
+		if settings == nil {
+			settings = saved
+		}
+		if catalog.DeliversSooner(saved, settings) {
+			return fmt.Errorf("queue %q would deliver the restored records before they are due; give it the backup's %s and %s "+
+				"with `troupe queue alter`, and run the restore again", q.Name, catalog.QueueSchedule, catalog.QueueDelay)
+		}
+		if !catalog.ProtectsCopies(settings) {
+			continue
+		}
+		letters := id.Topic(settings[catalog.QueueDeadLetterTopic])
+		for _, t := range q.Topics {
+			if err := r.checkLetterReaders(q.Name, id.Topic(t.Topic), letters, after); err != nil {
+				return err
+			}
+			// The broker would hold the letters back, although their readers are accepted or precede that check.
+			accepted := r.AcceptNewReaders || r.manifest.Format < keptFormat
+			if accepted && r.level >= int64(catalog.SafeDefaults) && len(catalog.UnchosenReaders(after, id.Topic(t.Topic), letters)) > 0 {
+				r.acceptLetterReaders(q.Name)
+			}
+		}
+	}
+	return nil
+}
+
+// checkLetterReaders returns an error if a topic's dead letters would have readers who could read neither them nor the topic.
+func (r *restoration) checkLetterReaders(queue string, topic, letters id.Topic, after []catalog.Rule) error {
+	gained := catalog.GainedReaders(after, topic, after, letters)
+	if former := r.savedSettings(queue)[catalog.QueueDeadLetterTopic]; former != "" {
+		added := catalog.GainedReaders(r.savedRules(), id.Topic(former), after, letters)
+		gained = slices.DeleteFunc(gained, func(principal string) bool { return !slices.Contains(added, principal) })
+	}
+	if len(gained) == 0 || r.AcceptNewReaders || r.ids[string(topic)] != 0 {
+		return nil
+	}
+	return fmt.Errorf("queue %q would copy failed records of topic %q to %q, where the cluster's ACLs may let %s read them; "+
+		"change the ACLs, or pass --accept-new-readers", queue, topic, letters, strings.Join(gained[:min(len(gained), 5)], ", "))
+}
+
+// acceptLetterReaders turns a queue's protection off in the settings to restore, if the backup has any.
+func (r *restoration) acceptLetterReaders(queue string) {
+	adjusted := *r.manifest
+	adjusted.Groups = slices.Clone(adjusted.Groups)
+	for i, g := range adjusted.Groups {
+		if g.Name == queue && g.Settings != nil {
+			adjusted.Groups[i].Settings = maps.Clone(g.Settings)
+			adjusted.Groups[i].Settings[catalog.QueueCopyProtection] = "false"
+		}
+	}
+	r.manifest = &adjusted
+}
