@@ -43,6 +43,15 @@ func queueInfo(seen exchange.CatalogView, name string) protocol.QueueInfo {
 	for _, t := range topics {
 		info.Topics = append(info.Topics, string(t.Name))
 	}
+	for _, topic := range slices.Sorted(slices.Values(seen.Awaited(name))) {
+		switch {
+		case !seen.Lists(string(topic)):
+		case seen.Topic(topic) == nil:
+			info.Awaited = append(info.Awaited, string(topic))
+		default:
+			info.Unread = append(info.Unread, string(topic))
+		}
+	}
 	if showsQueueSettings(seen, name) {
 		info.Settings = seen.Stored(catalog.ScopeGroup, name)
 	}

@@ -179,10 +179,17 @@ func (s *Session) deleteQueue(c call, r *protocol.DeleteQueueRequest, seen excha
 		c.reply(&protocol.DeleteQueueResponse{})
 	}
 	var topics []*catalog.Topic
+	stop, names := catalog.StopAwaiting{Name: r.Queue}, slices.Clone(r.Topics)
+	for _, topic := range seen.Awaited(r.Queue) {
+		if slices.Contains(names, string(topic)) && seen.CheckTopic(string(topic)) == nil {
+			stop.Topics = append(stop.Topics, topic)
+			names = slices.DeleteFunc(names, func(name string) bool { return name == string(topic) })
+		}
+	}
 	err := checkQueue(seen, r.Queue, false)
 	if err == nil {
 		// The queue must exist: settings alone may be those of a consumer group.
-		topics, err = queueTopics(seen, r.Queue, r.Topics)
+		topics, err = queueTopics(seen, r.Queue, names)
 	}
 	if err == nil && len(r.Topics) == 0 {
 		err = seen.CheckQueueTopics(r.Queue)
@@ -191,9 +198,19 @@ func (s *Session) deleteQueue(c call, r *protocol.DeleteQueueRequest, seen excha
 		done(err)
 		return
 	}
-	command := catalog.DeleteQueue{Name: r.Queue, DropSettings: true}
-	if len(r.Topics) > 0 {
-		command.Topics = topicIDs(topics)
+	finish := func(err error) {
+		if err != nil || len(stop.Topics) == 0 {
+			done(err)
+			return
+		}
+		s.broker.ChangeQueues(stop, done)
 	}
-	s.queues.Delete(command, r.Force, done)
+	switch {
+	case len(r.Topics) == 0:
+		s.queues.Delete(catalog.DeleteQueue{Name: r.Queue, DropSettings: true}, r.Force, done)
+	case len(names) == 0:
+		finish(nil)
+	default:
+		s.queues.Delete(catalog.DeleteQueue{Name: r.Queue, Topics: topicIDs(topics)}, r.Force, finish)
+	}
 }

@@ -56,3 +56,25 @@ func TestRestoreChecksTheQueuesThatATopicJoins(t *testing.T) {
 		{"queue describe charge", cli.ExitOK, "copy.protection"},
 	})
 }
+
+func TestQueueShowsAndForgetsItsDeletedTopics(t *testing.T) {
+	b := troupetest.Start(t, troupetest.WithTopic("kept", 1), troupetest.WithTopic("gone", 1), troupetest.WithTopic("back", 1))
+	dir := t.TempDir()
+	runCases(t, "--broker="+b.Addr(), []commandCase{
+		{"backup " + dir + " --topic back", cli.ExitOK, ""},
+		{"queue create q --topic kept,gone,back --dead-letters dead", cli.ExitOK, ""},
+		{"acl allow oncall read topic:dead", cli.ExitOK, ""},
+		{"topic delete kept", cli.ExitOK, ""},
+		{"topic create kept", cli.ExitOK, ""},
+		{"topic delete gone", cli.ExitOK, ""},
+		{"topic delete back", cli.ExitOK, ""},
+		{"restore " + dir + " --topic back --accept-new-readers", cli.ExitOK, ""},
+		{"queue list", cli.ExitOK, "misses a topic"},
+		{"queue describe q", cli.ExitOK, "will read the deleted topic gone"},
+		{"queue create timed --topic back --scheduled", cli.ExitFailed, "before they are due"},
+		{"queue delete q --topic gone,back", cli.ExitOK, ""},
+		{"topic create gone", cli.ExitOK, ""},
+		{"queue describe q", cli.ExitOK, "queue q reads topic kept:"},
+		{"queue create timed --topic back --scheduled", cli.ExitOK, ""},
+	})
+}

@@ -33,6 +33,9 @@ type QueueInfo struct {
 	Queue    string
 	Topics   []string          // those that the client may describe, ordered by name
 	Settings map[string]string // those that are set, in canonical form; nil without describe-configs
+	// Awaited has its deleted topics, which it reads again if they are created. Unread has those that are back, but
+	// that it could not rejoin. Both are like Topics.
+	Awaited, Unread []string
 }
 
 // ListQueuesRequest asks for the queues that the client may describe.

@@ -19,7 +19,15 @@ func (m *AlterQueueRequest) layout() []field {
 func (q *QueueInfo) layout() []field {
 	return []field{
 		textField("queue", &q.Queue), textsField("topics", &q.Topics, maxResponseItems), settingsField("settings", &q.Settings),
+		optionalTextsField("awaited_topics", &q.Awaited), optionalTextsField("unread_topics", &q.Unread),
 	}
+}
+
+// optionalTextsField is a list of names that is left out while it is empty.
+func optionalTextsField(key string, v *[]string) field {
+	f := textsField(key, v, maxResponseItems)
+	f.omit = func() bool { return len(*v) == 0 }
+	return f
 }
 
 func (*ListQueuesRequest) layout() []field { return nil }

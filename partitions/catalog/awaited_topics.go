@@ -2,6 +2,7 @@ package catalog
 
 import (
 	"encoding/binary"
+	"fmt"
 	"slices"
 
 	"troupe/partitions/id"
@@ -49,6 +50,49 @@ func (s *State) rejoinQueues(t *Topic) {
 			s.addQueueTopic(s.QueueSettings(a.queue), t.ID, s.LastQueue, opening{at: t.Created, earliest: true})
 		}
 	}
+}
+
+// Awaited returns the names of the topics that a queue has lost to a deletion, and has not read since.
+func (s *State) Awaited(queue string) (topics []id.Topic) {
+	for _, a := range s.queueIndex.awaited {
+		if a.queue == queue {
+			topics = append(topics, a.topic)
+		}
+	}
+	return topics
+}
+
+// StopAwaiting is a command that removes names from State.Awaited. It needs feature level SafeDefaults.
+type StopAwaiting struct {
+	Name   string
+	Topics []id.Topic
+}
+
+// String describes the command for the audit log.
+func (c StopAwaiting) String() string {
+	return fmt.Sprintf("queue %q no longer awaits topics %q", c.Name, c.Topics)
+}
+
+// Check implements QueueCommand.
+func (c StopAwaiting) Check(s *State) error { return s.requireLevel(SafeDefaults, "an awaited topic") }
+
+func (c StopAwaiting) apply(next *State) (Result, error) {
+	next.dropAwaited(func(a awaitedTopic) bool { return a.queue == c.Name && slices.Contains(c.Topics, a.topic) })
+	return Result{}, nil
+}
+
+func (StopAwaiting) kind() commandKind { return kindStopAwaiting }
+
+func (c StopAwaiting) encode(b []byte) []byte {
+	b = binary.AppendUvarint(appendString(b, c.Name), uint64(len(c.Topics)))
+	for _, topic := range c.Topics {
+		b = appendString(b, string(topic))
+	}
+	return b
+}
+
+func decodeStopAwaiting(r *reader) Command {
+	return StopAwaiting{r.string(), list(r, 1, func() id.Topic { return id.Topic(r.string()) })}
 }
 
 // awaiting returns the queues that await a name.

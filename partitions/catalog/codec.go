@@ -70,6 +70,7 @@ import (
 //	55 CopyRules        source u64 | rules
 //	56 CopyUser         source u64 | as kind 20
 //	57 AlterTopic       as kind 6 | retention floor varint, positive
+//	58 StopAwaiting     name string | uvarint n, n × topic string
 //
 //	string     uvarint length, bytes
 //	settings   uvarint n, n × (string name, string value), names ascending
@@ -172,8 +173,9 @@ const (
 	kindCopyUser  commandKind = 56
 
 	kindAlterTopicFloor commandKind = 57
+	kindStopAwaiting    commandKind = 58
 
-	newestKind = kindAlterTopicFloor
+	newestKind = kindStopAwaiting
 )
 
 // since returns the feature level that introduced a kind of command. A release without that level
@@ -347,6 +349,8 @@ func decodeBody(kind commandKind, r *reader) Command {
 		return decodeAdvertiseKafka(r)
 	case kindOpenQueue, kindOpenQueueCommitted, kindOpenQueueMirrors, kindOpenQueueRetries, kindDeleteQueue:
 		return decodeQueueCommand(kind, r)
+	case kindStopAwaiting:
+		return decodeStopAwaiting(r)
 	case kindDrain:
 		return Drain{Node: id.Node(r.fixed()), On: r.bool()}
 	case kindDemote, kindMarkSlow:

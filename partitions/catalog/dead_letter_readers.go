@@ -54,11 +54,18 @@ func (s *State) checkLetterReaders(settings groupValues, topics []id.TopicID, ki
 	return nil
 }
 
-// checkNewLetterReaders is checkLetterReaders for a queue's topics, if its new settings change where their copies go.
+// checkNewLetterReaders is checkLetterReaders for the topics that a queue reads or awaits, if its new settings change where
+// their copies go.
 func (s *State) checkNewLetterReaders(queue string, settings groupValues) error {
 	q, before := s.Queue(queue), s.GroupSettings.At(queue)
 	if q == nil || settings[QueueDeadLetterTopic] == before[QueueDeadLetterTopic] && settings[QueueCopyRecords] == before[QueueCopyRecords] {
 		return nil
+	}
+	letters, rules := id.Topic(settings[QueueDeadLetterTopic]), s.Security.Rules
+	for _, topic := range s.Awaited(queue) {
+		if gained := GainedReaders(rules, topic, rules, letters); len(gained) > 0 && ProtectsCopies(settings) {
+			return fmt.Errorf("%w: %w", errLetterReaders(gained, topic, letters), ErrInvalidSetting)
+		}
 	}
 	return s.checkLetterReaders(settings, slices.Collect(q.Topics.Keys()), ErrInvalidSetting)
 }

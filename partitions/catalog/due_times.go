@@ -93,11 +93,13 @@ func (s *State) checkUnscheduledQueues(queue string, settings groupValues, topic
 	readers := map[id.Topic][]string{}
 	for _, topic := range topics {
 		if t := s.Topics.At(topic); t != nil && t.Restore.Phase != RestoreLoading {
-			readers[t.Name] = s.QueuesOf(topic)
+			readers[t.Name] = slices.Concat(s.QueuesOf(topic), s.awaiting(t.Name))
 		}
 	}
 	for _, a := range s.queueIndex.awaited {
-		if a.queue == queue && s.Topic(a.topic) == nil {
+		if t := s.Topic(a.topic); a.queue == queue && t != nil {
+			readers[a.topic] = slices.Concat(s.QueuesOf(t.ID), s.awaiting(a.topic))
+		} else if a.queue == queue {
 			readers[a.topic] = s.awaiting(a.topic)
 		}
 	}

@@ -94,7 +94,7 @@ func (s *State) QueueConfig(q queues.ID) (config *queues.Config, deleted bool) {
 	return config, config == nil && q != 0 && q <= s.LastQueue && s.queueIndex.suspended.At(q).topic == 0
 }
 
-// QueueCommand is OpenQueue or DeleteQueue.
+// QueueCommand is OpenQueue, DeleteQueue or StopAwaiting.
 type QueueCommand interface {
 	Command
 	fmt.Stringer
@@ -196,7 +196,11 @@ func (c OpenQueue) Check(s *State) error {
 			return err
 		}
 	}
-	return cmp.Or(s.checkJoiningTopics(c.Name, missing), s.checkLetterReaders(s.GroupSettings.At(c.Name), missing, ErrInvalidSetting))
+	// The queue has had the topics that it awaits, and their ACLs go by name.
+	others := slices.DeleteFunc(slices.Clone(missing), func(t id.TopicID) bool {
+		return slices.Contains(s.queueIndex.awaited, awaitedTopic{c.Name, s.Topics.At(t).Name})
+	})
+	return cmp.Or(s.checkJoiningTopics(c.Name, missing), s.checkLetterReaders(s.GroupSettings.At(c.Name), others, ErrInvalidSetting))
 }
 
 // Check implements QueueCommand.

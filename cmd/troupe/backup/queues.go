@@ -271,6 +271,9 @@ func (r *restoration) restoreQueues(ctx context.Context, queues []Queue) error {
 				resets = append(resets, reset)
 			}
 		}
+		if err := r.recheckSchedule(ctx, q.Name); err != nil {
+			return err
+		}
 		if err := r.client.RestoreQueue(ctx, q.Name, names); err != nil {
 			return err
 		}

@@ -132,7 +132,9 @@ func (d *Directory) restore(ctx context.Context, c *client.Client, m *Manifest, 
 	if err := r.restoreAccess(ctx, users, acls); err != nil {
 		return nil, err
 	}
-	for _, step := range []func(context.Context) error{r.restoreSchemas, r.restoreSettings, r.createTopics, r.loadRecords} {
+	// A worker that found a topic before its queue has settings would create the queue with the defaults.
+	groupSettings := func(ctx context.Context) error { return task.Each(ctx, groups, workers, r.restoreGroupSettings) }
+	for _, step := range []func(context.Context) error{r.restoreSchemas, r.restoreSettings, groupSettings, r.createTopics, r.loadRecords} {
 		if err := step(ctx); err != nil {
 			return nil, err
 		}

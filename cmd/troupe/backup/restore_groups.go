@@ -84,13 +84,16 @@ func (r *restoration) keepQueueDefaults(ctx context.Context) error {
 	return nil
 }
 
-// restoreGroup stores the settings and offsets that a group does not have in the cluster.
-func (r *restoration) restoreGroup(ctx context.Context, g Group) error {
-	if len(g.Settings) > 0 {
-		if err := r.client.RestoreGroup(ctx, r.exportedGroup(g)); err != nil {
-			return err
-		}
+// restoreGroupSettings stores a group's settings, unless it has some in the cluster.
+func (r *restoration) restoreGroupSettings(ctx context.Context, g Group) error {
+	if len(g.Settings) == 0 {
+		return nil
 	}
+	return r.client.RestoreGroup(ctx, r.exportedGroup(g))
+}
+
+// restoreGroup stores the offsets that a group does not have in the cluster.
+func (r *restoration) restoreGroup(ctx context.Context, g Group) error {
 	if len(g.Offsets) == 0 {
 		return nil
 	}

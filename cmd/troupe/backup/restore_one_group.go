@@ -26,6 +26,9 @@ func RestoreGroup(ctx context.Context, c *client.Client, m *Manifest, name strin
 	if o.DryRun {
 		return g.Offsets, nil
 	}
+	if err := r.restoreGroupSettings(ctx, g); err != nil {
+		return g.Offsets, err
+	}
 	return g.Offsets, r.restoreGroup(ctx, g)
 }
 

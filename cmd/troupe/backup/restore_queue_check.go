@@ -1,6 +1,8 @@
 package backup
 
 import (
+	"context"
+	"errors"
 	"fmt"
 	"maps"
 	"slices"
@@ -27,8 +29,7 @@ func (r *restoration) checkQueues(restored []protocol.Rule) error {
 			settings = saved
 		}
 		if catalog.DeliversSooner(saved, settings) {
-			return fmt.Errorf("queue %q would deliver the restored records before they are due; give it the backup's %s and %s "+
-				"with `troupe queue alter`, and run the restore again", q.Name, catalog.QueueSchedule, catalog.QueueDelay)
+			return errDeliversEarly(q.Name)
 		}
 		if !catalog.ProtectsCopies(settings) {
 			continue
@@ -48,7 +49,28 @@ func (r *restoration) checkQueues(restored []protocol.Rule) error {
 	return nil
 }
 
-// checkLetterReaders returns an error if a topic's dead letters would have readers who could read neither them nor the topic.
+func errDeliversEarly(queue string) error {
+	return fmt.Errorf("queue %q would deliver the restored records before they are due; give it the backup's %s and %s "+
+		"with `troupe queue alter`, and run the restore again", queue, catalog.QueueSchedule, catalog.QueueDelay)
+}
+
+// recheckSchedule repeats a part of checkQueues, because a worker may have created the queue since.
+func (r *restoration) recheckSchedule(ctx context.Context, queue string) error {
+	saved := r.savedSettings(queue)
+	if !catalog.Scheduled(saved) {
+		return nil
+	}
+	described, err := r.client.DescribeQueue(ctx, queue)
+	switch {
+	case errors.Is(err, protocol.CodeUnknownQueue):
+		return nil
+	case err == nil && len(described.Defaults) > 0 && catalog.DeliversSooner(saved, described.Settings):
+		return errDeliversEarly(queue)
+	}
+	return err
+}
+
+// checkLetterReaders returns an error if a topic's dead letters would have readers that neither they nor the topic had.
 func (r *restoration) checkLetterReaders(queue string, topic, letters id.Topic, after []catalog.Rule) error {
 	gained := catalog.GainedReaders(after, topic, after, letters)
 	if former := r.savedSettings(queue)[catalog.QueueDeadLetterTopic]; former != "" {

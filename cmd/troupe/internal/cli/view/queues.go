@@ -170,6 +170,8 @@ func SummarizeQueue(q *client.DescribeQueueResponse, topic string) QueueRow {
 		row.State = "unavailable"
 	case some(func(p client.QueuePartition) bool { return p.Problem != "" }):
 		row.State = "dead letters blocked"
+	case len(q.Unread) > 0 && topic == "":
+		row.State = "misses a topic"
 	case some(func(p client.QueuePartition) bool { return p.Limit != "" }):
 		row.State = "at a limit"
 	case some(func(p client.QueuePartition) bool { return p.Schedule != nil && p.Schedule.Blocked != "" }):

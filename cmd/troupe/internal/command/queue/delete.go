@@ -54,7 +54,7 @@ func deleteQueue(ctx context.Context, s *cli.Session, broker *client.Client, req
 	q, err := broker.DescribeQueue(ctx, req.Queue)
 	if err == nil {
 		for _, topic := range req.Topics {
-			if !slices.Contains(q.Topics, topic) {
+			if !slices.Contains(slices.Concat(q.Topics, q.Awaited, q.Unread), topic) {
 				return fmt.Errorf("queue %s does not read topic %s; it reads %s", name, view.Printable(topic), view.TopicsText(q.Topics))
 			}
 		}

@@ -109,6 +109,13 @@ func queueNotes(q *client.DescribeQueueResponse, c view.QueueCounts) []string {
 		}
 		notes = append(notes, strings.Replace(key, "%s", where, 1))
 	}
+	if len(q.Unread) > 0 {
+		notes = append(notes, "holds but does not read "+view.TopicsText(q.Unread)+", which came back after a deletion; run "+
+			"`troupe queue alter` with --add-topic, or `troupe queue delete` with --topic")
+	}
+	if len(q.Awaited) > 0 {
+		notes = append(notes, "will read the deleted "+view.TopicsText(q.Awaited)+" again if that name is created")
+	}
 	if c.Unstarted > 0 {
 		notes = append(notes, "up to "+terminal.Plural(c.Unstarted, "record")+
 			" not counted, in partitions where no worker has asked for records yet")
