@@ -9,6 +9,7 @@ import (
 	"regexp"
 	"slices"
 	"strings"
+	"unicode/utf8"
 
 	"troupe/partitions/schemas"
 )
@@ -20,7 +21,12 @@ var ruleModes = map[string][]string{
 	"encodingRules":  {"WRITE", "READ", "WRITEREAD"},
 }
 
-var validRuleName = regexp.MustCompile(`^[\pL_][\pL\p{Nd}_-]{0,255}$`)
+// ruleNamePattern has no bound on the length, for which regexp would keep 256 copies of Unicode's letters.
+var ruleNamePattern = regexp.MustCompile(`^[\pL_][\pL\p{Nd}_-]*$`)
+
+func validRuleName(name string) bool {
+	return utf8.RuneCountInString(name) <= 256 && ruleNamePattern.MatchString(name)
+}
 
 // rule has the fields of a rule, with the types that clients expect.
 type rule struct {
@@ -55,7 +61,7 @@ func (set ruleSet) validate() error {
 
 func (r *rule) validate(modes []string) error {
 	switch mode, both := cmp.Or(r.Mode, "WRITEREAD"), modes[len(modes)-1]; {
-	case !validRuleName.MatchString(r.Name):
+	case !validRuleName(r.Name):
 		return errors.New("a name has up to 256 letters, digits, _ and -, and starts with a letter or _")
 	case r.Type == "":
 		return errors.New(`it needs a "type"`)
