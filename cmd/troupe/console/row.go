@@ -87,7 +87,7 @@ func rowOf(number int32, r *decodedRecord, limit int, compacted bool) *row {
 }
 
 func partOf(b []byte, limit int) part {
-	p := decode(b).part(limit)
+	p := decode(b, limit).part(limit)
 	p.Size = len(b)
 	return p
 }

@@ -4,6 +4,7 @@ import (
 	"bytes"
 	"encoding/hex"
 	"strings"
+	"unicode"
 	"unicode/utf8"
 
 	"troupe/cmd/troupe/internal/jsontext"
@@ -29,7 +30,9 @@ type decoded struct {
 }
 
 // decode detects the format of b. A complete msgpack map or array takes precedence over UTF-8 text.
-func decode(b []byte) decoded {
+// Plain text and bytes end soon after the limit bytes that are shown, or the first line.
+func decode(b []byte, limit int) decoded {
+	shown := max(limit, utf8.UTFMax*lineCharacters) + 2*utf8.UTFMax
 	switch {
 	case b == nil:
 		return decoded{absent, ""}
@@ -44,12 +47,13 @@ func decode(b []byte) decoded {
 		}
 	}
 	if readable(b) {
-		return decoded{text, string(b)}
+		blank := len(b) - len(bytes.TrimLeftFunc(b, unicode.IsSpace))
+		return decoded{text, string(b[:min(len(b), blank+shown)])}
 	}
 	if text, ok := jsontext.FromMsgpack(b); ok && len(b) > 1 {
 		return decoded{packed, string(text)}
 	}
-	return decoded{unknown, hex.EncodeToString(b)}
+	return decoded{unknown, hex.EncodeToString(b[:min(len(b), shown)])}
 }
 
 // readable reports whether b is valid UTF-8 in which at most one byte in eight is a control

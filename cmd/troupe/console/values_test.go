@@ -42,7 +42,7 @@ func TestDigits(t *testing.T) {
 					t.Fatal(err)
 				}
 			}
-			got := decode(b)
+			got := decode(b, wholeBytes)
 			if got.Kind != c.kind || got.Text != c.want {
 				t.Errorf("got %s %s, want %s %s", got.Kind, got.Text, c.kind, c.want)
 			}
@@ -56,8 +56,17 @@ func TestDigits(t *testing.T) {
 			}
 		})
 	}
-	if d := decode(nil); d.Kind != absent {
+	if d := decode(nil, wholeBytes); d.Kind != absent {
 		t.Errorf("no value is %v", d)
+	}
+}
+
+func TestOnlyTheShownPartOfALargeValueIsDecoded(t *testing.T) {
+	for _, unit := range []string{"\xc1", "ä"} {
+		b := []byte(strings.Repeat(unit, 4<<20))
+		if d, p := decode(b, wholeBytes), partOf(b, wholeBytes); len(d.Text) > 3*wholeBytes || !p.Cut || p.Size != len(b) {
+			t.Errorf("%s: a text of %d bytes, cut: %t, size %d", d.Kind, len(d.Text), p.Cut, p.Size)
+		}
 	}
 }
 
