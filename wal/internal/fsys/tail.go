@@ -13,7 +13,6 @@ import (
 	"slices"
 	"sync"
 	"unsafe"
-	"weak"
 
 	tidwall "github.com/tidwall/wal"
 
@@ -30,7 +29,8 @@ import (
 // buffer for the duration of each write. The library still encodes the entries, writes them and
 // rolls the segments. It reads only the length of the buffer and the bytes that it has just
 // appended, so the content before them does not matter. Large entries skip even that buffer: they are
-// written to the library's file from where they were encoded, unless they end a segment.
+// written to the library's file from where they were encoded. Those that end a segment are copied
+// unless they are huge, in which case this file calls the library's private method that rolls.
 
 // These types mirror private types of tidwall/wal v1.2.1. segmentsOffset verifies them.
 type (
@@ -201,7 +201,6 @@ func (t *tidwallTail) reclaim() {
 // loan is the memory that the library uses during one write.
 type loan struct {
 	bytes     []byte
-	large     weak.Pointer[[]byte] // for a large write, so that the pool does not keep that memory for each processor
 	positions []tidwallPosition
 	part      tidwall.Batch
 	prefixes  [maxVectorEntries][binary.MaxVarintLen64]byte
@@ -212,18 +211,10 @@ var loans = sync.Pool{New: func() any { return new(loan) }}
 
 // buffer returns memory for n bytes from a position on.
 func (l *loan) buffer(at, n int) []byte {
-	if n <= LargeBufferBytes {
-		if cap(l.bytes) < at+n {
-			l.bytes = make([]byte, at+2*n)
-		}
-		return l.bytes
+	if cap(l.bytes) < at+n {
+		l.bytes = make([]byte, at+2*n)
 	}
-	b := l.large.Value()
-	if b == nil || len(*b) < at+n {
-		b = new(Allocate(at + n))
-		l.large = weak.Make(b)
-	}
-	return *b
+	return l.bytes
 }
 
 // WriteBatch appends the entries of b, which it leaves unchanged. It passes them to the library in
@@ -237,9 +228,19 @@ func (t *tidwallTail) WriteBatch(b *tidwall.Batch) error {
 		if rest, err = t.writeLarge(l, rest); err != nil || len(rest.entries) == 0 {
 			return err
 		}
+		if e := rest.entries[0]; e.size > hugeEntryBytes {
+			if err := t.writeHuge(l, e.index, rest.datas[:e.size]); err != nil {
+				return err
+			}
+			rest = Frames{rest.entries[1:], rest.datas[e.size:]}
+			continue
+		}
 		entries, data, encoded := 0, 0, 0
 		for entries < len(rest.entries) && (entries == 0 || t.size+encoded < t.segmentBytes) {
 			size := rest.entries[entries].size
+			if size > hugeEntryBytes {
+				break
+			}
 			entries, data, encoded = entries+1, data+size, encoded+int(format.EntryBytes(size))
 		}
 		*batchFields(&l.part) = Frames{rest.entries[:entries], rest.datas[:data]}
@@ -255,10 +256,12 @@ const (
 	// largeEntryBytes is the size from which copying an entry costs more than two parts of a writev.
 	largeEntryBytes  = 4 << 10
 	maxVectorEntries = 64
+	// hugeEntryBytes is the size above which an entry is never copied, so that loans stay small: each processor keeps one.
+	hugeEntryBytes = 256 << 10
 )
 
 // writeLarge appends the large entries at the start of b without copying them, and returns the
-// others. It leaves an entry that reaches the end of the segment to the library, which then rolls.
+// others. It stops before an entry that reaches the end of the segment.
 func (t *tidwallTail) writeLarge(l *loan, b Frames) (rest Frames, err error) {
 	last := fieldOf[uint64](t.Log, lastIndexField)
 	n, size := 0, t.size
@@ -278,6 +281,41 @@ func (t *tidwallTail) writeLarge(l *loan, b Frames) (rest Frames, err error) {
 	*last, t.size, b.entries = *last+uint64(n), size, b.entries[n:]
 	return b, nil
 }
+
+// writeHuge appends an entry without copying it, and rolls the segment when the library would.
+func (t *tidwallTail) writeHuge(l *loan, index uint64, data []byte) error {
+	last := fieldOf[uint64](t.Log, lastIndexField)
+	if index != *last+1 {
+		return tidwall.ErrOutOfOrder
+	}
+	if t.size > t.segmentBytes {
+		if err := t.roll(); err != nil {
+			return err
+		}
+	}
+	l.vector[0], l.vector[1] = binary.AppendUvarint(l.prefixes[0][:0], uint64(len(data))), data
+	defer clear(l.vector[:2])
+	if err := writeVector(t.file(), l.vector[:2]); err != nil {
+		return err
+	}
+	*last, t.size = index, t.size+int(format.EntryBytes(len(data)))
+	if t.size < t.segmentBytes {
+		return nil
+	}
+	return t.roll()
+}
+
+// roll makes the last segment durable, and begins the next one.
+func (t *tidwallTail) roll() error {
+	err := cycle(t.Log)
+	if err == nil {
+		t.reclaim()
+	}
+	return err
+}
+
+//go:linkname cycle github.com/tidwall/wal.(*Log).cycle
+func cycle(*tidwall.Log) error
 
 // write appends l.part, which has the given number of entries and size on disk.
 func (t *tidwallTail) write(l *loan, entries, encoded int) error {

@@ -49,6 +49,40 @@ func TestTailWritesTheSameFiles(t *testing.T) {
 	}
 }
 
+func TestHugeEntriesAreWrittenWithoutACopy(t *testing.T) {
+	plainPath, lentPath, index := fastDirectory(t), fastDirectory(t), uint64(1)
+	const huge = hugeEntryBytes + 1
+	for _, step := range []struct {
+		segmentBytes int
+		sizes        []int
+	}{{3 * huge, []int{100, huge, 100}}, {1 << 10, []int{huge, 100, huge, huge, 100}}} { // the first segment is then too large
+		plain, err := tidwall.Open(plainPath, &tidwall.Options{NoSync: true, AllowEmpty: true, SegmentSize: step.segmentBytes})
+		must(t, err)
+		lent, err := openTidwall(lentPath, step.segmentBytes)
+		must(t, err)
+		var b tidwall.Batch
+		for _, size := range step.sizes {
+			b.Write(index, bytes.Repeat([]byte{byte(index)}, size))
+			index++
+		}
+		var before, after runtime.MemStats
+		runtime.GC() // twice, to empty the pool of loans
+		runtime.GC()
+		runtime.ReadMemStats(&before)
+		must(t, lent.WriteBatch(&b))
+		runtime.ReadMemStats(&after)
+		if n := after.TotalAlloc - before.TotalAlloc; step.segmentBytes < huge && n >= huge {
+			t.Errorf("the write has allocated %d bytes", n)
+		}
+		must(t, plain.WriteBatch(&b))
+		must(t, plain.Close())
+		must(t, lent.Close())
+	}
+	if !maps.EqualFunc(fileContents(t, plainPath), fileContents(t, lentPath), bytes.Equal) {
+		t.Error("the files differ from the library's")
+	}
+}
+
 func fileContents(t *testing.T, directory string) map[string][]byte {
 	entries, err := os.ReadDir(directory)
 	must(t, err)
