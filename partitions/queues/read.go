@@ -209,7 +209,7 @@ func (q *queue) startRead(spans []Span, maxBytes int) {
 	if spans[0].Next == q.end() {
 		q.reading.cached, _ = l.host.Cached(spans[0].First, q.end(), maxBytes, c.ReadCommitted)
 	}
-	if q.reading.timed {
+	if q.reading.timed || q.reading.cached == nil {
 		l.readInTurn(q.reading)
 	} else {
 		l.output.Reads = append(l.output.Reads, q.reading)

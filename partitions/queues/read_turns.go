@@ -1,8 +1,7 @@
 package queues
 
-// pacedReads has the reads that queues start by themselves, to admit, load or count records. All queues of a
-// partition start them at the same moments, and each result takes memory until it is served. So they take turns.
-// The reads of an ordinary queue's workers are bounded by those workers' requests.
+// pacedReads has the reads that allocate memory. All queues of a partition start them at the same moments, and one
+// worker's request starts one in each partition. No budget counts a result until it is served, so they take turns.
 type pacedReads struct {
 	running *Read
 	waiting []*Read // empty if running is nil

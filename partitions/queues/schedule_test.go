@@ -309,6 +309,16 @@ func TestBackgroundReadsTakeTurns(t *testing.T) {
 	}
 }
 
+func TestReadsForWorkersTakeTurns(t *testing.T) {
+	l := &Leader{}
+	for range 3 {
+		(&queue{leader: l, config: &Config{}}).startRead([]Span{{1, 2}}, largeReadBytes)
+	}
+	if n := len(l.Output().Reads); n != 1 {
+		t.Errorf("%d reads have started", n)
+	}
+}
+
 func TestUnreadableZoneHoldsBackNoOther(t *testing.T) {
 	r := newRig(t, scheduled)
 	for range 2 {
