@@ -15,11 +15,16 @@ const tlsHandshakeByte = 22
 // firstByteTimeout is how long a client may take to send its first byte.
 const firstByteTimeout = 10 * time.Second
 
+// maxReady is how many connections wait for Accept before further ones stay in the kernel's queue, where they take none
+// of the broker's memory.
+const maxReady = 64
+
 // Listen returns a listener for an http.Server that accepts both TLS and plaintext connections, and
 // distinguishes them by their first byte. Requests that came over TLS have their TLS field set.
 // Closing the listener closes l.
 func (s *Store) Listen(l net.Listener) net.Listener {
 	both := &listener{Listener: l, config: s.TLS(), results: make(chan acceptResult), closed: make(chan struct{})}
+	both.ready = make(chan struct{}, maxReady)
 	go both.accept()
 	return both
 }
@@ -29,6 +34,7 @@ type listener struct {
 	net.Listener
 	config  *tls.Config
 	results chan acceptResult
+	ready   chan struct{} // has a token for each connection that waits for Accept
 	closed  chan struct{}
 	once    sync.Once
 }
@@ -41,6 +47,8 @@ type acceptResult struct {
 
 func (l *listener) accept() {
 	for {
+		l.ready <- struct{}{}
+		<-l.ready
 		conn, err := l.Listener.Accept()
 		if err != nil {
 			l.deliver(acceptResult{err: err})
@@ -68,7 +76,9 @@ func (l *listener) detectTLS(conn net.Conn) {
 	if first[0] == tlsHandshakeByte {
 		peeked = tls.Server(peeked, l.config)
 	}
+	l.ready <- struct{}{}
 	l.deliver(acceptResult{conn: peeked})
+	<-l.ready
 }
 
 // deliver passes a result to Accept, or closes its connection if the listener is closed.
