@@ -37,6 +37,7 @@ func TestFramesWaitForTheBudgetOfAll(t *testing.T) {
 		if !taken.Try(390_000) {
 			t.Fatal("the budget is not empty")
 		}
+		taken.Wait(20_000, nil) // as the frame that may exceed the budget
 		go l.send(large)
 		queued(t, s.shared.Bytes, 1)
 		<-time.After(60 * time.Millisecond) // more than FrameTime
@@ -259,6 +260,35 @@ func TestOneClientTakesNothingFromTheOthers(t *testing.T) {
 		}
 		if len(waits) < 40 {
 			t.Errorf("50 clients are told %d different times to wait", len(waits))
+		}
+	})
+}
+
+// A large frame that finds no memory gets all of it at once, and so needs no more steps.
+func TestWaitingFrameReservesItsWholeSize(t *testing.T) {
+	synctest.Test(t, func(t *testing.T) {
+		s, dial := serve(t, newFakeBroker(t, topic("a", 1)), Limits{InflightBytesInAll: 2 << 20})
+		l, budget, held := dial().hello(), s.shared.Bytes, make(chan int, 8)
+		synctest.Wait()
+		budget.Hold().Try(budget.Limit())
+		budget.AwaitHeap = func(int) { held <- budget.Used() - budget.Limit() }
+		large := slices.Repeat(batchOf(t, "v", 100_000, testStart), 4)
+		go l.send(produceTo("a", 0, large))
+		if l.receive(); len(held) != 1 || <-held < len(large) {
+			t.Error("the frame was read in steps")
+		}
+	})
+}
+
+func TestLargeFrameReservesItsCopies(t *testing.T) {
+	synctest.Test(t, func(t *testing.T) {
+		s, dial := serve(t, newFakeBroker(t, topic("a", 1)), Limits{})
+		l, budget, held := dial().hello(), s.shared.Bytes, 0
+		budget.AwaitHeap = func(int) { held = budget.Used() }
+		large := slices.Repeat(batchOf(t, "v", 100_000, testStart), 6)
+		go l.send(produceTo("a", 0, large))
+		if l.receive(); len(large) <= 4<<20 || held < 3*len(large) {
+			t.Errorf("a frame of %d bytes holds %d", len(large), held)
 		}
 	})
 }

@@ -254,52 +254,10 @@ func (c *connection) readFrame(from *bufio.Reader, held *exchange.Hold, begun de
 			return nil, until, err
 		}
 	}
-	if payload, err := c.pooledFrame(from, held); payload != nil || err != nil {
-		return payload, until, err
-	}
-	payload, err := protocol.ReadFrameWithin(from, c.session.FrameLimit(), func(more int) error {
-		reserved := held.Try(more)
-		if reserved && more <= exchange.LargeAllocation {
-			return nil
-		}
-		waitStart := time.Now()
-		if !reserved && !held.Wait(more, c.stopped) {
-			return errClosing
-		}
-		c.server.shared.Bytes.MakeRoom(2 * more) // the buffer doubles
-		until.at = until.at.Add(time.Since(waitStart))
-		return c.setReadDeadline(until)
-	})
+	frame := incomingFrame{connection: c, from: from, held: held, until: until}
+	payload, err := frame.read()
 	c.largest = max(c.largest, len(payload))
-	return payload, until, err
-}
-
-// pooledFrame reads a large frame into a pooled buffer. It returns nil and consumes nothing if the
-// frame must be read in steps. A client has to send a frame of at least half the size first, so
-// that merely announcing large frames takes no memory from other clients.
-func (c *connection) pooledFrame(from *bufio.Reader, held *exchange.Hold) ([]byte, error) {
-	length, err := from.Peek(lengthBytes)
-	if err == io.EOF {
-		return nil, nil // ReadFrameWithin reports the truncated frame
-	} else if err != nil {
-		return nil, err
-	}
-	n := int64(binary.BigEndian.Uint32(length))
-	if n < exchange.MinPooledFrame || n > int64(min(2*c.largest, c.session.FrameLimit())) {
-		return nil, nil
-	}
-	payload := held.Frame(int(n))
-	if payload == nil {
-		return nil, nil
-	}
-	_, _ = from.Discard(lengthBytes) // they are buffered
-	if _, err := io.ReadFull(from, payload); err == io.EOF {
-		return nil, io.ErrUnexpectedEOF
-	} else if err != nil {
-		return nil, err
-	}
-	c.largest = max(c.largest, len(payload))
-	return payload, nil
+	return payload, frame.until, err
 }
 
 // lengthBytes is the size of the length that precedes a frame, in both protocols.

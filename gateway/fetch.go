@@ -54,7 +54,7 @@ func (s *Session) fetch(c call, r *protocol.FetchRequest, seen exchange.CatalogV
 	}
 	f := exchange.FetchRequest{
 		Parts: make([]exchange.FetchPart, len(r.Partitions)), MaxBytes: c.quota.FetchBytes(s.fetchBytes(r)), First: s.fetches,
-		Hold: c.hold, Reserved: s.responseBytes(r), Isolation: isolations[r.Isolation],
+		Hold: c.hold, Reserved: s.responseBytes(r), Isolation: isolations[r.Isolation], Inflates: r.Form == protocol.FormRecords,
 	}
 	f.MinBytes = min(int(r.MinBytes), f.MaxBytes)
 	began := s.broker.Now().Elapsed

@@ -21,7 +21,6 @@ const gapElements = 5
 // recordDecoder converts the batches of a response to protocol.FormRecords.
 type recordDecoder struct {
 	fetchResult
-	inflate         *batch.Decompressor
 	bytes, elements int // of the response so far
 	// shares is set if the response refers to a batch. It then has only one record, which exceeds max_bytes.
 	shares  bool
@@ -34,10 +33,7 @@ func (f fetchResult) toRecords(results []protocol.FetchedPartition) bool {
 	if !d.reserve(f.MaxBytes) {
 		return false
 	}
-	f.session.shared.Inflate.With(func(inflate *batch.Decompressor) {
-		d.inflate = inflate
-		d.decodeAll(results)
-	})
+	d.decodeAll(results)
 	if d.shares {
 		return true
 	}
@@ -110,7 +106,7 @@ func (d *recordDecoder) decodeBatch(b []byte, p *decodedPartition) (full bool, e
 		return true, nil
 	}
 	var tooLarge error
-	err = d.inflate.Walk(b, d.session.limits.DecompressedBytes, protocol.MaxHeaders, func(r *batch.Record) bool {
+	err = d.session.shared.Inflate.Walk(b, d.session.limits.DecompressedBytes, protocol.MaxHeaders, func(r *batch.Record) bool {
 		if r.Offset < p.from {
 			return true
 		}

@@ -7,12 +7,17 @@ const SmallBodyBytes = 32 << 10
 // BodyMemory is what an HTTP request holds for its body, and for what is made of it. One goroutine uses it.
 type BodyMemory struct {
 	budget *Budget
+	port   string
+	size   int   // from Expect
 	hold   *Hold // nil while the body is small
 	bytes  int   // in hold
 }
 
-// BodyMemory returns the memory of a new request. Shrink(0) must follow.
-func (b *Budget) BodyMemory() BodyMemory { return BodyMemory{budget: b} }
+// BodyMemory returns the memory of a new request at a port. Shrink(0) must follow.
+func (b *Budget) BodyMemory(port string) BodyMemory { return BodyMemory{budget: b, port: port} }
+
+// Expect tells the size of the body, if that is known, so that it waits with others of its size.
+func (m *BodyMemory) Expect(n int) { m.size = n }
 
 // Bytes returns how much is charged.
 func (m *BodyMemory) Bytes() int { return m.bytes }
@@ -27,7 +32,7 @@ func (m *BodyMemory) Reserve(n int, block Block) bool {
 	}
 	hold := m.hold
 	if hold == nil {
-		hold = m.budget.Body()
+		hold = m.budget.Body(m.port, max(m.size, n))
 	}
 	if !hold.AwaitBody(n-m.bytes, block) {
 		return false

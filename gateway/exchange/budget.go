@@ -11,8 +11,8 @@ import (
 //
 // A frame waits for memory, and its socket is not read meanwhile. A native request without memory
 // for its response fails with THROTTLED; a Kafka request waits: see budget_turns.go. Memory goes
-// first to the client that holds the least over all its connections, and within a client to the
-// oldest waiting frame. So clients get equal shares when memory is short. A client that holds almost
+// first to the client that holds the least over all its connections, and within a client to its
+// lanes in turn. So clients get equal shares when memory is short. A client that holds almost
 // nothing gets memory even if others have taken all of it: enough for a login, a heartbeat or a
 // small request.
 //
@@ -20,11 +20,11 @@ import (
 // from others. But partly read frames could then deadlock, each waiting for more. Therefore one
 // frame at a time may exceed the budget and finish. Requests whose batches grow by recompression
 // could deadlock in the same way, and have a reserve for that: see tryReserve. The total never
-// exceeds limit plus spare, the reserve, the eighth that responses can always use, and one frame
-// or body. TryResponse may add an eighth to each frame.
+// exceeds limit plus spare, the reserve, the eighth that responses can always use, and one
+// frame, body or large batch. TryResponse may add an eighth to each frame.
 //
-// Fetched records may use only a part of the limit, and so may bodies: see budget_records.go and
-// budget_bodies.go.
+// Fetched records may use only a part of the limit, and so may large requests: see
+// budget_records.go and budget_lanes.go.
 type Budget struct {
 	limit int
 	spare int    // bytes beyond limit for clients that hold little
@@ -42,7 +42,9 @@ type Budget struct {
 	responses int                 // the part of used that counts against the responses' share
 	accounts  map[string]*Account // those that some connection has open
 	overdrawn *Hold               // of the frame that may exceed limit, or nil
-	waiting   []*waiter           // in order of arrival
+	bulk      int                 // the part of used that is for large frames, bodies and batches
+	lanes     []*memoryLane       // in the order of their turns
+	waiting   int                 // the waiters in lanes
 
 	requestTurns, responseTurns, recordTurns turnQueue
 }
@@ -62,6 +64,8 @@ type Hold struct {
 	account *Account
 	frame   *[]byte            // from Frame, until RecycleFrame; only the request's current owner uses it
 	leases  []partitions.Lease // of the batches that a fetch has read, until RecycleBatches
+	bulk    *laneKey           // see Expect; nil for other holds
+	crowded bool               // bulk or frames were waiting at admitRecords
 	nested  bool               // see Nested
 	// budget.mu guards the rest.
 	bytes     int
@@ -76,6 +80,7 @@ type waiter struct {
 	hold    *Hold
 	more    int
 	granted chan struct{} // closed, under budget.mu, when it gets its memory
+	wake    func()        // if set, it is then called too, under budget.mu
 }
 
 func (w *waiter) isGranted() bool {
@@ -89,8 +94,9 @@ func (w *waiter) isGranted() bool {
 
 // Shares of the limit.
 const (
-	spareShare       = 8  // an eighth more, for clients that hold little
-	smallClientShare = 32 // a client with less than a 32nd holds little; by default that is a whole frame
+	spareShare       = 8    // an eighth more, for clients that hold little
+	smallClientShare = 32   // a client with less than a 32nd holds little; by default that is a whole frame
+	tinyRequestShare = 2048 // while large requests hold memory, such a small one may use half of that eighth
 )
 
 // NewBudget returns a budget of limit bytes.
@@ -153,11 +159,38 @@ func (b *Budget) MakeRoom(n int) {
 	}
 }
 
+// CopyBytes returns what a frame of n bytes reserves for the two copies of its batch: Raft's entry, and the bytes that
+// are written to the log. Those of ordinary batches are pooled.
+func CopyBytes(n int) int {
+	if n <= ordinaryBatchBytes {
+		return 0
+	}
+	return 2 * n
+}
+
 // Waiting returns how many frames and requests are waiting for memory.
 func (b *Budget) Waiting() int {
 	b.mu.Lock()
 	defer b.mu.Unlock()
-	return len(b.waiting) + b.requestTurns.count + b.responseTurns.count + b.recordTurns.count
+	return b.waiting + b.requestTurns.count + b.responseTurns.count + b.recordTurns.count
+}
+
+// TryFrame is Try for the bytes of a frame that is being read.
+func (h *Hold) TryFrame(n int) bool {
+	if h.bulk == nil {
+		return h.Try(n)
+	}
+	b := h.account.budget
+	b.mu.Lock()
+	ok := b.inShare(h, n) && b.laneOf(h) < 0 && h.admitted(n)
+	if ok {
+		h.add(n)
+	}
+	b.mu.Unlock()
+	if !ok {
+		b.Short()
+	}
+	return ok
 }
 
 // Try reserves n more bytes without waiting, and reports whether it succeeded. Waiting frames of
@@ -204,23 +237,14 @@ func (h *Hold) tryReserve(n int) bool {
 func (h *Hold) Wait(n int, cancel <-chan struct{}) bool {
 	b := h.account.budget
 	b.mu.Lock()
-	w := &waiter{hold: h, more: n, granted: make(chan struct{})}
-	b.waiting = append(b.waiting, w)
-	b.grant()
+	w := b.enqueue(h, n)
 	b.mu.Unlock()
 	select {
 	case <-w.granted:
 		return true
 	case <-cancel:
 	}
-	b.mu.Lock()
-	defer b.mu.Unlock()
-	select {
-	case <-w.granted: // both happened; Release returns the bytes
-	default:
-		b.drop(w)
-		b.grant()
-	}
+	w.leave() // if it was granted too, Release returns the bytes
 	return false
 }
 
@@ -255,6 +279,9 @@ func (h *Hold) add(n int) {
 	h.bytes += n
 	h.account.held += n
 	h.account.budget.used += n
+	if h.bulk != nil {
+		h.account.budget.bulk += n
+	}
 	if h.fetches {
 		n = max(n, -h.records) // Release also returns the frame
 		h.records += n
@@ -262,7 +289,7 @@ func (h *Hold) add(n int) {
 	}
 }
 
-func (b *Budget) fits(n int) bool { return b.used-b.bodyExcess()+n <= b.limit }
+func (b *Budget) fits(n int) bool { return b.used-b.bulkExcess()+n <= b.limit }
 
 // admitted reports whether Try may take n bytes.
 func (h *Hold) admitted(n int) bool {
@@ -272,7 +299,7 @@ func (h *Hold) admitted(n int) bool {
 
 // admits reports whether h may take n bytes without overtaking a frame.
 func (b *Budget) admits(h *Hold, n int) bool {
-	return b.fits(n) && !b.hasWaiterBefore(h.account) || b.fitsSpare(h, n)
+	return b.fits(n) && !b.hasWaiterBefore(h) || b.fitsSpare(h, n)
 }
 
 // holdsLittle reports whether h's client would hold little with n more bytes.
@@ -280,61 +307,17 @@ func (b *Budget) holdsLittle(h *Hold, n int) bool {
 	return h.account.held+n <= b.limit/smallClientShare
 }
 
-// fitsSpare reports whether h's client holds so little that it may take n bytes beyond the limit.
+// fitsSpare reports whether h or its client holds so little that it may take n bytes beyond the limit.
 func (b *Budget) fitsSpare(h *Hold, n int) bool {
-	return b.holdsLittle(h, n) && b.used-b.bodyExcess()-min(b.responses, b.spare)+n <= b.limit+b.spare
+	beyond := b.used - b.bulkExcess() - min(b.responses, b.spare) + n - b.limit
+	tiny := h.bulk == nil && h.bytes+n <= b.limit/tinyRequestShare && b.bulk > 0
+	return b.holdsLittle(h, n) && beyond <= b.spare || tiny && beyond <= b.spare/2
 }
 
-// hasWaiterBefore reports whether a frame is waiting whose client has priority over a.
-func (b *Budget) hasWaiterBefore(a *Account) bool {
-	for _, w := range b.waiting {
-		if w.hold.account.held <= a.held && b.inShare(w) {
-			return true
-		}
-	}
-	return false
-}
-
-// next returns the oldest eligible frame of the client that holds the least, or nil.
-func (b *Budget) next(eligible func(*waiter) bool) *waiter {
-	var first *waiter
-	for _, w := range b.waiting {
-		if (first == nil || w.hold.account.held < first.hold.account.held) && eligible(w) {
-			first = w
-		}
-	}
-	return first
-}
-
-// grant gives memory to waiting frames in priority order. When it runs out, one partly read frame
-// may exceed the budget. Requests that were read go before them, and large responses after them.
+// grant gives memory to those that wait. Requests that were read go before frames, and large responses after them.
 func (b *Budget) grant() {
 	b.requestTurns.grant()
-	for w := b.next(b.inShare); w != nil && (b.fits(w.more) || b.fitsSpare(w.hold, w.more)); w = b.next(b.inShare) {
-		b.give(w)
-	}
-	begun := b.next(func(w *waiter) bool { return b.overdrawn == w.hold || b.overdrawn == nil && w.hold.bytes > 0 })
-	if begun != nil {
-		b.overdrawn = begun.hold
-		b.give(begun)
-	}
+	b.grantLanes()
 	b.responseTurns.grant()
 	b.recordTurns.grant()
-}
-
-// give reserves a waiting frame's memory and wakes it.
-func (b *Budget) give(w *waiter) {
-	b.drop(w)
-	w.hold.add(w.more)
-	close(w.granted)
-}
-
-// drop removes a frame from the queue.
-func (b *Budget) drop(w *waiter) {
-	for i := range b.waiting {
-		if b.waiting[i] == w {
-			b.waiting = append(b.waiting[:i], b.waiting[i+1:]...)
-			return
-		}
-	}
 }

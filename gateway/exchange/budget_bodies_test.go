@@ -11,12 +11,12 @@ func atOnce(<-chan struct{}) {}
 func TestBodiesLeaveHalfOfTheBudget(t *testing.T) {
 	synctest.Test(t, func(t *testing.T) {
 		b := NewBudget(1000)
-		first, second := b.Body(), b.Body()
-		if !first.AwaitBody(250, atOnce) || !second.AwaitBody(250, atOnce) || b.Body().AwaitBody(1, atOnce) {
+		first, second := b.Body("", 250), b.Body("", 250)
+		if !first.AwaitBody(250, atOnce) || !second.AwaitBody(250, atOnce) {
 			t.Fatal("two bodies do not fill half of the budget")
 		}
-		if !first.AwaitBody(5000, atOnce) {
-			t.Fatal("no partly read body may finish")
+		if !first.AwaitBody(5000, atOnce) || b.Body("", 1).AwaitBody(1, atOnce) {
+			t.Fatal("not exactly one body may exceed that")
 		}
 		go second.AwaitBody(5000, func(granted <-chan struct{}) { <-granted })
 		b.queued(t, 1)
@@ -41,10 +41,11 @@ func TestBodiesLeaveHalfOfTheBudget(t *testing.T) {
 func TestBodiesAndFramesShareTheBudget(t *testing.T) {
 	b := NewBudget(1000)
 	frames := b.Account("other").Hold()
-	if !frames.Try(900) || b.Body().AwaitBody(200, atOnce) {
+	overdrawn := b.Body("", 50)
+	if !frames.Try(1000) || !overdrawn.AwaitBody(50, atOnce) || b.Body("", 200).AwaitBody(200, atOnce) {
 		t.Error("a body gets memory that frames hold")
 	}
-	if frames.Release(); !b.Body().AwaitBody(400, atOnce) || frames.Try(700) {
+	if frames.Release(); !b.Body("", 400).AwaitBody(400, atOnce) || frames.Try(700) {
 		t.Error("frames get memory that a body holds")
 	}
 }

@@ -34,7 +34,7 @@ func (b *Budget) fitsRecords(h *Hold, n int) bool {
 func (h *Hold) admitRecords(maxBytes, reserved int) (allowed, kept int) {
 	b := h.account.budget
 	b.mu.Lock()
-	allowed, kept = maxBytes, reserved
+	allowed, kept, h.crowded = maxBytes, reserved, b.waiting > 0
 	if free := b.recordsLimit() - b.records; free < max(b.recordsLimit()/2, maxBytes, reserved) {
 		allowed = min(maxBytes, max(free/responseShare, minResponseBytes))
 		kept = min(reserved, max(allowed, minRecordsReserve))

@@ -14,8 +14,8 @@ func (b *Budget) queued(t *testing.T, n int) {
 	synctest.Wait()
 	b.mu.Lock()
 	defer b.mu.Unlock()
-	if len(b.waiting) != n {
-		t.Fatalf("%d frames wait for room, want %d", len(b.waiting), n)
+	if b.waiting != n {
+		t.Fatalf("%d frames wait for room, want %d", b.waiting, n)
 	}
 }
 

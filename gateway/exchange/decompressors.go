@@ -7,6 +7,9 @@ import "troupe/partitions/batch"
 // works.
 type Decompressors chan *batch.Decompressor
 
+// plain walks batches without compression, which do not change it.
+var plain batch.Decompressor
+
 // NewDecompressors returns a pool of n decompressors.
 func NewDecompressors(n int) Decompressors {
 	d := make(Decompressors, n)
@@ -23,6 +26,15 @@ func (d Decompressors) Admit(b []byte, limits batch.Limits) (header batch.Header
 	}
 	d.With(func(one *batch.Decompressor) { header, err = one.Admit(b, limits) })
 	return header, err
+}
+
+// Walk is batch.Decompressor.Walk. It waits for a decompressor only if the batch is compressed. visit must not block.
+func (d Decompressors) Walk(b []byte, maxDecompressed, maxHeaders int, visit func(*batch.Record) bool) (err error) {
+	if h, parsed := batch.ParseHeader(b); parsed == nil && h.Codec() == batch.None {
+		return plain.Walk(b, maxDecompressed, maxHeaders, visit)
+	}
+	d.With(func(one *batch.Decompressor) { err = one.Walk(b, maxDecompressed, maxHeaders, visit) })
+	return err
 }
 
 // With calls f with a decompressor, and blocks while all are in use. f must not block. In a

@@ -64,6 +64,7 @@ type Fetch struct {
 	total         int   // bytes of batches so far
 	responseBytes int   // estimated size of the next response with batches; 0 if unknown
 	rejection     error
+	large         largeRead
 	outstanding   int    // reads that have not completed
 	launching     bool   // a goroutine is in advance; completions leave the next step to it
 	final         bool   // no further read is started
@@ -83,6 +84,8 @@ type FetchRequest struct {
 	MaxBytes int
 	// Isolation selects the records. ReadCommitted returns a batch.Hole in place of aborted batches.
 	Isolation partitions.Isolation
+	// Inflates is set if the caller decompresses the records. The reservation then stays for a large one.
+	Inflates bool
 	// Follower lets this broker's followers serve the partitions.
 	Follower bool
 	// Divert, if set, is called before a partition is read or waited for, and its error ends that
@@ -123,7 +126,7 @@ func Start(broker Broker, parking *Parking, r FetchRequest, done func(*Fetch, er
 	f.set.mu.Lock()
 	f.attach()
 	f.resumeLarge()
-	f.reserveKnown()
+	f.reserveLarge()
 	for n := 0; n < len(f.Parts) && f.rejection == nil; n++ {
 		f.consider(f.Turn(n))
 	}
@@ -195,7 +198,10 @@ func (f *Fetch) end() {
 	if f.Set == nil {
 		f.parking.keepSet(f.set)
 	}
-	f.releaseUnused()
+	if !f.large.inflates {
+		f.releaseUnused()
+		f.endLarge()
+	}
 	if f.Sparse {
 		for i := range f.Parts {
 			f.total += f.Parts[i].replaceHoles(f.Isolation)
@@ -355,6 +361,7 @@ func (f *Fetch) beginWait() []partRead {
 	}
 	f.Hold.GiveBack(f.Reserved - f.total)
 	f.Reserved = f.total
+	f.endLarge()
 	f.stage = fetchWaiting
 	if s := f.set; !s.untimed && f.Until != 0 && !s.closed {
 		s.waiting.Store(true)

@@ -80,21 +80,3 @@ func (s *Shared) NoteLargeRecord(p id.Partition, offset id.Offset, bytes int) {
 func (s *Shared) LargeRecordBytes(p id.Partition, offset id.Offset) int {
 	return s.inflated.bytesAt(p, offset)
 }
-
-// reserveKnown reserves the memory for the largest known batch that the fetch is about to read. If there is none
-// left, the fetch ends without a read.
-func (f *Fetch) reserveKnown() {
-	more := 0
-	for i := range f.Parts {
-		if p := &f.Parts[i]; p.Err == nil {
-			more = max(more, f.parking.shared.large.bytesAt(p.Partition, p.Offset)-f.Reserved)
-		}
-	}
-	switch {
-	case more == 0 || f.rejection != nil:
-	case f.Hold.Try(more):
-		f.Reserved += more
-	default:
-		f.stage, f.final, f.rejection = fetchEnding, true, ErrBytesInAll
-	}
-}

@@ -3,6 +3,7 @@ package exchange
 import (
 	"slices"
 	"testing"
+	"time"
 
 	"troupe/partitions"
 	"troupe/partitions/batch"
@@ -16,6 +17,33 @@ type endlessBroker struct {
 	state   *catalog.State
 	batches [][]byte // by partition number
 	read    int      // bytes
+	soon    []func() // from After, without a delay
+	timers  []func() // the others
+}
+
+func (b *endlessBroker) After(d time.Duration, f func()) {
+	if d == 0 {
+		b.soon = append(b.soon, f)
+	} else {
+		b.timers = append(b.timers, f)
+	}
+}
+
+// fire calls and forgets a broker's functions.
+func fire(calls *[]func()) {
+	due := *calls
+	*calls = nil
+	for _, f := range due {
+		f()
+	}
+}
+
+// exhaust leaves only free bytes in a budget, and no turn to exceed it.
+func (b *Budget) exhaust(free int) *Hold {
+	h := b.Account("others").Hold()
+	h.Try(b.limit - free)
+	b.overdrawn = h
+	return h
 }
 
 func (b *endlessBroker) Catalog() *catalog.State { return b.state }
@@ -97,8 +125,7 @@ func TestLargeBatchIsNotReadAgainWithoutMemory(t *testing.T) {
 	large := batchOf(t, batch.None, make([]byte, 20<<20), 1)
 	b, parking := &endlessBroker{state: &catalog.State{}, batches: [][]byte{large}}, newTestParking()
 	budget := parking.shared.Bytes
-	others := budget.Account("others").Hold()
-	others.Try(budget.limit - 10<<20)
+	others := budget.exhaust(10 << 20)
 	for range 3 {
 		r := FetchRequest{MaxBytes: 1 << 20, Hold: budget.Hold(), Parts: []FetchPart{{Partition: id.Partition{Topic: 1}, MostBytes: 1 << 20}}}
 		Start(b, NewParking(parking.shared, Limits{}.WithDefaults()), r, func(_ *Fetch, err error) {
@@ -107,6 +134,7 @@ func TestLargeBatchIsNotReadAgainWithoutMemory(t *testing.T) {
 			}
 		})
 	}
+	fire(&b.timers)
 	others.Release()
 	if served := b.fetchAll(t, parking, 1); len(served) != 1 {
 		t.Error("the batch is not served once there is memory")
@@ -116,7 +144,7 @@ func TestLargeBatchIsNotReadAgainWithoutMemory(t *testing.T) {
 func TestManyLargeBatchesAreNotReadAgainWithoutMemory(t *testing.T) {
 	large := batchOf(t, batch.None, make([]byte, 20<<20), 1)
 	b, shared := &endlessBroker{state: &catalog.State{}, batches: slices.Repeat([][]byte{large}, 100)}, newTestParking().shared
-	shared.Bytes.Account("others").Hold().Try(shared.Bytes.limit - 10<<20)
+	shared.Bytes.exhaust(10 << 20)
 	for n := range int32(2 * len(b.batches)) {
 		part := FetchPart{Partition: id.Partition{Topic: 1, Number: n % 100}, MostBytes: 1 << 20}
 		r := FetchRequest{MaxBytes: 1 << 20, Hold: shared.Bytes.Hold(), Parts: []FetchPart{part}}

@@ -74,7 +74,7 @@ func (h *httpHandler) countConnection(conn net.Conn, state http.ConnState) {
 
 // ServeHTTP implements http.Handler.
 func (h *httpHandler) ServeHTTP(w http.ResponseWriter, r *http.Request) {
-	memory := h.memory.Load().BodyMemory()
+	memory := h.memory.Load().BodyMemory("registry")
 	defer memory.Shrink(0)
 	status, body := h.respond(w, r, &memory)
 	memory.Shrink(cap(body))

@@ -28,8 +28,7 @@ func (r *Registry) ShareMemory(b *exchange.Budget) {
 	r.cache.limit = min(maxCacheBytes, b.Limit()/4)
 }
 
-// reserve waits until a request holds n bytes. It takes a little first, because only a request that has begun may
-// exceed the budget.
+// reserve waits until a request holds n bytes.
 func (r *Registry) reserve(m *exchange.BodyMemory, n int) error {
 	block := func(granted <-chan struct{}) {
 		select {
@@ -38,9 +37,9 @@ func (r *Registry) reserve(m *exchange.BodyMemory, n int) error {
 		case <-r.closed.Done():
 		}
 	}
-	if m.Reserve(min(n, 2*exchange.SmallBodyBytes), block) && m.Reserve(n, block) {
+	if m.Reserve(n, block) {
 		return nil
 	}
 	return errorf(codeTooManyRequests, "the requests in progress exceed the limit of %d MiB; retry later",
-		r.memory.Load().BodyLimit()>>20)
+		r.memory.Load().BulkLimit()>>20)
 }

@@ -14,8 +14,8 @@ func TestLargeRequestsDrawFromTheBrokersBudget(t *testing.T) {
 		f.registry.ShareMemory(budget)
 		large := body(`{"type":"int","doc":"` + strings.Repeat("x", 100_000) + `"}`)
 		f.ok("POST /subjects/large/versions", large) // alone, it may exceed the budget
-		others := budget.Body()
-		others.AwaitBody(budget.BodyLimit(), nil)
+		others := budget.Body("", 0)
+		others.AwaitBody(budget.BulkLimit()+1, nil)
 		f.fails("POST /subjects/other/versions", large, codeTooManyRequests, "limit")
 		f.fails("GET /schemas", "", codeTooManyRequests, "limit")
 		f.ok("POST /subjects/small/versions", body(`"int"`))

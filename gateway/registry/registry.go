@@ -80,7 +80,7 @@ func (r *Registry) CallRegistry(client *access.Identity, method, path string, bo
 			done(r.reject(errorf(http.StatusBadRequest, "invalid path %.200q", path)))
 			return
 		}
-		memory := r.memory.Load().BodyMemory()
+		memory := r.memory.Load().BodyMemory("registry")
 		status, response := r.serve(&memory, client, method, target, body)
 		memory.Shrink(0)
 		done(status, response)

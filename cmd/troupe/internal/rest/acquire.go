@@ -15,6 +15,7 @@ import (
 	"troupe/cmd/troupe/internal/inprocess"
 	"troupe/gateway/access"
 	"troupe/gateway/client"
+	"troupe/gateway/exchange"
 	"troupe/gateway/protocol"
 	"troupe/partitions/batch"
 	"troupe/partitions/id"
@@ -148,9 +149,7 @@ func (c *call) deliver(deliveries []protocol.Delivery, blocked []blockedPartitio
 		}
 	}
 	for i := range deliveries {
-		c.session.config.Shared.Inflate.With(func(d *batch.Decompressor) {
-			err = cmp.Or(h.add(d, &deliveries[i], c.session.config.Limits.DecompressedBytes), err)
-		})
+		err = cmp.Or(h.add(c.session.config.Shared.Inflate, &deliveries[i], c.session.config.Limits.DecompressedBytes), err)
 		deliveries[i].Batches = nil
 	}
 	if max(h.bytes, h.held) <= smallBytes {
@@ -193,7 +192,7 @@ func (c *call) sendHandout(records []handedRecord, blocked []blockedPartition) (
 }
 
 // add appends a delivery's records, until the response has maxAcquireBytes or no more memory.
-func (h *handout) add(inflate *batch.Decompressor, d *protocol.Delivery, maxDecompressed int) (err error) {
+func (h *handout) add(inflate exchange.Decompressors, d *protocol.Delivery, maxDecompressed int) (err error) {
 	deliveries := map[id.Offset]int32{}
 	for _, a := range d.Acquired {
 		for n := range a.Count {

@@ -42,6 +42,7 @@ func (c *call) readBody() ([]byte, error) {
 	case size < 0:
 		size = maxBodyBytes
 	}
+	c.body.Expect(int(c.r.ContentLength))
 	body, err := c.readAll(http.MaxBytesReader(c.w, c.r.Body, maxBodyBytes), 0, min(size, 4<<10), size)
 	if c.bodyEnded = err == nil || errors.Is(err, os.ErrDeadlineExceeded); err == nil && packed {
 		body, err = c.unpack(body)
@@ -79,6 +80,9 @@ func (c *call) readAll(from io.Reader, held, first, limit int) (body []byte, err
 	for err == nil {
 		if len(body) == cap(body) {
 			next := min(max(2*len(body), first), limit) + 1 // one more, to see the end
+			if next > smallBytes && limit == int(c.r.ContentLength) && c.memory.Waiting() > 0 {
+				next = limit + 1 // bodies that each got a little would all be stuck
+			}
 			if err := c.reserve(held + next); err != nil {
 				return nil, err
 			}

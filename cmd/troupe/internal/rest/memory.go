@@ -23,7 +23,7 @@ func (c *call) reserveWithin(n int, wait time.Duration) error {
 		}
 	}
 	if !c.body.Reserve(n, block) {
-		return errNoMemory("request bodies", c.memory.BodyLimit())
+		return errNoMemory("request bodies", c.memory.BulkLimit())
 	}
 	return nil
 }

@@ -25,7 +25,7 @@ func withBudget(n int) func(*Options) {
 
 // takeBodies holds n bytes as a body in progress does, once other bodies have left room for it.
 func (h *handler) takeBodies(n int) *exchange.Hold {
-	others, block := h.memory.Body(), func(granted <-chan struct{}) { <-granted }
+	others, block := h.memory.Body("", n), func(granted <-chan struct{}) { <-granted }
 	others.AwaitBody(1, block)
 	others.AwaitBody(n-1, block)
 	return others

@@ -100,7 +100,7 @@ func (h *handler) connectionChanged(conn net.Conn, state http.ConnState) {
 func (h *handler) ServeHTTP(w http.ResponseWriter, r *http.Request) {
 	c := &call{
 		handler: h, w: w, r: r, conn: r.Context().Value(connectionKey{}).(*connection), contentType: jsonType,
-		body: h.memory.BodyMemory(),
+		body: h.memory.BodyMemory("REST"),
 	}
 	defer c.finish()
 	header := w.Header()

@@ -296,7 +296,7 @@ func TestSlowAndLargeBodies(t *testing.T) {
 	p.want(400, "unexpected EOF", post+"?format=lines", zipped("first\nsecond\n")[:20], "Content-Encoding: gzip")
 
 	h.memoryWait = 0
-	others := h.takeBodies(h.memory.BodyLimit() + 1)
+	others := h.takeBodies(h.memory.BulkLimit() + 1)
 	p.want(429, "128 MiB", post, strings.Repeat("x", 2*smallBytes))
 	p.want(429, "128 MiB", post+"?format=lines", strings.Repeat("x\n", 500)) // records take more than their text
 	p.want(429, "128 MiB", "POST /topics/t", `{"records":[{}`+strings.Repeat(",{}", 500)+"]}", v2JSON)

@@ -271,7 +271,7 @@ func TestStalledWriterGivesUpItsMemory(t *testing.T) {
 	h := p.server.Handler.(*handler)
 	// Its response exceeds the sockets' buffers, and it leaves no room for another large body.
 	body := `{"records":[{}` + strings.Repeat(",{}", maxWriteRecords-1) + "]}"
-	h.takeBodies(h.memory.BodyLimit() - 1<<20) // room for its text, but not for its records
+	h.takeBodies(h.memory.BulkLimit() - 1<<20) // room for its text, but not for its records
 	stalled := p.open("POST /topics/t", body, v2JSON)
 	defer stalled.Body.Close()
 	if stalled.StatusCode != http.StatusOK {
@@ -409,7 +409,7 @@ func FuzzBody(f *testing.F) {
 	f.Add([]byte("\ufeff{\"key\":1,\"value\":\"v\",\"headers\":[{\"key\":\"a\"}]}\r\n"))
 	f.Fuzz(func(t *testing.T, body []byte) {
 		memory := exchange.NewBudget(1 << 30)
-		in := &input{call: &call{r: httptest.NewRequest("POST", "/", nil), handler: &handler{memory: memory}, body: memory.BodyMemory()}}
+		in := &input{call: &call{r: httptest.NewRequest("POST", "/", nil), handler: &handler{memory: memory}, body: memory.BodyMemory("REST")}}
 		in.r.Header.Set("Content-Type", jsonLinesTypes[0])
 		for _, err := range []error{
 			second(parseV2(body, true, anyPartition, 0)), second(parseV2(body, false, 0, 0)), second(parseAcks(body)),
