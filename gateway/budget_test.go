@@ -1,6 +1,7 @@
 package gateway
 
 import (
+	"net"
 	"slices"
 	"testing"
 	"testing/synctest"
@@ -291,4 +292,20 @@ func TestLargeFrameReservesItsCopies(t *testing.T) {
 			t.Errorf("a frame of %d bytes holds %d", len(large), held)
 		}
 	})
+}
+
+func TestCrowdOnASmallBrokerGetsSmallBuffers(t *testing.T) {
+	for budget, want := range map[int]int{64 << 20: smallReadBuffer, 256 << 20: readBuffer} {
+		s, _ := serve(t, newFakeBroker(t), Limits{InflightBytesInAll: budget})
+		conn, _ := net.Pipe()
+		next := func() int { return newConnection(s, conn, s.portOf(Listener{})).readBuffer }
+		first := next()
+		for range manyConnections {
+			s.connections[new(connection)] = struct{}{}
+		}
+		if last := next(); first != readBuffer || last != want {
+			t.Errorf("with a budget of %d: %d bytes, and then %d", budget, first, last)
+		}
+		clear(s.connections)
+	}
 }

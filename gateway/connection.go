@@ -18,8 +18,22 @@ import (
 	"troupe/gateway/protocol"
 )
 
-// readBuffer is the size of each connection's buffer. Larger frames are read into memory of their own.
-const readBuffer = 16 << 10
+// Each connection has a buffer, which no budget counts. Larger frames are read into memory of their own.
+const (
+	readBuffer = 16 << 10
+	// A broker with a budget below smallBudget gives smallReadBuffer to the connections beyond manyConnections.
+	smallReadBuffer = 4 << 10
+	smallBudget     = 128 << 20
+	manyConnections = 256
+)
+
+// readBufferFor returns the size of a new connection's buffer, given the budget and how many are open.
+func readBufferFor(budget, open int) int {
+	if budget < smallBudget && open >= manyConnections {
+		return smallReadBuffer
+	}
+	return readBuffer
+}
 
 // connection joins a socket and a session. The reader pauses while too many requests, or too many
 // of their bytes, are outstanding. This applies back-pressure to a client that sends faster than
@@ -33,6 +47,8 @@ type connection struct {
 	client  *access.Identity
 	quota   *quota.Conn
 	tracked *activity.Conn
+
+	readBuffer int // its size
 
 	address string        // of the client, for per-address limits
 	user    string        // its key in Server.users, or ""; only the reader touches it
@@ -57,8 +73,10 @@ type connection struct {
 	sending
 }
 
+// newConnection is called under s.mu.
 func newConnection(s *Server, conn net.Conn, from *port) *connection {
 	c := &connection{server: s, port: from, conn: conn, address: addressOf(conn), stopped: make(chan struct{})}
+	c.readBuffer = readBufferFor(s.shared.Bytes.Limit(), len(s.connections))
 	c.changed = sync.NewCond(&c.mu)
 	c.direct = newDirectWriter(conn)
 	c.quota, c.tracked = s.quotas.NewConn(), s.clients.NewConn(c.address)

@@ -39,7 +39,7 @@ func (t handshakeSlots) giveBack() { <-t }
 // negotiateTLS starts TLS if the client's first byte asks for it, and returns the reader for
 // requests. If that is nil the connection ends, without an error if the client has closed it.
 func (c *connection) negotiateTLS() (*bufio.Reader, error) {
-	from := bufio.NewReaderSize(c.conn, readBuffer)
+	from := bufio.NewReaderSize(c.conn, c.readBuffer)
 	if c.port.TLS == nil {
 		return from, nil
 	}
@@ -80,7 +80,7 @@ func (c *connection) negotiateTLS() (*bufio.Reader, error) {
 	}
 	c.secure.records.writeTo((*socketWriter)(c))
 	c.begin()
-	return bufio.NewReaderSize(c.secure, readBuffer), nil
+	return bufio.NewReaderSize(c.secure, c.readBuffer), nil
 }
 
 // warnPlaintext logs clients on other machines that could use TLS and do not.
