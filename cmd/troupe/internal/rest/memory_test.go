@@ -7,6 +7,8 @@ import (
 	"runtime"
 	"strings"
 	"testing"
+	"testing/synctest"
+	"time"
 
 	"troupe/gateway"
 	"troupe/gateway/access"
@@ -136,4 +138,23 @@ func TestRecordAboveTheFrameLimitIsRead(t *testing.T) {
 	if got := p.page(""); len(got.Records) != 1 {
 		t.Errorf("got %d records", len(got.Records))
 	}
+}
+
+func TestCrowdedPortAcceptsSlowlyWhileRequestsWait(t *testing.T) {
+	synctest.Test(t, func(t *testing.T) {
+		h := &handler{Options: Options{Connections: 10}, memory: exchange.NewBudget(1000)}
+		pause := func(open int64) time.Duration {
+			h.open.Store(open)
+			began := time.Now()
+			h.awaitRoom()
+			return time.Since(began)
+		}
+		idle, first := pause(10), h.takeBodies(2000)
+		go h.takeBodies(2000)
+		synctest.Wait()
+		if few, many := pause(5), pause(6); idle != 0 || few != 0 || many != crowdedPause {
+			t.Errorf("%v with memory; without it %v for few connections, and %v for many", idle, few, many)
+		}
+		first.Release()
+	})
 }

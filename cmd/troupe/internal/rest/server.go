@@ -68,7 +68,19 @@ func NewServer(o Options) *http.Server {
 	return server
 }
 
+// crowdedPause is the time between two connections while the port is half full and requests wait for memory.
+const crowdedPause = 10 * time.Millisecond
+
+// awaitRoom holds up the goroutine that accepts connections. Thousands of clients that are refused and come back would
+// take the processors from the requests that could free memory, and a connection that waits costs almost nothing.
+func (h *handler) awaitRoom() {
+	if int(h.open.Load()) > h.Connections/2 && h.memory.Waiting() > 0 {
+		time.Sleep(crowdedPause)
+	}
+}
+
 func (h *handler) connected(ctx context.Context, conn net.Conn) context.Context {
+	h.awaitRoom()
 	open := int(h.open.Add(1))
 	c := &connection{rejected: open > h.Connections}
 	h.connections.Store(conn, c)
