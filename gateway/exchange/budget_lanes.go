@@ -66,6 +66,9 @@ func (b *Budget) laneOf(h *Hold) int {
 
 // inShare reports whether h may have n more bytes as soon as the budget has them.
 func (b *Budget) inShare(h *Hold, n int) bool {
+	if h.fetches && !b.fitsRecords(h, n) {
+		return false
+	}
 	return h.bulk == nil || b.bulk+n <= b.BulkLimit() || h.account != b.bodies && b.holdsLittle(h, n)
 }
 

@@ -100,3 +100,15 @@ func TestBatchOfUnknownSizeWaitsWhileOthersDo(t *testing.T) {
 		t.Errorf("%v; a small response keeps %d bytes of bulk", r.errs, budget.bulk)
 	}
 }
+
+func TestLargeReadLeavesTheLastQuarterToRequests(t *testing.T) {
+	b := NewBudget(1000)
+	slow, h := b.Account("slow").Hold(), b.Account("client").Hold()
+	slow.admitRecords(0, 0)
+	h.admitRecords(0, 0)
+	slow.Try(700)
+	b.overdrawn = slow
+	if h.enqueueRead(readLane{}, 200, func() {}) == nil {
+		t.Errorf("records hold %d bytes", b.records)
+	}
+}

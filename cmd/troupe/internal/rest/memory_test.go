@@ -101,13 +101,16 @@ func TestLargeRecordCountsUntilItIsSent(t *testing.T) {
 func TestRecordWithoutMemoryIsNotDecompressedAgain(t *testing.T) {
 	p, h := startWithLargeRecord(t, "zstd")
 	others := h.takeRecords(h.memory.Limit()*3/4 - largeRecordBytes/2)
-	refused := func() { // a stream answers after its first fetch
-		s := p.stream("")
-		s.next("cursor")
+	others.Wait(h.memory.Limit(), nil) // takes the turn to exceed the budget
+	others.GiveBack(h.memory.Limit())
+	p.stream("").next("cursor") // a stream answers after its first fetch, and then tries again
+	retry := func() {
+		for h.memory.Waiting() == 0 && h.memory.Used() <= h.memory.Limit()*3/4 {
+			runtime.Gosched()
+		}
 	}
-	refused()
-	if n := allocated(refused); n > largeRecordBytes/2 {
-		t.Errorf("a read without memory allocates %d MiB", n>>20)
+	if n := allocated(retry); n > largeRecordBytes/2 || h.memory.Waiting() == 0 {
+		t.Errorf("a read without memory allocates %d MiB, and %d wait", n>>20, h.memory.Waiting())
 	}
 	others.Release()
 	if got := p.page(""); len(got.Records) != 1 {
