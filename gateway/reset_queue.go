@@ -203,7 +203,7 @@ func (s *Session) deleteQueue(c call, r *protocol.DeleteQueueRequest, seen excha
 			done(err)
 			return
 		}
-		s.broker.ChangeQueues(stop, done)
+		exchange.QueueBrokerOf(s.broker).ChangeQueues(stop, done)
 	}
 	switch {
 	case len(r.Topics) == 0:

@@ -9,7 +9,7 @@ func queueSamples() []sample {
 		Err: NewError(CodeLockLost, "jobs/3: the lock has expired"), LockMillis: 30_000, DeliveryLimit: 5,
 	}}
 	settings := map[string]string{"share.order": "key"}
-	info := QueueInfo{Queue: "mail", Topics: []string{"jobs"}, Settings: settings}
+	info := QueueInfo{Queue: "mail", Topics: []string{"jobs"}, Settings: settings, Awaited: []string{"old"}, Unread: []string{"new"}}
 	spans := []OffsetSpan{{First: 12, Next: 14}}
 	cursor := []RedriveRange{{Partition: 1, Next: 20, End: 90, TopicID: 17}}
 	return []sample{
