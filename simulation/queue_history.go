@@ -132,6 +132,7 @@ func (x *queueWorkload) rewound(log *queueLog, op queues.Op, rewinds []*oracle.Q
 		w.marks.count(MarkQueueRedriven)
 		log.Rewinds = append(log.Rewinds, &oracle.QueueRewind{
 			First: s.First, Next: s.Next, Invoked: invoked, Completed: w.scheduler.Now(), Outcome: oracle.OutcomeAcknowledged,
+			Scheduled: a.Status != nil && a.Status.Schedule != nil,
 		})
 	}
 }

@@ -119,6 +119,8 @@ type QueueRewind struct {
 	Skip               id.Offset
 	Invoked, Completed time.Duration
 	Outcome            Outcome
+	// Scheduled is set for a redrive in a queue that holds records back until they are due.
+	Scheduled bool
 }
 
 // DeadLetter is a record in the dead-letter topic.

@@ -2,6 +2,7 @@ package oracle
 
 import (
 	"fmt"
+	"math"
 	"slices"
 	"time"
 
@@ -155,7 +156,18 @@ func (r *recordHistory) mayBeReturned(d *Delivery) bool {
 func (r *recordHistory) mayBeRewound(from, until time.Duration) bool {
 	return slices.ContainsFunc(r.queue.Rewinds, func(w *QueueRewind) bool {
 		return w.Outcome != OutcomeFailed && w.First <= r.Offset && r.Offset < w.Next &&
-			w.Invoked <= until && latest(w.Outcome, w.Completed) >= from
+			w.Invoked <= until && (latest(w.Outcome, w.Completed) >= from || w.Scheduled && r.awaitsReset(w))
+	})
+}
+
+// awaitsReset reports whether a redrive may have found the record held back after a reset, and so not delivered since. A
+// leader cannot tell that from a finished one. The reset's own delivery then follows whenever the record falls due.
+func (r *recordHistory) awaitsReset(redrive *QueueRewind) bool {
+	return slices.ContainsFunc(r.queue.Rewinds, func(reset *QueueRewind) bool {
+		return reset.Next == math.MaxInt64 && reset.Outcome != OutcomeFailed && reset.First <= r.Offset &&
+			reset.Invoked <= redrive.Completed && !slices.ContainsFunc(r.deliveries, func(d *Delivery) bool {
+			return latest(reset.Outcome, reset.Completed) < d.Invoked && d.Completed < redrive.Invoked
+		})
 	})
 }
 

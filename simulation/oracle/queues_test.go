@@ -127,6 +127,14 @@ var queueCases = []struct {
 		s.deliver(0, 2, 2000)
 		return []func(){func() { a.Type = queues.AckReturn }, func() { s.rewind(0, 0, 500) }}
 	}},
+	{"a reset and a redrive deliver a held record twice", "queue-count", func(s *script) []func() {
+		s.rewind(0, 0, 0)
+		redrive := s.rewind(0, 0, 500)
+		redrive.Next = 1
+		s.ack(s.deliver(0, 1, 1000), release, 1100)
+		s.deliver(0, 1, 3000)
+		return []func(){func() { redrive.Scheduled = true }}
+	}},
 	{"a count exceeds the limit", "queue-count", func(s *script) []func() {
 		s.deliver(0, 4, 0)
 		return []func(){func() { s.Settings = append(s.Settings, &QueueSettings{Until: Never, DeliveryLimit: 4}) }}
