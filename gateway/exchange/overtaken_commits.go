@@ -10,17 +10,21 @@ import (
 	"troupe/partitions/id"
 )
 
-// commitLatest is what a KafkaJS consumer commits to continue at a partition's end.
-const commitLatest id.Offset = -1
+// KafkaJS commits these to continue at a partition's end or start. It then takes either for no offset, and goes to the end.
+const (
+	commitLatest   id.Offset = -1
+	commitEarliest id.Offset = -2
+)
 
 // ResumeOvertaken prepares a member's commit. On OFFSET_OUT_OF_RANGE, KafkaJS commits commitLatest by default,
 // and so skips the retained records too. If the group is behind the log start, that start is committed instead.
+// So it is for commitEarliest.
 //
 // It completes at once for any other commit. KafkaJS awaits this one, so no later commit can pass it.
 func ResumeOvertaken(b Broker, q *groups.CommitOffsets, done func(error)) {
 	var resets []*groups.Commit
 	for i := range q.Offsets {
-		if q.Epoch >= 0 && q.Offsets[i].Offset == commitLatest {
+		if offset := q.Offsets[i].Offset; q.Epoch >= 0 && offset == commitLatest || offset == commitEarliest {
 			resets = append(resets, &q.Offsets[i])
 		}
 	}
@@ -36,6 +40,9 @@ func ResumeOvertaken(b Broker, q *groups.CommitOffsets, done func(error)) {
 		errs := make([]error, len(resets))
 		each(len(resets), partitionWindow, func(i int, next func()) {
 			offset, committed := old[resets[i].Partition]
+			if resets[i].Offset == commitEarliest {
+				offset, committed = commitEarliest, true
+			}
 			resume := func(start id.Offset, err error) {
 				if errs[i] = err; err == nil && offset < start {
 					resets[i].Offset = start

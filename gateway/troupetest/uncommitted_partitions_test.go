@@ -183,6 +183,12 @@ func TestCommitOfLatestResumesAnOvertakenGroup(t *testing.T) {
 			t.Errorf("after a commit of %d, the offset is %d, want %d", old, got[0], want)
 		}
 	}
+	for _, offset := range []int64{3, -2} {
+		member.CommitOffsetsSync(t.Context(), map[string]map[int32]kgo.EpochOffset{"t": {0: {Epoch: -1, Offset: offset}}}, nil)
+	}
+	if got := fetchedOffsets(t, member, 0); got[0] != 2 {
+		t.Errorf("after a reset to the earliest offset, it is %d, want 2", got[0])
+	}
 }
 
 func TestCommitOfLatestResumesAnOvertakenPartitionWithoutACommit(t *testing.T) {
