@@ -27,9 +27,11 @@ type keptHorizon struct {
 	// imported is set from when a group arrives with a restore or a migration until the end of its first run that commits.
 	// The times of this cluster do not say which of the copied topics it had seen.
 	imported bool
-	// began is the start of the current run, or 0. A new coordinator could not tell it from the sessions. A run that has
-	// not committed may have had nothing to commit, so the next one counts from discoveryMillis before its end.
+	// began is the start of the current run, or 0. A new coordinator could not tell it from the sessions.
 	began id.Timestamp
+	// unread is the time from which records count while the group has no commits, or 0. A run may have had nothing to commit,
+	// or have failed too soon, so only one that lasts for discoveryMillis moves it: to that long before its end.
+	unread id.Timestamp
 }
 
 // horizon returns a group's horizon, or 0 if it has none.
@@ -62,7 +64,7 @@ func (f *StateMachine) keepHorizon(g *Group, began id.Timestamp) {
 	}
 	ran := len(g.Members) > 0 || !found && g.Kind != Offsets
 	kept.resumes = kept.resumes || ran && len(g.Commits) > 0
-	kept.began = cmp.Or(kept.began, began)
+	kept.began, kept.unread = cmp.Or(kept.began, began), cmp.Or(kept.unread, began)
 	f.horizons[g.Name] = kept
 }
 
@@ -110,8 +112,11 @@ func (c *Coordinator) storeRun(g *Group) {
 func (f *StateMachine) endRun(g *Group, at id.Timestamp) {
 	if kept, found := f.horizons[g.Name]; kept.committed {
 		f.horizons[g.Name] = keptHorizon{time: cmp.Or(horizonOfCommits(g), kept.time), resumes: true}
-	} else if found && kept.began != 0 {
-		kept.began = max(kept.began, at-discoveryMillis)
+	} else if found {
+		if kept.began != 0 && kept.began <= at-discoveryMillis {
+			kept.unread = at - discoveryMillis
+		}
+		kept.began = 0
 		f.horizons[g.Name] = kept
 	}
 }
@@ -127,7 +132,7 @@ func (f *StateMachine) beforePurge(g *Group) {
 
 // codeHorizon codes a group's kept horizon in a snapshot. The time is 0 if it has none:
 //
-//	time varint | unless it is 0: committed u8 | resumes u8 | imported u8 | began varint
+//	time varint | unless it is 0: committed u8 | resumes u8 | imported u8 | began varint | unread varint
 func (f *StateMachine) codeHorizon(c *codec.Coder, group string) {
 	kept := f.horizons[group]
 	if codec.Int(c, &kept.time); kept.time == 0 {
@@ -137,6 +142,7 @@ func (f *StateMachine) codeHorizon(c *codec.Coder, group string) {
 	c.Bool(&kept.resumes)
 	c.Bool(&kept.imported)
 	codec.Int(c, &kept.began)
+	codec.Int(c, &kept.unread)
 	if c.Reading() {
 		f.horizons[group] = kept
 	}

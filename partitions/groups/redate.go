@@ -17,7 +17,7 @@ func (f *StateMachine) Redate(at id.Timestamp) {
 		redateSubscriptions(all, at)
 	}
 	for name, horizon := range f.horizons { // any order: independent
-		horizon.time, horizon.began = min(horizon.time, at), min(horizon.began, at)
+		horizon.time, horizon.began, horizon.unread = min(horizon.time, at), min(horizon.began, at), min(horizon.unread, at)
 		f.horizons[name] = horizon
 	}
 	for i, former := range f.former {

@@ -84,7 +84,7 @@ type FetchSubscriptions struct {
 type Subscriptions struct {
 	Outcome
 	All []Subscription // ordered by topic
-	// Joined is set if the group has had no commits, to keptHorizon.began. Such a group may never commit, and
+	// Joined is set if the group has had no commits, to keptHorizon.unread. Such a group may never commit, and
 	// must not read the same records at every start. So only partitions whose records are all newer count.
 	Joined id.Timestamp
 }
@@ -222,7 +222,7 @@ func (c *Coordinator) fetchSubscriptions(req *pendingRequest, q *FetchSubscripti
 		if g := c.machine.Group(q.Group); err == nil && g != nil {
 			a.All = c.machine.copySubscriptions(q.Group)
 			if !c.machine.resumes(g) {
-				a.Joined = max(1, cmp.Or(c.machine.horizons[q.Group].began, asker.began))
+				a.Joined = max(1, cmp.Or(c.machine.horizons[q.Group].unread, asker.began))
 			}
 		}
 		c.respond(req, a)
@@ -263,8 +263,8 @@ func (c *Coordinator) previewSubscriptions(g *Group, topics []id.TopicID) *Subsc
 	case g == nil:
 		return &Subscriptions{}
 	case !c.machine.resumes(g):
-		// As if its run ended now. A copy makes these offsets commits, from which a group that never commits would always start.
-		joined := max(1, c.machine.horizons[g.Name].began, c.now.Time-discoveryMillis)
+		// As if a long run ended now. A copy makes these offsets commits, from which a group that never commits would always start.
+		joined := max(1, c.machine.horizons[g.Name].unread, c.now.Time-discoveryMillis)
 		return &Subscriptions{All: c.machine.copySubscriptions(g.Name), Joined: joined}
 	case c.topics == nil:
 		return &Subscriptions{Outcome: Outcome{errTopicUnknown}}

@@ -246,10 +246,14 @@ func TestFirstRunOutlastsItsCoordinator(t *testing.T) {
 	if got := ask[*Subscriptions](h, fetch); got.Joined != joined || len(got.All) != 1 || got.All[0].Partitions != 0 {
 		t.Errorf("got %+v, want the topic from its creation, and a run since %d", got, joined)
 	}
-	for _, runs := range []time.Duration{time.Second, 2 * discoveryMillis * time.Millisecond} {
+	const short, long = (discoveryMillis - 5000) * time.Millisecond, 2 * discoveryMillis * time.Millisecond
+	for _, runs := range []time.Duration{short, short, long} {
 		h.pass(runs)
 		ask[*Left](h, &Leave{Group: "g", Members: []Leaving{{Member: "a"}}})
-		want := max(joined, h.now.Time-discoveryMillis)
+		want := joined
+		if runs == long {
+			want = h.now.Time - discoveryMillis
+		}
 		h.pass(time.Minute)
 		ask[*Beaten](h, joinBeat("a"))
 		if got := ask[*Subscriptions](h, fetch); got.Joined != want {
@@ -325,7 +329,7 @@ func TestSnapshotWithSubscriptionsKeepsItsBytes(t *testing.T) {
 	if err := (&subscribe{"tool", []Subscription{{Topic: 17, Partitions: 1}, {Topic: 16, Partitions: 3, Deletions: []Deletion{{1, 8}}}}, false, 0}).apply(f, 9); err != nil {
 		t.Fatal(err)
 	}
-	f.horizons["tool"] = keptHorizon{time: 7, committed: true, imported: true, began: 8}
+	f.horizons["tool"] = keptHorizon{time: 7, committed: true, imported: true, began: 8, unread: 6}
 	b, restored := f.Snapshot(), NewStateMachine()
 	pinned(t, "snapshot-subscriptions.txt", fmt.Sprintf("%x\n", b))
 	if err := restored.Restore(b); err != nil || !cmp.Equal(restored.subscriptions, f.subscriptions) {
