@@ -57,6 +57,16 @@ func TestRestoreChecksTheQueuesThatATopicJoins(t *testing.T) {
 	})
 }
 
+func TestRestoreKeepsDeadLettersWaiting(t *testing.T) {
+	dir := t.TempDir()
+	runCases(t, "--broker="+troupetest.Start(t, troupetest.WithTopic("hr", 1)).Addr(), []commandCase{
+		{"queue create q --topic hr --dead-letters failed", cli.ExitOK, ""},
+		{"acl allow support read topic:fail*", cli.ExitOK, ""},
+		{"backup " + dir, cli.ExitOK, ""},
+	})
+	runCases(t, "--broker="+troupetest.Start(t).Addr(), []commandCase{{"restore " + dir, cli.ExitOK, "will wait"}})
+}
+
 func TestQueueShowsAndForgetsItsDeletedTopics(t *testing.T) {
 	b := troupetest.Start(t, troupetest.WithTopic("kept", 1), troupetest.WithTopic("gone", 1), troupetest.WithTopic("back", 1))
 	dir := t.TempDir()

@@ -104,9 +104,14 @@ func TestFirstScheduledQueueNeedsTheOthersToHaveChosen(t *testing.T) {
 	if check(scheduled, true) == nil {
 		t.Error("an existing queue can be scheduled")
 	}
-	s.want(DeleteTopic{Topic: 16}, nil)
+	s.want(KeepDeletedTopics{}, nil)
+	s.hide(16)
 	if check(scheduled, true) == nil {
 		t.Error("a queue can be scheduled while its topic is deleted")
+	}
+	s.want(StopAwaiting{Name: "typo", Topics: []id.Topic{"a"}}, nil)
+	if check(scheduled, true) == nil {
+		t.Error("a queue can be scheduled although an undeletion would bring the other one back")
 	}
 	s.want(AlterSettings{Scope: ScopeGroup, Name: "typo", Set: pairs(QueueSchedule + "=none")}, nil)
 	if err := check(scheduled, true); err != nil {

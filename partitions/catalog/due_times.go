@@ -2,7 +2,6 @@ package catalog
 
 import (
 	"fmt"
-	"maps"
 	"slices"
 
 	"troupe/partitions/id"
@@ -90,24 +89,18 @@ func (s *State) checkUnscheduledQueues(queue string, settings groupValues, topic
 	if schedule := scheduleOf(settings); !schedule.enabled() || !schedule.protected {
 		return nil
 	}
-	readers := map[id.Topic][]string{}
+	names := s.Awaited(queue)
 	for _, topic := range topics {
 		if t := s.Topics.At(topic); t != nil && t.Restore.Phase != RestoreLoading {
-			readers[t.Name] = slices.Concat(s.QueuesOf(topic), s.awaiting(t.Name))
+			names = append(names, t.Name)
 		}
 	}
-	for _, a := range s.queueIndex.awaited {
-		if t := s.Topic(a.topic); a.queue == queue && t != nil {
-			readers[a.topic] = slices.Concat(s.QueuesOf(t.ID), s.awaiting(a.topic))
-		} else if a.queue == queue {
-			readers[a.topic] = s.awaiting(a.topic)
-		}
-	}
-	for _, topic := range slices.Sorted(maps.Keys(readers)) {
-		if slices.ContainsFunc(readers[topic], s.isScheduled) {
+	for _, topic := range names {
+		readers := s.queuesByName(topic)
+		if slices.ContainsFunc(readers, s.isScheduled) {
 			continue
 		}
-		for _, other := range readers[topic] {
+		for _, other := range readers {
 			if other == queue || s.Queue(other).Internal() || s.GroupSettings.At(other)[QueueSchedule] != "" {
 				continue
 			}
@@ -120,4 +113,18 @@ func (s *State) checkUnscheduledQueues(queue string, settings groupValues, topic
 		}
 	}
 	return nil
+}
+
+// queuesByName returns the queues that read a topic of some name, or would if one were created or undeleted.
+func (s *State) queuesByName(topic id.Topic) []string {
+	all := s.awaiting(topic)
+	if t := s.Topic(topic); t != nil {
+		all = append(all, s.QueuesOf(t.ID)...)
+	}
+	for q := range s.queueIndex.suspended.Values() {
+		if s.Deleted.At(q.topic).Topic.Name == topic {
+			all = append(all, q.name)
+		}
+	}
+	return all
 }

@@ -39,10 +39,12 @@ func (r *restoration) checkQueues(restored []protocol.Rule) error {
 			if err := r.checkLetterReaders(q.Name, id.Topic(t.Topic), letters, after); err != nil {
 				return err
 			}
-			// The broker would hold the letters back, although their readers are accepted or precede that check.
-			accepted := r.AcceptNewReaders || r.manifest.Format < keptFormat
-			if accepted && r.level >= int64(catalog.SafeDefaults) && len(catalog.UnchosenReaders(after, id.Topic(t.Topic), letters)) > 0 {
+			switch held := r.level >= int64(catalog.SafeDefaults) && len(catalog.UnchosenReaders(after, id.Topic(t.Topic), letters)) > 0; {
+			case held && r.AcceptNewReaders:
 				r.acceptLetterReaders(q.Name)
+			case held:
+				r.Observer.Warn(fmt.Sprintf("the dead letters of queue %q will wait, because %q has readers that topic %q does not; "+
+					"to accept them, set %s=false on the queue", q.Name, letters, t.Topic, catalog.QueueCopyProtection))
 			}
 		}
 	}
