@@ -309,10 +309,28 @@ func (l *Leader) Serve(view View) {
 			}
 		}
 	}
+	l.boundCaches()
+}
+
+// boundCaches counts the queues that have upcoming records. While those exceed View.CacheBytes, it takes from each
+// queue what it has beyond its share.
+func (l *Leader) boundCaches() {
+	excess := -cmp.Or(l.view.CacheBytes, math.MaxInt)
 	l.caches = 0
 	for _, q := range l.queues {
 		if s := q.schedule; s != nil && (s.bytes > 0 || s.local.loading != nil || s.tiered.loading != nil) {
-			l.caches++
+			l.caches, excess = l.caches+1, excess+s.bytes
+		}
+	}
+	for _, q := range l.queues {
+		switch s := q.schedule; {
+		case s == nil:
+		case excess > 0 && s.room() < 0:
+			before := s.bytes
+			s.shrink(max(s.limit(), before-excess))
+			excess -= before - s.bytes
+		case excess <= -minLoadBytes:
+			s.shrunk = false
 		}
 	}
 }

@@ -33,7 +33,7 @@ const (
 	distantRecords = 64
 	// busyCacheBytes bounds the upcoming records of a queue with workers, and idleCacheBytes those of another,
 	// which only serve to count the due ones. A load keeps at most maxLoadBytes. If workers wait for it, it
-	// may keep minLoadBytes even without room.
+	// may keep minLoadBytes even without room, until they have taken their records: see Leader.boundCaches.
 	minLoadBytes   = 256 << 10
 	maxLoadBytes   = 4 << 20
 	busyCacheBytes = 32 << 20
@@ -62,6 +62,8 @@ type schedule struct {
 	changed       []*zone // since the last update
 	bytes         int     // of all upcoming records
 	filledUnder   int     // the highest limit under which they may have been loaded
+	// shrunk is set from a shrink until the partition has room again. The queue then loads only for a waiting request.
+	shrunk bool
 
 	// open is the last zone while it can grow. A new leader starts another, because floor is not stored.
 	// From the zone's first offset to State.Next, floor is at or above every record that does not wait, and
@@ -142,6 +144,19 @@ func (s *schedule) dropCache() {
 		s.unload(s.loaded.top())
 	}
 	s.released = window{}
+}
+
+// shrink drops the last upcoming records until about keep bytes remain. Each zone keeps its first, or it would be
+// loaded again at once.
+func (s *schedule) shrink(keep int) {
+	for _, z := range s.zones {
+		if z.bytes > keep && len(z.records) > 1 {
+			z.add(nil, budget{cutoff: s.cutoff(), dueBytes: keep, futureBytes: keep, minRecords: 1})
+			s.place(z)
+			s.shrunk = true
+		}
+		keep = max(keep-z.bytes, 0)
+	}
 }
 
 // place updates the heaps and the total size after a zone has changed.

@@ -139,6 +139,9 @@ func (s *schedule) loadNext(l *loader) time.Duration {
 	if z == nil || l.loading != nil || s.room() <= 0 && (!s.busy || s.dueZone() != nil) {
 		return Never
 	}
+	if s.shrunk && s.busy && len(s.queue.waiting) == 0 {
+		return Never
+	}
 	if s.room() <= 0 {
 		lead = 0
 	}

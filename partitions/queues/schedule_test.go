@@ -263,6 +263,25 @@ func TestCacheIsBounded(t *testing.T) {
 	}
 }
 
+func TestLoadForAWorkerIsNotKeptWithoutRoom(t *testing.T) {
+	r := newRig(t, scheduled)
+	r.view.CacheBytes = 8 << 10
+	r.produceIn(batch.None, 1000, slices.Repeat([]time.Duration{time.Minute}, 1000)...)
+	r.pass(2 * time.Minute)
+	delivered := 0
+	for range 20 {
+		a := r.do(Request{Op: OpAcquire, MaxRecords: 20})
+		r.acceptAll(a)
+		if n := r.leader.queues[0].schedule.bytes; n > r.view.CacheBytes {
+			t.Fatalf("%d bytes of upcoming records", n)
+		}
+		delivered = int(r.status().Totals.Accepted)
+	}
+	if delivered < 200 {
+		t.Errorf("20 requests got only %d records", delivered)
+	}
+}
+
 // Pulsar's #21898: records expired before they were due, and nothing said so.
 func TestTrimCountsOnlyWaitingRecordsAsLost(t *testing.T) {
 	r := newRig(t, scheduled)

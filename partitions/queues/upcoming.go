@@ -138,6 +138,9 @@ func (u *upcoming) cut(b budget) {
 	}
 }
 
+// ownBlockBytes is the unit in which own allocates. A block stays alive until its last record is taken.
+const ownBlockBytes = 4 << 10
+
 // own copies the borrowed fields of records, so that they keep no other memory alive.
 func own(records []timedRecord) {
 	size := 0
@@ -146,12 +149,17 @@ func own(records []timedRecord) {
 			size += len(records[i].fields)
 		}
 	}
-	block := make([]byte, 0, size)
+	block := []byte{}
 	for i := range records {
-		if r := &records[i]; r.borrowed {
-			block = append(block, r.fields...)
-			r.fields, r.borrowed = block[len(block)-len(r.fields):], false
+		r := &records[i]
+		if !r.borrowed {
+			continue
 		}
+		if len(r.fields) > cap(block)-len(block) {
+			block = make([]byte, 0, max(len(r.fields), min(size, ownBlockBytes)))
+		}
+		block, size = append(block, r.fields...), size-len(r.fields)
+		r.fields, r.borrowed = block[len(block)-len(r.fields):], false
 	}
 }
 
