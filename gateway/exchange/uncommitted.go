@@ -48,8 +48,6 @@ func addStarts(b Broker, q *groups.FetchOffsets, ask *groups.FetchSubscriptions,
 		subscriptions := answer.(*groups.Subscriptions)
 		if all {
 			missing = uncommitted(subscribedPartitions(b.Catalog(), subscriptions), a)
-		} else if !ask.Preview {
-			markEmpty(b, ask, missing, subscriptions)
 		}
 		starts, errs := make([]id.Offset, len(missing)), make([]error, len(missing))
 		each(len(missing), partitionWindow, func(i int, next func()) {
@@ -58,6 +56,9 @@ func addStarts(b Broker, q *groups.FetchOffsets, ask *groups.FetchSubscriptions,
 				next()
 			})
 		}, func() {
+			if !ask.Preview {
+				markUnread(b, ask, missing, starts, subscriptions)
+			}
 			resp := &groups.Fetched{Offsets: slices.Clip(a.Offsets), Unstable: slices.Clip(a.Unstable)}
 			for i, start := range starts {
 				if start >= 0 || all && errs[i] == nil {
@@ -110,36 +111,38 @@ func findUnreadStart(b Broker, p id.Partition, s *groups.Subscriptions, done fun
 		done(-1, nil)
 		return
 	}
-	subscription, find := &s.All[i], partitions.ListOffsets{At: partitions.OffsetAppended}
-	i, deleted := subscription.FindDeletion(p.Number)
-	added := p.Number >= subscription.Partitions
-	switch {
-	case s.Joined != 0 && added:
-		find.Time = s.Joined
-	case s.Joined != 0:
-		find.Time = max(s.Joined, subscription.Since)
-	case deleted && subscription.Deletions[i].At == groups.Unread:
+	subscription := &s.All[i]
+	find := partitions.ListOffsets{At: partitions.OffsetAppended, Time: max(subscription.Since, s.Joined)}
+	switch i, deleted := subscription.FindDeletion(p.Number); {
+	case isUnread(subscription, p) && s.Joined <= subscription.Since:
 		find.At = partitions.OffsetEarliest
 	case deleted:
-		find.Time = subscription.Deletions[i].At
-	case added: // all its records are new, whatever the clocks say
-		find.At = partitions.OffsetEarliest
-	default:
-		find.Time = subscription.Since
+		find.Time = max(subscription.Deletions[i].At, s.Joined)
 	}
 	if b.Catalog().Deleted.At(p.Topic) != nil { // it cannot be asked, and this offset skips nothing
 		done(0, nil)
 		return
 	}
-	b.ListOffsets(p, find, func(a partitions.OffsetAnswer) {
+	conclude := func(a partitions.OffsetAnswer, first id.Offset) {
 		switch {
 		case a.Err != nil:
 			done(-1, fmt.Errorf("cannot find where to start in partition %d, which has no committed offset (%v): %w",
 				p.Number, a.Err, partitions.ErrNotReady))
-		case a.Offset > a.LogStart:
+		case a.Offset > first:
 			done(-1, nil)
 		default:
 			done(a.LogStart, nil)
 		}
+	}
+	b.ListOffsets(p, find, func(a partitions.OffsetAnswer) {
+		if t := b.Catalog().Topics.At(p.Topic); a.Err != nil || a.Offset <= a.LogStart || t == nil || !t.Compacted() {
+			conclude(a, a.LogStart)
+			return
+		}
+		// The oldest record that compaction has left can lie above the log start.
+		b.ListOffsets(p, partitions.ListOffsets{At: partitions.OffsetAppended}, func(oldest partitions.OffsetAnswer) {
+			a.Err = oldest.Err
+			conclude(a, oldest.Offset)
+		})
 	})
 }

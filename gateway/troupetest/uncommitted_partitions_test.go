@@ -235,3 +235,23 @@ func TestGroupRemembersTheEmptyPartitionsOfACompactedTopic(t *testing.T) {
 		t.Errorf("the marks are %v, want %v", marks, want)
 	}
 }
+
+func TestNewGroupSkipsNothingThatWasCompactedLater(t *testing.T) {
+	b := troupetest.Start(t, troupetest.WithCompactedTopic("t", 2))
+	member := franz(t, []string{b.KafkaAddr()}, kgo.ConsumerGroup("g"), kgo.DisableAutoCommit(), kgo.RecordPartitioner(kgo.ManualPartitioner()))
+	write := func(partition int32) {
+		if err := member.ProduceSync(t.Context(), &kgo.Record{Topic: "t", Partition: partition, Key: []byte("k")}).FirstErr(); err != nil {
+			t.Fatal(err)
+		}
+	}
+	write(0)
+	member.AddConsumeTopics("t")
+	franzReads(t, member, 1)
+	write(1)
+	write(1)
+	if err := b.Compact(t.Context(), "t"); err != nil {
+		t.Fatal(err)
+	} else if got := fetchedOffsets(t, member, 1); got[0] != 0 {
+		t.Errorf("the member starts at %d", got[0])
+	}
+}

@@ -76,7 +76,7 @@ type FetchSubscriptions struct {
 	Topics []id.TopicID
 	// Preview asks for the subscriptions that the next member would get. It needs no member, and stores nothing.
 	Preview bool
-	// Empty has partitions without a commit that were found empty, in order. They are marked as Unread.
+	// Empty has partitions without a commit that were found to have no older records, in order. They are marked as Unread.
 	Empty []id.Partition
 }
 
@@ -230,7 +230,7 @@ func (c *Coordinator) fetchSubscriptions(req *pendingRequest, q *FetchSubscripti
 	k, oldest := &subscribe{Group: q.Group}, c.oldestSession(g, anyMember)
 	for _, topic := range q.Topics {
 		if t := c.topics.Topics.At(topic); t != nil && c.subscribed(g, topic) {
-			c.addSubscription(k, topic, c.machine.readsFromCreation(g, oldest.nextTopic, t))
+			c.addSubscription(k, topic, c.readsFromCreation(g, oldest.nextTopic, t))
 		}
 	}
 	c.markEmpty(k, q.Empty)
@@ -278,7 +278,7 @@ func (c *Coordinator) previewSubscriptions(g *Group, topics []id.TopicID) *Subsc
 	}
 	for _, topic := range topics {
 		t := c.topics.Topics.At(topic)
-		if i, found := FindSubscription(all, topic); !found && t != nil && c.machine.readsFromCreation(g, 0, t) {
+		if i, found := FindSubscription(all, topic); !found && t != nil && c.readsFromCreation(g, 0, t) {
 			all = slices.Insert(all, i, Subscription{Topic: topic})
 		}
 	}
@@ -303,12 +303,15 @@ func (c *Coordinator) oldestSession(g *Group, counts func(*Member) bool) (oldest
 
 // readsFromCreation reports whether a group has had no chance to read a topic to which it now subscribes: the
 // topic is newer than its horizon, or than its oldest session, whose nextTopic is given or 0. The records of a
-// restored topic are old, so it counts only for a group that was copied too.
-func (f *StateMachine) readsFromCreation(g *Group, nextTopic id.TopicID, t *catalog.Topic) bool {
+// restored topic are old, so it counts only for a group that was copied too, or that read the topic which it replaces.
+func (c *Coordinator) readsFromCreation(g *Group, nextTopic id.TopicID, t *catalog.Topic) bool {
 	if t.Restore.Phase != catalog.NotRestored {
-		return f.horizons[g.Name].imported
+		return c.machine.horizons[g.Name].imported || slices.ContainsFunc(c.machine.subscriptions[g.Name], func(s Subscription) bool {
+			d := c.topics.Deleted.At(s.Topic)
+			return d != nil && d.Topic.Name == t.Name
+		})
 	}
-	horizon := f.horizon(g)
+	horizon := c.machine.horizon(g)
 	return nextTopic != 0 && nextTopic <= t.ID || horizon != 0 && t.Created >= horizon
 }
 
@@ -382,7 +385,7 @@ func (c *Coordinator) subscribeToRunning(g *Group) {
 	for _, topic := range g.TopicsRead(c.topics) {
 		_, found := FindSubscription(c.machine.subscriptions[g.Name], topic)
 		if !found && !c.isLoading(topic) && !slices.ContainsFunc(g.Commits, func(o Commit) bool { return o.Partition.Topic == topic }) {
-			c.addSubscription(&k, topic, c.machine.readsFromCreation(g, oldest.nextTopic, c.topics.Topics.At(topic)))
+			c.addSubscription(&k, topic, c.readsFromCreation(g, oldest.nextTopic, c.topics.Topics.At(topic)))
 		}
 	}
 	if len(k.Topics) > 0 {

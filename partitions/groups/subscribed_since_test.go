@@ -58,7 +58,7 @@ func TestTopicCountsFromItsCreationUnlessAnEarlierRunCouldReadIt(t *testing.T) {
 		restarted - 1: true, stopped - discoveryMillis: true, stopped - discoveryMillis - 1: false,
 	} {
 		topic := &catalog.Topic{ID: 16, Created: created}
-		if got := NewStateMachine().readsFromCreation(g, 17, topic); got != want {
+		if got := newHost(t, Limits{}).c.readsFromCreation(g, 17, topic); got != want {
 			t.Errorf("created at %d: got %v", created, got)
 		}
 	}
@@ -258,6 +258,21 @@ func TestFirstRunOutlastsItsCoordinator(t *testing.T) {
 		ask[*Beaten](h, joinBeat("a"))
 		if got := ask[*Subscriptions](h, fetch); got.Joined != want {
 			t.Errorf("after a run of %v, records count from %d, want %d", runs, got.Joined, want)
+		}
+	}
+}
+
+func TestGroupReadsTheRestoredTopicThatReplacesItsOwn(t *testing.T) {
+	h, state := newHost(t, Limits{}), atNewestLevel("t:2", "u:1")
+	h.c.Know(state)
+	ask[*Committed](h, committing("g", Commit{Partition: first, Offset: 5}))
+	deleted, restored := *state, *state.Topic("u")
+	deleted.Deleted = state.Deleted.With(first.Topic, &catalog.DeletedTopic{Topic: state.Topic("t")})
+	h.c.Know(&deleted)
+	restored.Restore = catalog.RestoreState{Backup: 1, Phase: catalog.RestoreLoaded}
+	for _, name := range []id.Topic{"t", "u"} {
+		if restored.Name = name; h.c.readsFromCreation(h.machine.Group("g"), 0, &restored) != (name == "t") {
+			t.Errorf("a restored topic %s", name)
 		}
 	}
 }
