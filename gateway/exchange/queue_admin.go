@@ -33,13 +33,8 @@ func ValidateQueueName(name string) error {
 // CheckQueueTopics returns *access.Denied unless the client may read every topic of a queue. A change
 // to the whole queue needs that: dead letters, for example, would hand it the records of those topics.
 func (s CatalogView) CheckQueueTopics(name string) error {
-	q := s.Queue(name)
-	if q == nil {
-		return nil
-	}
-	for topic := range q.Topics.Keys() {
-		topic := string(s.Topics.At(topic).Name)
-		if err := s.Identity.RequireOnQueueTopic(s.Security, catalog.OperationRead, topic); err != nil {
+	for _, topic := range s.QueueTopicNames(name) {
+		if err := s.Identity.RequireOnQueueTopic(s.Security, catalog.OperationRead, string(topic)); err != nil {
 			return err
 		}
 	}

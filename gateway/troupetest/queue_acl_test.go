@@ -181,7 +181,7 @@ func TestDeadLetterTopicExposesNoLaterTopic(t *testing.T) {
 	alter := client.AlterQueueRequest{Queue: "native", AddTopics: wages}
 	rejected(root.AlterQueue(ctx, alter))
 	alter.Settings = deadLettersTo("dead")
-	if _, err := root.AlterQueue(ctx, alter); err == nil || !strings.Contains(err.Error(), "may let User:ann read") {
+	if _, err := root.AlterQueue(ctx, alter); err == nil || !strings.Contains(err.Error(), "may let other users read") {
 		t.Errorf("got %v, want a refusal because ann would read the wages", err)
 	}
 	if _, err := root.CreateQueue(ctx, "refused", wages, deadLettersTo("dead")); err == nil ||
@@ -220,8 +220,25 @@ func TestDeadLettersWaitWhileTheyWouldGainReaders(t *testing.T) {
 		must(nil, err)
 		if p := described.Partitions[0]; p.DeadLettered > 0 {
 			t.Fatal("the dead letter was written")
-		} else if strings.Contains(p.Problem, "User:analyst") {
+		} else if strings.Contains(p.Problem, "may let other users read") {
 			return
+		}
+	}
+}
+
+func TestDeletedTopicStillGuardsItsQueue(t *testing.T) {
+	t.Parallel()
+	b := troupetest.Start(t, troupetest.WithTopic("pay", 1), troupetest.WithUser("ann", "the password", "all group:q"))
+	ctx, root, ann := t.Context(), b.Client(t), b.Client(t, client.WithLogin("ann", "the password"))
+	if _, err := root.CreateQueue(ctx, "q", []string{"pay"}, nil); err != nil {
+		t.Fatal(err)
+	} else if err := root.DeleteTopic(ctx, "pay"); err != nil {
+		t.Fatal(err)
+	}
+	_, altered := ann.AlterQueue(ctx, client.AlterQueueRequest{Queue: "q", Settings: withNewReaders(map[string]string{})})
+	for _, err := range []error{altered, ann.DeleteQueue(ctx, client.DeleteQueueRequest{Queue: "q"})} {
+		if !errors.Is(err, client.CodeNotAuthorized) || strings.Contains(err.Error(), "pay") {
+			t.Errorf("got %v, want a denial without the topic's name", err)
 		}
 	}
 }

@@ -45,9 +45,9 @@ func (s *State) dropAwaited(match func(awaitedTopic) bool) {
 // out, because its backup has its queues and their positions. The other queues go on waiting.
 func (s *State) rejoinQueues(t *Topic) {
 	for _, a := range s.queueIndex.awaited {
-		if a.topic == t.Name && t.Restore.Phase == NotRestored && (OpenQueue{Name: a.queue, Topics: []id.TopicID{t.ID}}).Check(s) == nil {
-			s.LastQueue++
-			s.addQueueTopic(s.QueueSettings(a.queue), t.ID, s.LastQueue, opening{at: t.Created, earliest: true})
+		if a.topic == t.Name && t.Restore.Phase == NotRestored {
+			open := OpenQueue{Name: a.queue, Topics: []id.TopicID{t.ID}, Time: t.Created}
+			_, _ = open.apply(s) // a refusal changes nothing
 		}
 	}
 }
@@ -60,6 +60,22 @@ func (s *State) Awaited(queue string) (topics []id.Topic) {
 		}
 	}
 	return topics
+}
+
+// QueueTopicNames returns the names of the topics that a queue reads, or would if they were created or undeleted.
+func (s *State) QueueTopicNames(queue string) []id.Topic {
+	names := s.Awaited(queue)
+	if q := s.Queue(queue); q != nil {
+		for topic := range q.Topics.Keys() {
+			names = append(names, s.Topics.At(topic).Name)
+		}
+	}
+	for q := range s.queueIndex.suspended.Values() {
+		if q.name == queue {
+			names = append(names, s.Deleted.At(q.topic).Topic.Name)
+		}
+	}
+	return names
 }
 
 // StopAwaiting is a command that removes names from State.Awaited. It needs feature level SafeDefaults.

@@ -72,6 +72,11 @@ func TestQueueDoesNotRejoin(t *testing.T) {
 			if holders := s.machine.State().Holders(created); (len(holders) == 1) != (c.level == SafeDefaults) {
 				t.Errorf("holders %v", holders)
 			}
+			s.want(setQueue(QueueScheduleProtection, "false"), nil)
+			s.want(open("q", created), nil)
+			if _, skipped := s.machine.State().QueueOpened("q", created); (skipped == 0) != (c.level == SafeDefaults) {
+				t.Errorf("once it is added, %d partitions follow the start policy", skipped)
+			}
 		})
 	}
 }

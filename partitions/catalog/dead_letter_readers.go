@@ -32,10 +32,11 @@ func UnchosenReaders(rules []Rule, topic, letters id.Topic) []string {
 	})
 }
 
-func errLetterReaders(gained []string, from, to id.Topic) error {
-	return fmt.Errorf("the ACLs may let %s read dead-letter topic %q, which would get copies of the records of topic %q, "+
+// errLetterReaders names no user, because any worker can get it.
+func errLetterReaders(from, to id.Topic) error {
+	return fmt.Errorf("the ACLs may let other users read dead-letter topic %q, which would get copies of the records of topic %q, "+
 		"but not that topic; change the ACLs, or to accept that, set %s=false on the queue",
-		sample(gained), to, from, QueueCopyProtection)
+		to, from, QueueCopyProtection)
 }
 
 // checkLetterReaders rejects topics whose records would gain readers as dead letters of a queue with the given settings.
@@ -47,8 +48,8 @@ func (s *State) checkLetterReaders(settings groupValues, topics []id.TopicID, ki
 	letters, rules := id.Topic(settings[QueueDeadLetterTopic]), s.Security.Rules
 	for _, topic := range topics {
 		t := s.Topics.At(topic)
-		if gained := GainedReaders(rules, t.Name, rules, letters); len(gained) > 0 && t.Restore.Phase != RestoreLoading {
-			return fmt.Errorf("%w: %w", errLetterReaders(gained, t.Name, letters), kind)
+		if len(GainedReaders(rules, t.Name, rules, letters)) > 0 && t.Restore.Phase != RestoreLoading {
+			return fmt.Errorf("%w: %w", errLetterReaders(t.Name, letters), kind)
 		}
 	}
 	return nil
@@ -63,8 +64,8 @@ func (s *State) checkNewLetterReaders(queue string, settings groupValues) error 
 	}
 	letters, rules := id.Topic(settings[QueueDeadLetterTopic]), s.Security.Rules
 	for _, topic := range s.Awaited(queue) {
-		if gained := GainedReaders(rules, topic, rules, letters); len(gained) > 0 && ProtectsCopies(settings) {
-			return fmt.Errorf("%w: %w", errLetterReaders(gained, topic, letters), ErrInvalidSetting)
+		if ProtectsCopies(settings) && len(GainedReaders(rules, topic, rules, letters)) > 0 {
+			return fmt.Errorf("%w: %w", errLetterReaders(topic, letters), ErrInvalidSetting)
 		}
 	}
 	return s.checkLetterReaders(settings, slices.Collect(q.Topics.Keys()), ErrInvalidSetting)
@@ -81,8 +82,8 @@ func (s *State) CopiesLetters(queue string, t *Topic) (bool, error) {
 	case settings[QueueCopyRecords] == "":
 		return t.InheritsExpiry() && len(GainedReaders(rules, t.Name, rules, letters)) == 0, nil
 	case ProtectsCopies(settings):
-		if gained := UnchosenReaders(rules, t.Name, letters); len(gained) > 0 {
-			return false, errLetterReaders(gained, t.Name, letters)
+		if len(UnchosenReaders(rules, t.Name, letters)) > 0 {
+			return false, errLetterReaders(t.Name, letters)
 		}
 	}
 	return settings[QueueCopyRecords] == "true", nil

@@ -232,7 +232,11 @@ func (c OpenQueue) apply(next *State) (Result, error) {
 	config := next.QueueSettings(c.Name)
 	for _, topic := range c.Missing(next) {
 		next.LastQueue++
-		o := opening{c.Time, int32(len(next.Topics.At(topic).Partitions)), c.Earliest}
+		t := next.Topics.At(topic)
+		o := opening{c.Time, int32(len(t.Partitions)), c.Earliest}
+		if slices.Contains(next.queueIndex.awaited, awaitedTopic{c.Name, t.Name}) {
+			o = opening{at: c.Time, earliest: true} // it has held all records since the topic came back
+		}
 		next.addQueueTopic(config, topic, next.LastQueue, o)
 	}
 	return Result{}, nil

@@ -97,5 +97,8 @@ func deleteQueue(ctx context.Context, s *cli.Session, broker *client.Client, req
 	if letters := q.Settings[catalog.QueueDeadLetterTopic]; letters != "" && len(req.Topics) == 0 {
 		records += fmt.Sprintf("\nwithout the queue, the dead letters in topic %s expire by that topic's retention", view.Printable(letters))
 	}
+	if slices.ContainsFunc(req.Topics, func(topic string) bool { return slices.Contains(q.Awaited, topic) }) {
+		records += "\nits position in a deleted topic stays, and returns if that topic is undeleted"
+	}
 	return s.Printf("%s %s with %s\n", done, what, records)
 }
