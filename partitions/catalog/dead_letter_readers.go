@@ -22,13 +22,18 @@ func ProtectsCopies(settings map[string]string) bool {
 	return settings[QueueDeadLetterTopic] != "" && settings[QueueCopyRecords] == "true" && settings[QueueCopyProtection] != "false"
 }
 
-// UnchosenReaders is GainedReaders for a topic's dead letters, without those whose ACL names the dead-letter topic exactly.
+// UnchosenReaders is GainedReaders for a topic's dead letters, without those whose ACL names the dead-letter topic exactly,
+// unless another denies them the topic.
 func UnchosenReaders(rules []Rule, topic, letters id.Topic) []string {
 	return slices.DeleteFunc(GainedReaders(rules, topic, rules, letters), func(principal string) bool {
-		return slices.ContainsFunc(rules, func(r Rule) bool {
-			return r.Principal == principal && r.Permission == PermissionAllow && r.governsReads() &&
-				r.Pattern == PatternLiteral && r.Name == string(letters)
-		})
+		named, denied := false, false
+		for i := range rules {
+			if r := &rules[i]; r.Principal == principal && r.governsReads() {
+				named = named || r.Permission == PermissionAllow && r.Pattern == PatternLiteral && r.Name == string(letters)
+				denied = denied || r.Permission == PermissionDeny && r.matches(string(topic))
+			}
+		}
+		return named && !denied
 	})
 }
 

@@ -2,6 +2,7 @@ package catalog
 
 import (
 	"errors"
+	"slices"
 	"strings"
 	"testing"
 
@@ -36,6 +37,9 @@ func TestDeadLettersGainNoReadersByDefault(t *testing.T) {
 		if _, err := s.machine.State().CopiesLetters("q", s.machine.State().Topic("a")); (err != nil) != later.waits {
 			t.Errorf("after %v: got %v", later.acl, err)
 		}
+	}
+	if got := UnchosenReaders(slices.Concat(allowRead("eve", "dead").Rules, denyRead("eve", "a").Rules), "a", "dead"); len(got) != 1 {
+		t.Errorf("a denied user counts as chosen: %v", got)
 	}
 	s.want(alter(QueueOrder+"=key"), nil) // a later ACL blocks no other change
 	s.want(KeepDeletedTopics{}, nil)
