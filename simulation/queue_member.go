@@ -1,6 +1,7 @@
 package simulation
 
 import (
+	"cmp"
 	"encoding/binary"
 	"fmt"
 	"slices"
@@ -128,8 +129,8 @@ func (m *shareMember) heartbeat(at catalog.Listener) {
 			w.marks.count(MarkQueueMemberExpired)
 			m.epoch = openingEpoch
 		case errKafkaInvalidRequest, errKafkaServer:
-			if why := r.(*kmsg.ShareGroupHeartbeatResponse).ErrorMessage; why == nil || !m.queue.admin.handlesRefusal(*why) {
-				w.violate(oracle.NewViolation("refused", "a valid heartbeat from %s failed: %v", m.name, err))
+			if why := *cmp.Or(r.(*kmsg.ShareGroupHeartbeatResponse).ErrorMessage, new("")); !m.queue.admin.handlesRefusal(why) {
+				w.violate(oracle.NewViolation("refused", "a valid heartbeat from %s failed: %v: %s", m.name, err, why))
 			}
 		}
 		x.after(200*time.Millisecond, func() { m.heartbeat(m.heartbeats.Bootstrap()) })

@@ -28,3 +28,6 @@ func TestDeadLetterTopicIsChosenAgainAfterAnUpgrade(t *testing.T) { wantPass(t, 
 
 // A restored catalog leader commits a reassignment that the abandoned history had replaced.
 func TestRestoredTailReassignsWithAUsedID(t *testing.T) { wantPass(t, 113300137, 5) }
+
+// A broker that has not seen a queue's schedule yet, and cannot refresh its catalog, gets a member's heartbeat.
+func TestStaleBrokerRefusesNoShareMember(t *testing.T) { wantPass(t, 114301808, 5) }

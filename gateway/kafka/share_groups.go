@@ -112,7 +112,10 @@ func (c *call) shareBeat(r *kmsg.ShareGroupHeartbeatRequest) (*groups.ShareBeat,
 		return q, nil
 	}
 	// A limit, the queue's own dead-letter topic, or one that a schedule rules out.
-	return q, cmp.Or(open.Check(seen.State), seen.CheckWorkerOpen(open.Name, open.Topics...))
+	if err := cmp.Or(open.Check(seen.State), seen.CheckWorkerOpen(open.Name, open.Topics...)); err != nil {
+		return q, cmp.Or(seen.Doubt, err) // the refusal is fatal, and a stale catalog may lack the queue's settings
+	}
+	return q, nil
 }
 
 // requireQueues returns catalog.ErrLevel if the cluster has no queues yet.
