@@ -147,10 +147,14 @@ func (q *Queues) startPartition(name string, p id.Partition, done func(error)) {
 	}
 	policy := startPolicy(state, config, p.Topic)
 	switch opened, count := state.QueueOpened(name, p.Topic); {
-	case policy == queues.StartByAge:
-		q.findTime(p, config, q.startTime(config), func(a partitions.OffsetAnswer) { startAt(a.Offset, a.Err) })
-	case policy != queues.StartLatest || p.Number >= count: // all records of an added partition are new
+	case policy == queues.StartEarliest || p.Number >= count: // all records of an added partition are new
 		startAt(0, nil)
+	case policy == queues.StartByAge:
+		from := q.startTime(config)
+		if opened != 0 { // the partition may start much later
+			from = min(from, max(opened-id.Timestamp(config.StartAge.Milliseconds()), 0))
+		}
+		q.findTime(p, config, from, func(a partitions.OffsetAnswer) { startAt(a.Offset, a.Err) })
 	case opened == 0:
 		startAt(queues.End, nil)
 	default:

@@ -185,7 +185,7 @@ func TestQueueProtocol(t *testing.T) {
 		"acks": testAcknowledgements, "excerpt": testExcerpt, "latest": testStartAtLatest, "age": testStartByAge,
 		"default": func(t *testing.T, q *queueConn, _ *client.Client) { testDefaultStart(t, q, b) },
 		"reset":   testResetAndDelete, "create": testCreateQueue,
-		"redrive": testRedrive, "missing": testRedriveMissing,
+		"late-age": testLateStartByAge, "redrive": testRedrive, "missing": testRedriveMissing,
 		"limit":     func(t *testing.T, q *queueConn, _ *client.Client) { testRedriveLimit(t, q, b) },
 		"compacted": func(t *testing.T, q *queueConn, c *client.Client) { testRedriveCompacted(t, q, c, b) },
 	} {
@@ -297,6 +297,20 @@ func testStartByAge(t *testing.T, q *queueConn, _ *client.Client) {
 	if p := roundTrip[*protocol.ResetQueueResponse](q, r).Partitions[0]; p.Before != 1 || p.Offset != 2 || q.describe()[0].Start != 1 {
 		t.Errorf("a dry run by time: %+v", p)
 	}
+}
+
+func testLateStartByAge(t *testing.T, q *queueConn, _ *client.Client) {
+	roundTrip[*protocol.CreateQueueResponse](q, &protocol.CreateQueueRequest{
+		Queue: q.queue, Topics: []string{q.queue}, Settings: map[string]string{catalog.QueueOffsetReset: "by_duration:PT1H"}, Bare: true,
+	})
+	roundTrip[*protocol.AddPartitionsResponse](q, &protocol.AddPartitionsRequest{Topic: q.queue, Partitions: 3})
+	opened := time.Now()
+	for time.Now().UnixMilli() == opened.UnixMilli() {
+	}
+	q.append(q.queue, 0, batchAt(t, 1, "too old"))
+	q.append(q.queue, 0, batchAt(t, id.Timestamp(opened.Add(-time.Hour).UnixMilli()), "young enough then"))
+	q.append(q.queue, 2, batchAt(t, 1, "in an added partition"))
+	wantJobs(t, q.take(2), "in an added partition", "young enough then")
 }
 
 func testResetAndDelete(t *testing.T, q *queueConn, c *client.Client) {
