@@ -166,7 +166,7 @@ func (a alteration) scopedCommand(seen exchange.CatalogView) (command catalog.Al
 	attributeDeadLetterTopic(seen, &command)
 	command = command.WithCopies(seen.State)
 	if len(command.Set)+len(command.Unset) > 0 {
-		err = cmp.Or(checkDeadLetterTopic(seen, command), command.Check(seen.State),
+		err = cmp.Or(checkQueueChange(seen, command), command.Check(seen.State),
 			command.CheckProtectedCopies(seen.State), command.CheckHeldLetters(seen.State),
 			command.CheckUnscheduledQueues(seen.State, nil, seen.ListsGroup))
 	}

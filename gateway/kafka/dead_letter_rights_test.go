@@ -34,7 +34,7 @@ func TestDeadLetterSettingsNeedReadOnTheQueuesTopics(t *testing.T) {
 		seen := exchange.CatalogView{State: machine.State(), Identity: (&access.Policy{}).Begin(access.Peer{Certificate: "ann"})}
 		for name, value := range map[string]string{catalog.QueueDeadLetterTopic: "dead", catalog.QueueCopyRecords: "true"} {
 			command := catalog.AlterSettings{Scope: catalog.ScopeGroup, Name: "g", Set: map[string]string{name: value}}
-			if err := checkDeadLetterTopic(seen, command); !errors.Is(err, step.want) {
+			if err := checkQueueChange(seen, command); !errors.Is(err, step.want) {
 				t.Errorf("setting %s with %v on %s: %v, want %v", name, step.op, step.topic, err, step.want)
 			}
 		}

@@ -4,6 +4,7 @@ import (
 	"cmp"
 	"errors"
 	"fmt"
+	"maps"
 	"slices"
 	"strings"
 
@@ -285,11 +286,11 @@ func (s *Session) deleteGroup(c *call, seen exchange.CatalogView, name string, d
 		return
 	}
 	c.describeShare(seen, name, func(a *groups.Described) {
-		switch {
-		case errors.Is(a.Err, groups.ErrOtherProtocol):
+		switch err := cmp.Or(a.Err, seen.CheckQueueTopics(name)); {
+		case errors.Is(err, groups.ErrOtherProtocol):
 			deleteMembership()
-		case a.Err != nil:
-			done(a.Err)
+		case err != nil:
+			done(err)
 		default:
 			command := catalog.DeleteQueue{Name: name, DropSettings: s.cfg.Broker.Catalog().HasOnlyCreationSettings(name)}
 			s.queues.Delete(command, false, done)
@@ -297,23 +298,23 @@ func (s *Session) deleteGroup(c *call, seen exchange.CatalogView, name string, d
 	})
 }
 
-// checkDeadLetterTopic returns *access.Denied if a command names a new dead-letter topic that the
-// client may not write to, or changes what goes into dead letters of topics that it may not read. The
-// broker writes dead letters without a further check.
-func checkDeadLetterTopic(seen exchange.CatalogView, command catalog.AlterSettings) error {
+// checkQueueChange returns *access.Denied if a command changes a queue with topics that the client
+// may not read, or names a new dead-letter topic that it may not write to. The broker writes dead
+// letters without a further check.
+func checkQueueChange(seen exchange.CatalogView, command catalog.AlterSettings) error {
 	changes := func(name string) bool {
-		value := strings.TrimSpace(command.Set[name])
-		return value != "" && value != seen.Stored(command.Scope, command.Name)[name]
+		return strings.TrimSpace(command.Set[name]) != seen.Stored(command.Scope, command.Name)[name]
 	}
-	if changes(catalog.QueueDeadLetterTopic) || changes(catalog.QueueCopyRecords) || changes(catalog.QueueCopyProtection) {
+	changed := len(command.Unset) > 0 || slices.ContainsFunc(slices.Collect(maps.Keys(command.Set)), changes)
+	if changed && command.Scope == catalog.ScopeGroup {
 		if err := seen.CheckQueueTopics(command.Name); err != nil {
 			return err
 		}
 	}
-	if !changes(catalog.QueueDeadLetterTopic) {
+	topic := strings.TrimSpace(command.Set[catalog.QueueDeadLetterTopic])
+	if topic == "" || !changes(catalog.QueueDeadLetterTopic) {
 		return nil
 	}
-	topic := strings.TrimSpace(command.Set[catalog.QueueDeadLetterTopic])
 	seen.Needs = access.Needs{Topic: catalog.OperationWrite}
 	return seen.CheckTopic(topic)
 }

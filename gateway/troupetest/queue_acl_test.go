@@ -192,6 +192,19 @@ func TestDeadLetterTopicExposesNoLaterTopic(t *testing.T) {
 	succeeds(root.AlterQueue(ctx, alter))
 }
 
+func TestKafkaPortChangesNoQueueOfUnreadableTopics(t *testing.T) {
+	t.Parallel()
+	b := troupetest.Start(t, troupetest.WithTopic("wages", 1), troupetest.WithUser("root", "root-password", "all"),
+		troupetest.WithUser("ann", "ann-password", "all group:q"))
+	root, ann := shareAdminAs(t, b, "root"), shareAdminAs(t, b, "ann")
+	ann.set(catalog.QueueSchedule, "timestamp", nil)
+	root.reset("wages", nil)
+	ann.set(catalog.QueueSchedule, "timestamp", nil) // unchanged
+	ann.set(catalog.QueueScheduleProtection, "false", kerr.TopicAuthorizationFailed)
+	ann.delete(kerr.TopicAuthorizationFailed)
+	root.delete(nil)
+}
+
 func withNewReaders(settings map[string]string) map[string]string {
 	settings[catalog.QueueCopyProtection] = "false"
 	return settings
