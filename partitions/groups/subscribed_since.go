@@ -302,14 +302,11 @@ func (c *Coordinator) oldestSession(g *Group, counts func(*Member) bool) (oldest
 }
 
 // readsFromCreation reports whether a group has had no chance to read a topic to which it now subscribes: the
-// topic is newer than its horizon, or than its oldest session, whose nextTopic is given or 0. The records of a
-// restored topic are old, so it counts only for a group that was copied too, or that read the topic which it replaces.
+// topic is newer than its horizon, or than its oldest session, whose nextTopic is given or 0. For a group that was copied
+// from another cluster, so is every copied topic.
 func (c *Coordinator) readsFromCreation(g *Group, nextTopic id.TopicID, t *catalog.Topic) bool {
-	if t.Restore.Phase != catalog.NotRestored {
-		return c.machine.horizons[g.Name].imported || slices.ContainsFunc(c.machine.subscriptions[g.Name], func(s Subscription) bool {
-			d := c.topics.Deleted.At(s.Topic)
-			return d != nil && d.Topic.Name == t.Name
-		})
+	if t.Restore.Phase != catalog.NotRestored && c.machine.horizons[g.Name].imported {
+		return true
 	}
 	horizon := c.machine.horizon(g)
 	return nextTopic != 0 && nextTopic <= t.ID || horizon != 0 && t.Created >= horizon

@@ -262,17 +262,15 @@ func TestFirstRunOutlastsItsCoordinator(t *testing.T) {
 	}
 }
 
-func TestGroupReadsTheRestoredTopicThatReplacesItsOwn(t *testing.T) {
+func TestGroupReadsATopicThatWasRestoredSinceItsLastRun(t *testing.T) {
 	h, state := newHost(t, Limits{}), atNewestLevel("t:2", "u:1")
 	h.c.Know(state)
 	ask[*Committed](h, committing("g", Commit{Partition: first, Offset: 5}))
-	deleted, restored := *state, *state.Topic("u")
-	deleted.Deleted = state.Deleted.With(first.Topic, &catalog.DeletedTopic{Topic: state.Topic("t")})
-	h.c.Know(&deleted)
+	restored := *state.Topic("u")
 	restored.Restore = catalog.RestoreState{Backup: 1, Phase: catalog.RestoreLoaded}
-	for _, name := range []id.Topic{"t", "u"} {
-		if restored.Name = name; h.c.readsFromCreation(h.machine.Group("g"), 0, &restored) != (name == "t") {
-			t.Errorf("a restored topic %s", name)
+	for created, want := range map[id.Timestamp]bool{h.now.Time: true, 1: false} {
+		if restored.Created = created; h.c.readsFromCreation(h.machine.Group("g"), 0, &restored) != want {
+			t.Errorf("restored at %d: want %v", created, want)
 		}
 	}
 }
