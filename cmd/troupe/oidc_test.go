@@ -280,7 +280,8 @@ func TestOIDCSettingsThroughKafkaAndRestore(t *testing.T) {
 	expectExit(t, "backup "+backup+b.operator, cli.ExitOK)
 
 	anonymous := newOIDCBroker(t)
-	expectExit(t, "restore "+backup+anonymous.trusting, cli.ExitOK, "oidc settings", "not restored")
+	expectExit(t, "restore "+backup+anonymous.trusting, cli.ExitFailed, "any local client")
+	expectExit(t, "restore --accept-new-readers "+backup+anonymous.trusting, cli.ExitOK, "oidc settings", "not restored")
 	expectExit(t, "topic list"+anonymous.as(t, tokenOf(p, "ann", "dev")), cli.ExitFailed, "does not accept tokens")
 	restored := newOIDCBroker(t)
 	expectExit(t, "restore "+backup+restored.operator, cli.ExitOK, fmt.Sprintf("accept tokens from %q", p.URL))

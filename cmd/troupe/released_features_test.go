@@ -72,7 +72,7 @@ func TestReleasedBackupRestores(t *testing.T) {
 	}
 	backup, at := filepath.Join(directory, "backup"), []string{"--broker", b.Gateway}
 	must(t, "", "backup", "verify", backup)
-	must(t, "", append([]string{"restore", backup}, at...)...)
+	must(t, "", append([]string{"restore", backup, "--accept-new-readers"}, at...)...)
 	continueReleasedFeatures(t, at)
 }
 

@@ -119,7 +119,7 @@ func (r *restoration) checkNewReaders(users []User, restored []protocol.Rule) er
 	staysOpen := r.target.OpenUntilFirstUser && len(users) == 0 && r.settings[catalog.OIDCIssuer] == ""
 	if staysOpen && !r.sameCluster() && slices.ContainsFunc(r.topics, isNew) {
 		return errors.New("the backup's cluster had users or ACLs, but in this one any local client could read the topics " +
-			"without a login; first create a user with `troupe user create`, or pass --accept-new-readers")
+			"without a login; first create a user with `troupe user create NAME --admin`, or pass --accept-new-readers")
 	}
 	before, after := r.savedRules(), aclrule.ToCatalog(slices.Concat(r.target.Rules, restored))
 	for _, t := range r.topics {

@@ -110,7 +110,7 @@ type newReadersError struct{ principals []string }
 func (e *newReadersError) Error() string {
 	if len(e.principals) == 0 {
 		return "the source has ACLs, but in the target any local client could read it without a login; first create a user " +
-			"there with `troupe user create`, or pass --accept-new-readers"
+			"there with `troupe user create NAME --admin`, or pass --accept-new-readers"
 	}
 	return fmt.Sprintf("the target's ACLs may let %s read it, and the source's do not; change them, or pass --accept-new-readers",
 		strings.Join(e.principals[:min(len(e.principals), 5)], ", "))
