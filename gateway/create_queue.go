@@ -34,6 +34,12 @@ func (s *Session) createQueue(c call, r *protocol.CreateQueueRequest, seen excha
 	if err == nil {
 		change.added, err = resolveTopics(seen, r.Topics)
 	}
+	if err == nil && r.Bare && len(r.Awaited) > 0 {
+		err = seen.Identity.Check(seen.Security, administrator)
+		for _, topic := range r.Awaited {
+			change.awaited = append(change.awaited, id.Topic(topic))
+		}
+	}
 	switch exists := seen.Queue(r.Queue) != nil; {
 	case err != nil:
 	case r.Bare && exists:
@@ -75,6 +81,7 @@ type queueChange struct {
 	seen     exchange.CatalogView
 	settings catalog.AlterSettings
 	added    []*catalog.Topic
+	awaited  []id.Topic
 	bare     bool
 
 	// At most one of these is set, if the dead-letter topic needs a change.
@@ -88,7 +95,7 @@ func (q *queueChange) apply(c call, err error, reply func(protocol.QueueInfo)) {
 	if err == nil {
 		err = q.check()
 	}
-	steps := []func(func(error)){q.checkName, q.checkLeaders, q.prepareDeadLetters, q.storeSettings, q.open}
+	steps := []func(func(error)){q.checkName, q.checkLeaders, q.prepareDeadLetters, q.storeSettings, q.open, q.await}
 	var next func(error)
 	next = func(err error) {
 		switch {
@@ -103,6 +110,14 @@ func (q *queueChange) apply(c call, err error, reply func(protocol.QueueInfo)) {
 		}
 	}
 	next(err)
+}
+
+func (q *queueChange) await(done func(error)) {
+	if len(q.awaited) == 0 {
+		done(nil)
+		return
+	}
+	exchange.QueueBrokerOf(q.session.broker).ChangeQueues(catalog.AwaitTopics{Name: q.settings.Name, Topics: q.awaited}, done)
 }
 
 func (q *queueChange) changesSettings() bool { return len(q.settings.Set)+len(q.settings.Unset) > 0 }

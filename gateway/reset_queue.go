@@ -144,6 +144,14 @@ func deadLetterTopic(seen exchange.CatalogView, queue string) (string, error) {
 	if _, err := queueTopics(seen, queue, nil); err != nil {
 		return "", err
 	}
+	for _, topic := range seen.QueueTopicNames(queue) {
+		if seen.Topic(topic) != nil { // each letter of a live topic is checked
+			continue
+		}
+		if err := seen.Identity.RequireOnQueueTopic(seen.Security, catalog.OperationRead, string(topic)); err != nil {
+			return "", err
+		}
+	}
 	name := string(seen.QueueSettings(queue).DeadLetterTopic)
 	if name == "" && seen.Level < catalog.SafeDefaults {
 		return "", fmt.Errorf("there is nothing to redrive or list, because %s is not set, and queues keep dead records "+
@@ -179,7 +187,7 @@ func (s *Session) deleteQueue(c call, r *protocol.DeleteQueueRequest, seen excha
 		c.reply(&protocol.DeleteQueueResponse{})
 	}
 	var topics []*catalog.Topic
-	stop, names := catalog.StopAwaiting{Name: r.Queue}, slices.Clone(r.Topics)
+	stop, names := catalog.AwaitTopics{Name: r.Queue, Stop: true}, slices.Clone(r.Topics)
 	for _, topic := range seen.Awaited(r.Queue) {
 		if slices.Contains(names, string(topic)) && seen.CheckTopic(string(topic)) == nil {
 			stop.Topics = append(stop.Topics, topic)
@@ -193,6 +201,10 @@ func (s *Session) deleteQueue(c call, r *protocol.DeleteQueueRequest, seen excha
 	}
 	if err == nil && len(r.Topics) == 0 {
 		err = seen.CheckQueueTopics(r.Queue)
+	}
+	if err == nil && len(stop.Topics) > 0 && !r.Force && seen.ProtectsDeletedSchedule(r.Queue) {
+		err = fmt.Errorf("the queue may have scheduled records in a deleted topic that can still be undeleted; "+
+			"force the deletion to drop them: %w", queues.ErrInUse)
 	}
 	if err != nil {
 		done(err)

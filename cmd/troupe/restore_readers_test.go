@@ -69,7 +69,7 @@ func TestRestoreKeepsDeadLettersWaiting(t *testing.T) {
 
 func TestQueueShowsAndForgetsItsDeletedTopics(t *testing.T) {
 	b := troupetest.Start(t, troupetest.WithTopic("kept", 1), troupetest.WithTopic("gone", 1), troupetest.WithTopic("back", 1))
-	dir := t.TempDir()
+	dir, later := t.TempDir(), t.TempDir()
 	runCases(t, "--broker="+b.Addr(), []commandCase{
 		{"backup " + dir + " --topic back", cli.ExitOK, ""},
 		{"queue create q --topic kept,gone,back --dead-letters dead", cli.ExitOK, ""},
@@ -82,9 +82,14 @@ func TestQueueShowsAndForgetsItsDeletedTopics(t *testing.T) {
 		{"queue list", cli.ExitOK, "misses a topic"},
 		{"queue describe q", cli.ExitOK, "will read the deleted topic gone"},
 		{"queue create timed --topic back --scheduled", cli.ExitFailed, "before they are due"},
-		{"queue delete q --topic gone,back", cli.ExitOK, ""},
+		{"backup " + later, cli.ExitOK, ""},
+		{"queue delete q --topic gone,back", cli.ExitOK, "whose position goes too"},
 		{"topic create gone", cli.ExitOK, ""},
 		{"queue describe q", cli.ExitOK, "queue q reads topic kept:"},
 		{"queue create timed --topic back --scheduled", cli.ExitOK, ""},
+	})
+	runCases(t, "--broker="+troupetest.Start(t).Addr(), []commandCase{
+		{"restore " + later + " --topic back", cli.ExitOK, ""},
+		{"queue describe q", cli.ExitOK, "holds but does not read topic back"},
 	})
 }

@@ -37,3 +37,9 @@ func (c *Client) RestoreQueue(ctx context.Context, queue string, topics []string
 	req := &protocol.CreateQueueRequest{Queue: queue, Topics: topics, Bare: true}
 	return c.cluster.callWithRetry(ctx, "restore queue "+queue, req, new(protocol.CreateQueueResponse), unlessDiskFull(retryIdempotent))
 }
+
+// RestoreAwaitedTopics creates a queue if it does not exist, and makes it await topics that it has lost to a deletion.
+func (c *Client) RestoreAwaitedTopics(ctx context.Context, queue string, topics []string) error {
+	req := &protocol.CreateQueueRequest{Queue: queue, Awaited: topics, Bare: true}
+	return c.cluster.callWithRetry(ctx, "restore queue "+queue, req, new(protocol.CreateQueueResponse), unlessDiskFull(retryIdempotent))
+}

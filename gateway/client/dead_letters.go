@@ -72,6 +72,9 @@ func (c *Client) DiscardLetters(ctx context.Context, queue string, letters []Dea
 func (c *Client) redriveLetters(ctx context.Context, req protocol.RedriveLettersRequest,
 	letters []DeadLetter) (total RedriveResult, discarded int64, err error) {
 	action := "redrive queue " + req.Queue
+	if req.Discard {
+		action = "discard dead letters of queue " + req.Queue
+	}
 	for ranges := range slices.Chunk(protocol.LetterRanges(letters), protocol.MaxLetterRanges) {
 		for req.Cursor = ranges; len(req.Cursor) > 0; {
 			resp := new(protocol.RedriveLettersResponse)

@@ -12,8 +12,12 @@ func (a *audited) ChangeQueues(c catalog.QueueCommand, done func(error)) {
 		done = a.change("queue opened", done, "queue", c.Name, "topics", a.topicNames(c.Topics...))
 	case catalog.DeleteQueue:
 		done = a.change("queue deleted", done, "queue", c.Name, "topics", a.topicNames(c.Topics...))
-	case catalog.StopAwaiting:
-		done = a.change("queue deleted", done, "queue", c.Name, "topics", c.Topics)
+	case catalog.AwaitTopics:
+		what := "queue opened"
+		if c.Stop {
+			what = "queue deleted"
+		}
+		done = a.change(what, done, "queue", c.Name, "topics", c.Topics)
 	}
 	a.FullBroker.ChangeQueues(c, done)
 }

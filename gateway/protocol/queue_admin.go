@@ -11,6 +11,8 @@ type CreateQueueRequest struct {
 	// Bare creates only the queue and its settings, for a restore: it starts in no partition, and the
 	// dead-letter topic is left alone. Topics may then be empty. An existing queue only gets the topics.
 	Bare bool
+	// Awaited is added to QueueInfo.Awaited, by an administrator's Bare request. It needs feature level 31.
+	Awaited []string
 }
 
 // CreateQueueResponse describes the new queue.

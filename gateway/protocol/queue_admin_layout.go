@@ -5,7 +5,7 @@ func queueField(v *string) field { return textField("queue", v).required() }
 func (m *CreateQueueRequest) layout() []field {
 	return []field{
 		queueField(&m.Queue), textsField("topics", &m.Topics, MaxTopics).required(), settingsField("settings", &m.Settings),
-		boolField("bare", &m.Bare),
+		boolField("bare", &m.Bare), optionalTextsField("awaited_topics", &m.Awaited),
 	}
 }
 

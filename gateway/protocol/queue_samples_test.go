@@ -24,7 +24,7 @@ func queueSamples() []sample {
 		}}}},
 		{"AcknowledgeRequest", &AcknowledgeRequest{Queue: "mail", Acks: acks}},
 		{"AcknowledgeResponse", &AcknowledgeResponse{Acks: results}},
-		{"CreateQueueRequest", &CreateQueueRequest{Queue: "mail", Topics: []string{"jobs"}, Settings: settings, Bare: true}},
+		{"CreateQueueRequest", &CreateQueueRequest{Queue: "mail", Topics: []string{"jobs"}, Settings: settings, Bare: true, Awaited: []string{"old"}}},
 		{"CreateQueueResponse", &CreateQueueResponse{info}},
 		{"AlterQueueRequest", &AlterQueueRequest{
 			Queue: "mail", AddTopics: []string{"jobs"}, Settings: settings, Unset: []string{"share.retry.backoff.ms"},

@@ -6,6 +6,7 @@ import (
 	"slices"
 
 	"troupe/partitions/id"
+	"troupe/partitions/queues"
 )
 
 // Producers go by name, so a queue does too: if its topic is deleted and created again, it reads the new one from its
@@ -22,16 +23,17 @@ type awaitedTopic struct {
 
 // awaitTopic records the queues of a topic that is about to be removed.
 func (s *State) awaitTopic(t *Topic) {
-	if s.Level < SafeDefaults {
-		return
-	}
-	all := slices.Clip(s.queueIndex.awaited)
 	for _, name := range s.QueuesOf(t.ID) {
-		if a := (awaitedTopic{name, t.Name}); !s.Queue(name).Internal() && !slices.Contains(all, a) {
-			all = append(all, a)
+		if s.Level >= SafeDefaults && !s.Queue(name).Internal() {
+			s.await(awaitedTopic{name, t.Name})
 		}
 	}
-	s.queueIndex.awaited = all[max(0, len(all)-maxAwaited):]
+}
+
+func (s *State) await(a awaitedTopic) {
+	if all := s.queueIndex.awaited; !slices.Contains(all, a) {
+		s.queueIndex.awaited = append(slices.Clip(all[max(0, len(all)+1-maxAwaited):]), a)
+	}
 }
 
 // dropAwaited removes the entries that match.
@@ -78,37 +80,65 @@ func (s *State) QueueTopicNames(queue string) []id.Topic {
 	return names
 }
 
-// StopAwaiting is a command that removes names from State.Awaited. It needs feature level SafeDefaults.
-type StopAwaiting struct {
+// AwaitTopics is a command that changes State.Awaited. It needs feature level SafeDefaults.
+type AwaitTopics struct {
 	Name   string
 	Topics []id.Topic
+	// Stop removes the names, and the queue's positions in deleted topics that had them. Otherwise they are added, for a
+	// restore or a standby, unless the queue reads such a topic.
+	Stop bool
 }
 
 // String describes the command for the audit log.
-func (c StopAwaiting) String() string {
-	return fmt.Sprintf("queue %q no longer awaits topics %q", c.Name, c.Topics)
+func (c AwaitTopics) String() string {
+	if c.Stop {
+		return fmt.Sprintf("queue %q no longer awaits topics %q", c.Name, c.Topics)
+	}
+	return fmt.Sprintf("queue %q awaits topics %q", c.Name, c.Topics)
 }
 
 // Check implements QueueCommand.
-func (c StopAwaiting) Check(s *State) error { return s.requireLevel(SafeDefaults, "an awaited topic") }
+func (c AwaitTopics) Check(s *State) error {
+	if err := s.requireLevel(SafeDefaults, "an awaited topic"); err != nil {
+		return err
+	} else if s.Queue(c.Name) == nil {
+		return fmt.Errorf("queue %q: %w", c.Name, queues.ErrUnknown)
+	}
+	for _, topic := range c.Topics {
+		if err := validName(topic, s.Level); err != nil {
+			return err
+		}
+	}
+	return nil
+}
 
-func (c StopAwaiting) apply(next *State) (Result, error) {
-	next.dropAwaited(func(a awaitedTopic) bool { return a.queue == c.Name && slices.Contains(c.Topics, a.topic) })
+func (c AwaitTopics) apply(next *State) (Result, error) {
+	if err := c.Check(next); err != nil {
+		return Result{}, err
+	}
+	for _, topic := range c.Topics {
+		if c.Stop {
+			next.dropAwaited(func(a awaitedTopic) bool { return a == awaitedTopic{c.Name, topic} })
+			next.dropSuspended(func(q suspendedQueue) bool { return q.name == c.Name && next.Deleted.At(q.topic).Topic.Name == topic })
+		} else if t := next.Topic(topic); t == nil || next.QueueID(c.Name, t.ID) == 0 {
+			next.await(awaitedTopic{c.Name, topic})
+		}
+	}
 	return Result{}, nil
 }
 
-func (StopAwaiting) kind() commandKind { return kindStopAwaiting }
+func (AwaitTopics) kind() commandKind { return kindAwaitTopics }
 
-func (c StopAwaiting) encode(b []byte) []byte {
+func (c AwaitTopics) encode(b []byte) []byte {
 	b = binary.AppendUvarint(appendString(b, c.Name), uint64(len(c.Topics)))
 	for _, topic := range c.Topics {
 		b = appendString(b, string(topic))
 	}
-	return b
+	return appendBool(b, c.Stop)
 }
 
-func decodeStopAwaiting(r *reader) Command {
-	return StopAwaiting{r.string(), list(r, 1, func() id.Topic { return id.Topic(r.string()) })}
+func decodeAwaitTopics(r *reader) Command {
+	return AwaitTopics{r.string(), list(r, 1, func() id.Topic { return id.Topic(r.string()) }), r.bool()}
 }
 
 // awaiting returns the queues that await a name.

@@ -81,6 +81,21 @@ func TestQueueDoesNotRejoin(t *testing.T) {
 	}
 }
 
+func TestScheduledQueueRejoinsNoUnscheduledOne(t *testing.T) {
+	s := withTopics(t, SafeDefaults)
+	s.want(setQueue(QueueSchedule, "timestamp"), nil)
+	s.want(open("q", 16), nil)
+	s.want(DeleteTopic{Topic: 16}, nil)
+	restored := topic("a", 1)
+	restored.Origin = &Origin{Backup: 1}
+	created, _ := s.recreate(restored)
+	s.want(open("plain", created), nil)
+	s.want(AdvanceRestore{Topic: created, To: RestoreLoaded}, nil)
+	if s.machine.State().CheckWorkerOpen("q", created) == nil {
+		t.Error("the topic would accept due times")
+	}
+}
+
 func TestUndeletionEndsTheWaitForATopic(t *testing.T) {
 	s := keeping(t)
 	s.want(Raise{Level: SafeDefaults}, nil)

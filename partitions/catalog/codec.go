@@ -70,7 +70,7 @@ import (
 //	55 CopyRules        source u64 | rules
 //	56 CopyUser         source u64 | as kind 20
 //	57 AlterTopic       as kind 6 | retention floor varint, positive
-//	58 StopAwaiting     name string | uvarint n, n × topic string
+//	58 AwaitTopics      name string | uvarint n, n × topic string | stop u8: 0 or 1
 //
 //	string     uvarint length, bytes
 //	settings   uvarint n, n × (string name, string value), names ascending
@@ -173,9 +173,9 @@ const (
 	kindCopyUser  commandKind = 56
 
 	kindAlterTopicFloor commandKind = 57
-	kindStopAwaiting    commandKind = 58
+	kindAwaitTopics     commandKind = 58
 
-	newestKind = kindStopAwaiting
+	newestKind = kindAwaitTopics
 )
 
 // since returns the feature level that introduced a kind of command. A release without that level
@@ -347,10 +347,8 @@ func decodeBody(kind commandKind, r *reader) Command {
 		return decodeCreateInternal(r)
 	case kindAdvertiseKafka:
 		return decodeAdvertiseKafka(r)
-	case kindOpenQueue, kindOpenQueueCommitted, kindOpenQueueMirrors, kindOpenQueueRetries, kindDeleteQueue:
+	case kindOpenQueue, kindOpenQueueCommitted, kindOpenQueueMirrors, kindOpenQueueRetries, kindDeleteQueue, kindAwaitTopics:
 		return decodeQueueCommand(kind, r)
-	case kindStopAwaiting:
-		return decodeStopAwaiting(r)
 	case kindDrain:
 		return Drain{Node: id.Node(r.fixed()), On: r.bool()}
 	case kindDemote, kindMarkSlow:

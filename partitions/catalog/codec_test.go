@@ -127,7 +127,7 @@ var golden = []struct {
 		"0137" + "0700000000000000" + "01" + "0403" + "016b" + "0155" + "012a" + "0c03",
 	},
 	{AlterTopic{Topic: 16, Unset: []string{"a"}, RetentionFloor: 5}, "0139" + "10" + "00" + "010161" + "0a"},
-	{StopAwaiting{Name: "q", Topics: []id.Topic{"a"}}, "013a" + "0171" + "01" + "0161"},
+	{AwaitTopics{Name: "q", Topics: []id.Topic{"a"}, Stop: true}, "013a" + "0171" + "01" + "0161" + "01"},
 	{CopyUser{Source: 7, User: "ann"}, "0138" + "0700000000000000" + "03616e6e" + "00"},
 	{OpenQueue{Name: "q", Topics: []id.TopicID{300, 16}, Time: -1, Earliest: true}, "0122" + "0171" + "02ac0210" + "01" + "01"},
 	{DeleteQueue{Name: "q", Topics: []id.TopicID{16}}, "0123" + "0171" + "0110" + "00"},

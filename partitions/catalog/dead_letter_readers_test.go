@@ -113,9 +113,10 @@ func TestFirstScheduledQueueNeedsTheOthersToHaveChosen(t *testing.T) {
 	if check(scheduled, true) == nil {
 		t.Error("a queue can be scheduled while its topic is deleted")
 	}
-	s.want(StopAwaiting{Name: "typo", Topics: []id.Topic{"a"}}, nil)
-	if check(scheduled, true) == nil {
-		t.Error("a queue can be scheduled although an undeletion would bring the other one back")
+	s.want(topic("a", 1), nil)
+	s.want(AwaitTopics{Name: "typo", Topics: []id.Topic{"a"}, Stop: true}, nil)
+	if names := s.machine.State().QueueTopicNames("typo"); len(names) != 1 {
+		t.Errorf("the queue still depends on %v", names)
 	}
 	s.want(AlterSettings{Scope: ScopeGroup, Name: "typo", Set: pairs(QueueSchedule + "=none")}, nil)
 	if err := check(scheduled, true); err != nil {

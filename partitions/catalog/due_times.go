@@ -97,7 +97,9 @@ func (s *State) checkUnscheduledQueues(queue string, settings groupValues, topic
 	}
 	for _, topic := range names {
 		readers := s.queuesByName(topic)
-		if slices.ContainsFunc(readers, s.isScheduled) {
+		// A queue that adds a topic which it awaits has not met the others there.
+		joins := s.Topic(topic) != nil && slices.Contains(topics, s.Topic(topic).ID) && s.QueueID(queue, s.Topic(topic).ID) == 0
+		if slices.ContainsFunc(readers, func(q string) bool { return s.isScheduled(q) && !(joins && q == queue) }) {
 			continue
 		}
 		for _, other := range readers {

@@ -94,7 +94,7 @@ func (s *State) QueueConfig(q queues.ID) (config *queues.Config, deleted bool) {
 	return config, config == nil && q != 0 && q <= s.LastQueue && s.queueIndex.suspended.At(q).topic == 0
 }
 
-// QueueCommand is OpenQueue, DeleteQueue or StopAwaiting.
+// QueueCommand is OpenQueue, DeleteQueue or AwaitTopics.
 type QueueCommand interface {
 	Command
 	fmt.Stringer

@@ -41,6 +41,9 @@ func (c DeleteQueue) encode(b []byte) []byte {
 }
 
 func decodeQueueCommand(kind commandKind, r *reader) Command {
+	if kind == kindAwaitTopics {
+		return decodeAwaitTopics(r)
+	}
 	name := r.string()
 	topics := list(r, 1, func() id.TopicID { return id.TopicID(r.uvarint()) })
 	if kind == kindDeleteQueue {

@@ -182,7 +182,9 @@ func (r partitionRef) segmentKey(s Segment) string { return path.Join(r.generati
 // lowestFormat returns the lowest format version whose readers interpret the manifest correctly.
 func (m *Manifest) lowestFormat() int {
 	if len(m.DeadLetterUsers) > 0 ||
-		slices.ContainsFunc(m.Queues, func(q Queue) bool { return slices.ContainsFunc(q.Topics, QueueTopic.hasKeptOrDelayed) }) {
+		slices.ContainsFunc(m.Queues, func(q Queue) bool {
+			return len(q.Unread) > 0 || slices.ContainsFunc(q.Topics, QueueTopic.hasKeptOrDelayed)
+		}) {
 		return keptFormat
 	}
 	if slices.ContainsFunc(m.Queues, func(q Queue) bool { return slices.ContainsFunc(q.Topics, QueueTopic.hasZones) }) {

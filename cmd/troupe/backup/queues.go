@@ -21,6 +21,8 @@ const redrivePrefix = "__redrive."
 type Queue struct {
 	Name   string       `json:"name"`
 	Topics []QueueTopic `json:"topics"`
+	// Unread has the topics that the queue holds without reading them: see protocol.QueueInfo.
+	Unread []string `json:"unread,omitempty"`
 }
 
 // QueueTopic holds a queue's position in each partition of a topic.
@@ -163,7 +165,8 @@ func (q *Queue) validate(partitions map[string]int) error {
 func keepTopics(all []Queue, keep func(topic string) bool) (kept []Queue) {
 	for _, q := range all {
 		q.Topics = slices.DeleteFunc(slices.Clone(q.Topics), func(t QueueTopic) bool { return !keep(t.Topic) })
-		if len(q.Topics) > 0 {
+		q.Unread = slices.DeleteFunc(slices.Clone(q.Unread), func(topic string) bool { return !keep(topic) })
+		if len(q.Topics)+len(q.Unread) > 0 {
 			kept = append(kept, q)
 		}
 	}
@@ -186,7 +189,7 @@ func (b *creation) readQueues(ctx context.Context, topics []Topic) ([]Queue, err
 	}
 	var redrives, queues []Queue
 	for _, q := range listed {
-		redrives, queues = append(redrives, Queue{Name: redrivePrefix + q.Queue}), append(queues, Queue{Name: q.Queue})
+		redrives, queues = append(redrives, Queue{Name: redrivePrefix + q.Queue}), append(queues, Queue{Name: q.Queue, Unread: q.Unread})
 	}
 	// A redrive makes a record unfinished before it passes the record's dead letter. So its position
 	// is read first: a redrive that runs meanwhile may be repeated after a restore, but is not lost.
@@ -196,7 +199,11 @@ func (b *creation) readQueues(ctx context.Context, topics []Topic) ([]Queue, err
 			return nil, err
 		}
 	}
-	return append(queues, redrives...), nil
+	selected := map[string]bool{}
+	for _, t := range pointers(topics) {
+		selected[t.Name] = true
+	}
+	return keepTopics(append(queues, redrives...), func(topic string) bool { return selected[topic] }), nil
 }
 
 // readQueue fills in a queue's topics, if it exists. It retries while a partition has no leader.
@@ -275,6 +282,14 @@ func (r *restoration) restoreQueues(ctx context.Context, queues []Queue) error {
 			return err
 		}
 		if err := r.client.RestoreQueue(ctx, q.Name, names); err != nil {
+			return err
+		}
+	}
+	for _, q := range queues {
+		if len(q.Unread) == 0 {
+			continue
+		}
+		if err := r.client.RestoreAwaitedTopics(ctx, q.Name, q.Unread); err != nil {
 			return err
 		}
 	}

@@ -162,7 +162,7 @@ func TestQueueFormat(t *testing.T) {
 		return []byte(`{"format":2,"id":"1","topics":[{"name":"t","partitions":[{}]}],"queues":[` + queue + `]}`)
 	}
 	m := must(decodeManifest("m", manifest(`{"name":"q","topics":[{"topic":"t","partitions":[{"next":9,"unfinished":[[1,3]]}]}]}`)))
-	want := []Queue{{"q", []QueueTopic{{"t", []QueuePosition{{Next: 9, Unfinished: [][2]id.Offset{{1, 3}}}}}}}}
+	want := []Queue{{Name: "q", Topics: []QueueTopic{{"t", []QueuePosition{{Next: 9, Unfinished: [][2]id.Offset{{1, 3}}}}}}}}
 	if diff := cmp.Diff(want, m.Queues); diff != "" {
 		t.Errorf("-want +got:\n%s", diff)
 	}

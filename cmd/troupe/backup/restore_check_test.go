@@ -62,7 +62,7 @@ func TestRestoreChecksBeforeItChangesAnything(t *testing.T) {
 		"INVALID_PARTITIONS":  func(m *Manifest) { m.Topics[1].Partitions = make([]Partition, 1<<17) },
 		"its own dead-letter topic": func(m *Manifest) {
 			m.Groups = []Group{{"q", settings{"errors.deadletterqueue.topic.name": "t"}, nil}}
-			m.Queues = []Queue{{"q", positions}}
+			m.Queues = []Queue{{Name: "q", Topics: positions}}
 		},
 		"10000": func(m *Manifest) {
 			for i := range 10_001 {
@@ -71,12 +71,12 @@ func TestRestoreChecksBeforeItChangesAnything(t *testing.T) {
 		},
 		"queues; delete some": func(m *Manifest) {
 			for i := range 10_001 {
-				m.Queues = append(m.Queues, Queue{strconv.Itoa(i), positions})
+				m.Queues = append(m.Queues, Queue{Name: strconv.Itoa(i), Topics: positions})
 			}
 		},
 		"stop its consumers":   func(m *Manifest) { m.Groups = []Group{{Name: "busy", Offsets: offsets}} },
 		"a queue has that":     func(m *Manifest) { m.Groups = []Group{{Name: "mail", Offsets: offsets}} },
-		"a consumer group has": func(m *Manifest) { m.Queues = []Queue{{"busy", positions}} },
+		"a consumer group has": func(m *Manifest) { m.Queues = []Queue{{Name: "busy", Topics: positions}} },
 	} {
 		m := must(must(Open(dir)).Manifest(0))
 		edit(m)

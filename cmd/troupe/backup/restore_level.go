@@ -53,6 +53,9 @@ func (r *restoration) checkLevel(ctx context.Context) error {
 		}
 	}
 	for _, q := range r.queues() {
+		if len(q.Unread) > 0 && cluster.Level < keptLevel {
+			need, causes[q.Unread[0]] = max(need, keptLevel), q.Unread[0]+" (is held by a queue)"
+		}
 		for _, t := range q.Topics {
 			if cluster.Level < keptLevel && t.hasKeptOrDelayed() {
 				need, causes[t.Topic] = max(need, keptLevel), t.Topic+" (has records that a queue keeps or delays)"

@@ -64,7 +64,7 @@ func (p *Pass) CopyQueues(ctx context.Context, mirrors func() (map[string]bool, 
 	}
 	for name, q := range sources {
 		switch {
-		case slices.Contains(p.ExcludeGroups, name), len(c.mirrorsAmong(q.Topics)) == 0:
+		case slices.Contains(p.ExcludeGroups, name), len(c.mirrorsAmong(slices.Concat(q.Topics, q.Unread))) == 0:
 		case cluster.Level < int64(catalog.Interoperability):
 			mirror.Addf(&p.Losses, "queue %q is not copied, because the target is below feature level %d; upgrade it, or "+
 				"pass --exclude-group", name, catalog.Interoperability)
@@ -134,6 +134,10 @@ func (c queueCopier) followDeletion(ctx context.Context, q client.QueueInfo, wan
 // copy copies one queue. have is zero if the target lacks it.
 func (c queueCopier) copy(ctx context.Context, want, have client.QueueInfo) error {
 	err := c.copySettings(ctx, want, have)
+	unread := slices.DeleteFunc(c.mirrorsAmong(want.Unread), func(t string) bool { return slices.Contains(have.Unread, t) })
+	if err == nil && c.kept && len(unread) > 0 {
+		err = c.apply(func() error { return c.Target.RestoreAwaitedTopics(ctx, want.Queue, unread) }, "the hold of queue %q", want.Queue)
+	}
 	// A redrive makes a record unfinished before it passes the record's dead letter. Its position is read
 	// first and written last, so that a failover can repeat it, but not lose it.
 	names := []string{want.Queue}

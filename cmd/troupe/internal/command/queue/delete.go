@@ -97,8 +97,10 @@ func deleteQueue(ctx context.Context, s *cli.Session, broker *client.Client, req
 	if letters := q.Settings[catalog.QueueDeadLetterTopic]; letters != "" && len(req.Topics) == 0 {
 		records += fmt.Sprintf("\nwithout the queue, the dead letters in topic %s expire by that topic's retention", view.Printable(letters))
 	}
-	if slices.ContainsFunc(req.Topics, func(topic string) bool { return slices.Contains(q.Awaited, topic) }) {
-		records += "\nits position in a deleted topic stays, and returns if that topic is undeleted"
+	if gone := slices.DeleteFunc(slices.Concat(q.Awaited, q.Unread), func(topic string) bool {
+		return len(req.Topics) > 0 && !slices.Contains(req.Topics, topic)
+	}); len(gone) > 0 {
+		records += "\nthat does not count its records in the deleted " + view.TopicsText(gone) + ", whose position goes too"
 	}
 	return s.Printf("%s %s with %s\n", done, what, records)
 }

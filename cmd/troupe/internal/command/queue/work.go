@@ -134,7 +134,7 @@ func (f *workFlags) check(c *cobra.Command) error {
 func work(ctx context.Context, s *cli.Session, broker *client.Client, name string, run *recordCommand, flags workFlags) error {
 	queue, err := broker.Queue(ctx, name, flags.topics)
 	if errors.Is(err, client.CodeUnknownQueue) {
-		return fmt.Errorf("queue %s does not exist, or its topics are deleted; add --topic to create it or to give it a topic, "+
+		return fmt.Errorf("queue %s does not exist, or reads no topic; add --topic to create it or to give it a topic, "+
 			"or list queues with `troupe queue list`", view.Printable(name))
 	} else if err != nil {
 		return err
