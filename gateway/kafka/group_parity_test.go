@@ -130,7 +130,7 @@ func TestOffsetsByTopicID(t *testing.T) {
 		return &groups.Fetched{Offsets: stored}
 	})
 	known, unknown := uuidOf(c.Catalog().Cluster, c.topic), uuidOf(c.Catalog().Cluster, c.topic+1)
-	partitions := []kmsg.OffsetCommitRequestTopicPartition{{Offset: -2}}
+	partitions := []kmsg.OffsetCommitRequestTopicPartition{{Offset: -3}}
 	committed := c.do(&kmsg.OffsetCommitRequest{Version: 10, Group: "g", Generation: -1, Topics: []kmsg.OffsetCommitRequestTopic{
 		{TopicID: known, Partitions: partitions}, {TopicID: unknown, Partitions: partitions},
 	}}).(*kmsg.OffsetCommitResponse).Topics
@@ -145,7 +145,7 @@ func TestOffsetsByTopicID(t *testing.T) {
 		{Group: "all"},
 	}}).(*kmsg.OffsetFetchResponse).Groups
 	for _, g := range fetched {
-		if g.Topics[0].TopicID != known || g.Topics[0].Partitions[0].Offset != -2 {
+		if g.Topics[0].TopicID != known || g.Topics[0].Partitions[0].Offset != -3 {
 			t.Errorf("%+v", g)
 		}
 	}
