@@ -21,7 +21,7 @@ const (
 	schemaFormat  = 4 // a manifest with schemas or the ACLs of subjects
 	quotaFormat   = 5 // a manifest with client quotas
 	zoneFormat    = 6 // a manifest with scheduled records
-	keptFormat    = 7 // a manifest with dead records that a queue keeps, or with DeadLetterUsers
+	keptFormat    = 7 // a manifest with kept or delayed records, Queue.Unread or DeadLetterUsers
 	formatVersion = keptFormat
 )
 
