@@ -5,10 +5,12 @@ import (
 	"fmt"
 	"slices"
 	"strings"
+	"time"
 
 	"github.com/dustin/go-humanize"
 	"github.com/spf13/cobra"
 
+	"troupe/cmd/internal/task"
 	"troupe/cmd/troupe/internal/cli"
 	"troupe/cmd/troupe/internal/cli/view"
 	"troupe/cmd/troupe/internal/objectstore"
@@ -84,19 +86,34 @@ func describeTiered(ctx context.Context, broker *client.Client, name string) (*p
 	return t, nil
 }
 
+// describeLeader describes a partition as its leader does. It waits through a change of leader.
+func describeLeader(ctx context.Context, broker *client.Client, t *protocol.DescribeTopicResponse, number int32) (
+	*protocol.DescribedPartition, error) {
+	const retry, timeout = 200 * time.Millisecond, 5 * time.Second
+	for deadline := time.Now().Add(timeout); time.Now().Before(deadline); {
+		now, err := broker.DescribePartitions(ctx, t.Topic, number)
+		if err != nil {
+			return nil, err
+		}
+		if now.TopicID != t.TopicID || len(now.Partitions) != 1 {
+			return nil, fmt.Errorf("topic %q was deleted and created again", t.Topic)
+		}
+		if p := &now.Partitions[0]; p.Ready && p.Role == "leader" && p.Tier != nil {
+			return p, nil
+		}
+		if err := task.Sleep(ctx, retry); err != nil {
+			return nil, err
+		}
+	}
+	return nil, fmt.Errorf("it has no leader; see `troupe cluster partitions %s`", t.Topic)
+}
+
 // committedTier returns a partition's state of tiered storage. Only a leader's is known to be current.
 func committedTier(ctx context.Context, broker *client.Client, t *protocol.DescribeTopicResponse, number int32) (
 	tiercheck.Committed, error) {
-	now, err := broker.DescribePartitions(ctx, t.Topic, number)
+	p, err := describeLeader(ctx, broker, t, number)
 	if err != nil {
 		return tiercheck.Committed{}, err
-	}
-	if now.TopicID != t.TopicID || len(now.Partitions) != 1 {
-		return tiercheck.Committed{}, fmt.Errorf("topic %q was deleted and created again", t.Topic)
-	}
-	p := now.Partitions[0]
-	if !p.Ready || p.Role != "leader" || p.Tier == nil {
-		return tiercheck.Committed{}, fmt.Errorf("it has no leader; see `troupe cluster partitions %s`", t.Topic)
 	}
 	return tiercheck.Committed{
 		Manifest: tier.Name{Term: id.Term(p.Tier.ManifestTerm), Attempt: uint64(p.Tier.ManifestAttempt)},
