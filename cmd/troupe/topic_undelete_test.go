@@ -166,7 +166,8 @@ func TestTopicUndeleteNamesWhatStaysWithOtherTopics(t *testing.T) {
 	for _, line := range printed {
 		c.run("", line, cli.ExitOK)
 	}
-	c.run("", "queue list", cli.ExitOK, "mail jobs,jobs-replaced-t18 1 ", "post jobs,jobs-replaced-t17 1 ")
+	c.run("", "queue list", cli.ExitOK, "mail jobs,jobs-replaced-t18 1 ",
+		"post jobs,jobs-replaced-t17,jobs-replaced-t18 at least 1 ") // post has rejoined the third topic
 	c.prints("consume jobs-replaced-t17 --until end", "second\n")
 	c.run("", "topic delete jobs-replaced-t17", cli.ExitOK)
 	for _, erase := range []string{"topic delete-key jobs a", "topic delete jobs --purge"} {
