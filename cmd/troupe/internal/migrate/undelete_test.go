@@ -32,11 +32,36 @@ func TestStandbyFollowsAnUndeletedTopic(t *testing.T) {
 	f.must(f.copyOnce(RunOptions{}))
 	f.expectEqual()
 	f.must(f.cutOverWith(CutoverOptions{}))
-	f.expect(fmt.Sprint(f.Target.ListQueues(f.ctx)), fmt.Sprint(source.ListQueues(f.ctx)))
+	queuesOf := func(c *client.Client) string {
+		queues, err := c.ListQueues(f.ctx)
+		for i := range queues {
+			queues[i].Awaited = nil // each cluster notes its own deletions
+		}
+		return fmt.Sprint(queues, err)
+	}
+	f.expect(queuesOf(f.Target), queuesOf(source))
 
 	// The standby has its source's period, and an undeleted topic no longer counts as retired.
 	f.must(f.Target.DeleteTopic(f.ctx, "old"))
 	f.ok(f.Target.UndeleteTopic(f.ctx, client.UndeleteTopicRequest{Topic: "old"}))
 	_, retired, err := f.exportTarget(f.ctx)
 	f.expect(fmt.Sprint(retired, err), "map[] <nil>")
+}
+
+func TestStandbyCopiesTheHoldOfAQueue(t *testing.T) {
+	f, source := newStandby(t)
+	held := func() string {
+		f.must(f.copyOnce(RunOptions{}))
+		queues, err := f.Target.ListQueues(f.ctx)
+		f.must(err)
+		var topics []string
+		for _, q := range queues {
+			topics = append(topics, q.Unread...)
+		}
+		return fmt.Sprint(topics)
+	}
+	f.must(source.RestoreAwaitedTopics(f.ctx, "mail", []string{"orders"}))
+	f.expect(held(), "[orders]")
+	f.must(source.DeleteQueue(f.ctx, client.DeleteQueueRequest{Queue: "mail", Topics: []string{"orders"}}))
+	f.expect(held(), "[]")
 }

@@ -59,7 +59,7 @@ func (p *Pass) CopyQueues(ctx context.Context, mirrors func() (map[string]bool, 
 	c := queueCopier{p, mirrored, cluster.Level >= int64(catalog.Scheduling), cluster.Level >= int64(catalog.SafeDefaults)}
 	for name, q := range targets {
 		if !slices.Contains(p.ExcludeGroups, name) {
-			err = cmp.Or(err, c.followDeletion(ctx, q, sources[name].Topics))
+			err = cmp.Or(err, c.followDeletion(ctx, q, sources[name]))
 		}
 	}
 	for name, q := range sources {
@@ -119,13 +119,15 @@ func (c queueCopier) mirrorsAmong(topics []string) []string {
 	return slices.DeleteFunc(slices.Clone(topics), func(t string) bool { return !c.mirrored[t] })
 }
 
-// followDeletion removes a queue from the mirrors that it no longer reads in the source.
-func (c queueCopier) followDeletion(ctx context.Context, q client.QueueInfo, wanted []string) error {
-	req := client.DeleteQueueRequest{Queue: q.Queue}
-	req.Topics = slices.DeleteFunc(c.mirrorsAmong(q.Topics), func(t string) bool { return slices.Contains(wanted, t) })
+// followDeletion removes a queue from the mirrors that it no longer reads or holds in the source.
+func (c queueCopier) followDeletion(ctx context.Context, q, want client.QueueInfo) error {
+	req, all := client.DeleteQueueRequest{Queue: q.Queue}, slices.Concat(q.Topics, q.Unread)
+	req.Topics = slices.DeleteFunc(c.mirrorsAmong(all), func(t string) bool {
+		return slices.Contains(want.Topics, t) || slices.Contains(want.Unread, t) && slices.Contains(q.Unread, t)
+	})
 	if len(req.Topics) == 0 {
 		return nil
-	} else if len(req.Topics) == len(q.Topics) && len(wanted) == 0 {
+	} else if len(req.Topics) == len(all) && len(want.Topics) == 0 {
 		req.Topics = nil
 	}
 	return c.apply(func() error { return c.Target.DeleteQueue(ctx, req) }, "the deletion of queue %q", q.Queue)
