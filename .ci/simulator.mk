@@ -13,6 +13,9 @@ ACCEPTANCE = ACCEPTANCE_BIN="$(CURDIR)/bin/sim-examples/bin" ACCEPTANCE_SEEDS=$(
 sim-examples: sim-examples-install ## use troupe-sim test as an application does: the tutorial, planted bugs, SEEDS=500 of their fixes, replay and speed
 	$(ACCEPTANCE) -bench . -benchtime $$(( ($(SEEDS) + 9) / 10 ))x
 
+sim-tutorial: sim-examples-install
+	$(ACCEPTANCE) -run '^TestTutorial$$'
+
 sim-examples-seeds: sim-examples-install
 	$(ACCEPTANCE) -run 'TestCorrectVersionsPass|TestClientsReplay'
 

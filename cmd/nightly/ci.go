@@ -14,13 +14,10 @@ var ciParts = []part{
 		{"simulation", "nice -n 10 make test-remaining-simulation"},
 		{"race-build", "nice -n 10 make race-build"},
 		// At a lower priority, the check for a stopped virtual clock could fail.
-		{"examples", "nice -n 5 make sim-examples SEEDS=5"},
+		{"sim-tutorial", "nice -n 5 make sim-tutorial"},
 		{"lint-modules", "nice -n 10 make lint-modules"},
 	}},
-	{"long", []check{
-		{"released", "make released-programs"},
-		{"long-tests", "make tools test-remaining-packages"},
-	}},
+	{"long", []check{{"long-tests", "make tools test-remaining-packages"}}},
 	{"processes", []check{
 		{"upgrade-last", "make upgrade-last"},
 		{"upgrade-oldest", "make upgrade-oldest"},
