@@ -31,7 +31,7 @@ var anyFile = []string{"doc.go", "_test.go"}
 // usersFiles lists files that the manual places in the module of its reader.
 var usersFiles = []string{
 	"hello.go", "hello_test.go", "bank.go", "billing.go", "billing_test.go",
-	"testdata/sim/TestBilling-5.txt", "testdata/sim/TEST-SEED.txt",
+	"testdata/sim/TestBilling-2.txt", "testdata/sim/TEST-SEED.txt",
 }
 
 // TestReferences checks that every file that a comment or a document names exists.
