@@ -31,3 +31,6 @@ func TestRestoredTailReassignsWithAUsedID(t *testing.T) { wantPass(t, 113300137,
 
 // A broker that has not seen a queue's schedule yet, and cannot refresh its catalog, gets a member's heartbeat.
 func TestStaleBrokerRefusesNoShareMember(t *testing.T) { wantPass(t, 114301808, 5) }
+
+// A broker leaves the cluster just after the final test of deletions has sent it a command.
+func TestDeletionOfAnACLOutlastsItsBroker(t *testing.T) { wantPass(t, 114400146, 4) }

@@ -100,11 +100,15 @@ func ruleGrant(name string) *grant {
 	}
 }
 
-// change sends a command to a random broker. The response may never come.
-func (a *securityAdmin) change(c catalog.SecurityCommand, done func(error)) {
-	if up := a.reachable(); len(up) > 0 {
-		up[a.random.IntN(len(up))].node.Router().ChangeSecurity(c, done)
+// change sends a command to a random broker, and returns that broker or nil. The response may never come.
+func (a *securityAdmin) change(c catalog.SecurityCommand, done func(error)) *Broker {
+	up := a.reachable()
+	if len(up) == 0 {
+		return nil
 	}
+	b := up[a.random.IntN(len(up))]
+	b.node.Router().ChangeSecurity(c, done)
+	return b
 }
 
 // reachable lists the brokers that are up and not permanently isolated.
@@ -181,19 +185,31 @@ func (a *securityAdmin) Test() {
 	})
 }
 
-// each runs a command for each grant in turn, and retries after errors.
+// each runs a command for each grant in turn. It retries after an error, or if the broker stops before it responds, as one
+// does that leaves the cluster.
 func (a *securityAdmin) each(grants []*grant, command func(*grant) catalog.SecurityCommand, done func(*grant), then func()) {
 	if len(grants) == 0 {
 		then()
 		return
 	}
-	a.change(command(grants[0]), func(err error) {
+	retry, responded := func() { a.each(grants, command, done, then) }, false
+	b := a.change(command(grants[0]), func(err error) {
+		responded = true
 		if err != nil && !errors.Is(err, catalog.ErrUnknownUser) { // an earlier attempt succeeded, but its response was lost
-			a.world.scheduler.At(a.instance, pollInterval, func() { a.each(grants, command, done, then) })
+			a.world.scheduler.At(a.instance, pollInterval, retry)
 			return
 		}
 		done(grants[0])
 		a.each(grants[1:], command, done, then)
+	})
+	if b == nil {
+		return
+	}
+	node := b.node
+	a.when(func() bool { return responded || !b.Up() || b.node != node }, func() {
+		if !responded {
+			retry()
+		}
 	})
 }
 
