@@ -6,6 +6,7 @@ import (
 	"path/filepath"
 	"strings"
 	"testing"
+	"time"
 
 	"github.com/twmb/franz-go/pkg/kgo"
 
@@ -46,6 +47,7 @@ func TestGroupChangesCanBeUndone(t *testing.T) {
 		{"group reset billing --offsets orders@16:0=1", cli.ExitUsage, "such as t16"},
 		{"group reset billing --to 2207-01-08", cli.ExitUsage, "is in the future"},
 		{"topic trim orders --before 2207-01-08", cli.ExitUsage, "is in the future"},
+		{"topic trim orders --before " + time.Now().Add(time.Hour).Format(time.RFC3339), cli.ExitUsage, "is in the future"},
 		{"group reset billing --offsets=", cli.ExitUsage, "TOPIC:PARTITION=OFFSET"},
 		{"group reset billing --offsets orders:0=1 --to end", cli.ExitUsage, "cannot be combined"},
 		{"group reset billing --offsets orders:0=1,refunds:0=3", cli.ExitFailed, "refunds/0 ends at offset 2"},

@@ -74,10 +74,10 @@ func (p Position) CheckClamped(resolved []id.Offset, now time.Time) error {
 	return nil
 }
 
-// CheckPast returns an error if p is a time more than a day ahead. A reset or a trim would take it for the end, although
-// it is more likely a mistyped year.
+// CheckPast returns an error if p is a time more than a minute ahead. A reset or a trim would take it for the end, although
+// it is more likely a mistyped date or time zone.
 func (p Position) CheckPast(now time.Time) error {
-	if p.Kind == Time && p.Time.After(now.AddDate(0, 0, 1)) {
+	if p.Kind == Time && p.Time.After(now.Add(time.Minute)) {
 		return fmt.Errorf(`%s is in the future; to go past all records, use "end"`, p.Time.Format(time.RFC3339))
 	}
 	return nil
