@@ -19,6 +19,9 @@ import (
 // restCheckEvery is how often finishCompaction checks the replicas and their files.
 const restCheckEvery = 500 * time.Millisecond
 
+// ampleCompactionBytes is a rate limit under which the last passes finish within settleTimeout.
+const ampleCompactionBytes = 64 << 10
+
 // finishCompaction runs after the last write. It turns compaction on for every topic that may have
 // it, and requires every replica to compact everything, purge its tombstones and free its disk.
 func (w *World) finishCompaction() bool {
@@ -53,6 +56,11 @@ func (w *World) finishCompaction() bool {
 		}
 	}
 	check()
+	// Internal writes keep the rate limit in force, and the lowest limits allow only a megabyte or two in settleTimeout.
+	if rate := w.options.CompactionBytes; rate < ampleCompactionBytes {
+		extra := settleTimeout * time.Duration(ampleCompactionBytes/rate-1)
+		w.scheduler.Run(w.scheduler.Now()+extra, func() bool { return w.over() || finished })
+	}
 	return w.reach("compaction", func() bool { return finished })
 }
 

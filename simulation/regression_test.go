@@ -34,3 +34,6 @@ func TestStaleBrokerRefusesNoShareMember(t *testing.T) { wantPass(t, 114301808, 
 
 // A broker leaves the cluster just after the final test of deletions has sent it a command.
 func TestDeletionOfAnACLOutlastsItsBroker(t *testing.T) { wantPass(t, 114400146, 4) }
+
+// The last passes have over a megabyte to compact, at 16 KiB/s.
+func TestCompactionFinishesAtTheLowestRate(t *testing.T) { wantPass(t, 114500198, 1) }
