@@ -2,11 +2,14 @@ package groups
 
 import (
 	"slices"
+
+	"troupe/partitions/id"
 )
 
 // A static member, which has an instance id, keeps its place while it restarts. It comes back
 // without a member id, gets a new one, and takes over its predecessor's assignment. A client that
-// still uses the old id is fenced. There is no rebalance unless its subscription has changed.
+// still uses the old id is fenced. There is no rebalance unless its subscription has changed, or its
+// topics have partitions that no member is assigned.
 
 // replace gives a static member's place to the client that joins with its instance id.
 func (c *Coordinator) replace(g *activeGroup, old *memberSession, req *pendingRequest, q *ClassicJoin) {
@@ -19,7 +22,7 @@ func (c *Coordinator) replace(g *activeGroup, old *memberSession, req *pendingRe
 	stored := c.machine.Group(g.name)
 	m := *stored.Member(old.id)
 	m.ID, m.Client, m.Host = c.newID(q.Instance), q.Client, q.Host
-	keeps := !g.classic.joining && stored.Assigned && wantsSame(stored, old, q)
+	keeps := !g.classic.joining && stored.Assigned && wantsSame(stored, old, q) && !c.missesPartitions(stored, &m)
 	if keeps {
 		m.Protocols, m.Session, m.Rebalance = q.Protocols, q.Session, q.member("").Rebalance
 	}
@@ -66,4 +69,30 @@ func wantsSame(stored *Group, old *memberSession, q *ClassicJoin) bool {
 	by := func(p Protocol) bool { return p.Name == stored.Protocol }
 	before, after := slices.IndexFunc(old.classic.offers, by), slices.IndexFunc(q.Protocols, by)
 	return q.Type == stored.Type && vote(all) == stored.Protocol && sameTopics(old.classic.offers[before].Metadata, q.Protocols[after].Metadata)
+}
+
+// missesPartitions reports whether one of a consumer's topics has grown or appeared since the last assignment. The
+// group's leader would not notice that after a restart, because its first metadata has those partitions already.
+func (c *Coordinator) missesPartitions(g *Group, m *Member) bool {
+	at := slices.IndexFunc(m.Protocols, func(p Protocol) bool { return p.Name == g.Protocol })
+	if c.topics == nil || g.Type != consumerType || at < 0 {
+		return false
+	}
+	last := map[id.Partition]bool{}
+	names, _ := consumerTopics(m.Protocols[at].Metadata)
+	for _, name := range names {
+		if t := c.topics.Topic(name); t != nil {
+			last[id.Partition{Topic: t.ID, Number: int32(len(t.Partitions) - 1)}] = true
+		}
+	}
+	for i := 0; i < len(g.Members) && len(last) > 0; i++ {
+		assigned, _, ok := decodeAssignment(g.Members[i].Assignment, c.topics)
+		if !ok {
+			return false
+		}
+		for _, p := range assigned {
+			delete(last, p)
+		}
+	}
+	return len(last) > 0
 }
