@@ -39,6 +39,8 @@ type classic struct {
 	offered      map[string]int
 	offers       int // number of members that have offered protocols
 	bytes        int // of all members in the log
+
+	lost lostTopics
 }
 
 // joining is the coordinator's in-memory state of a member of a classic group.

@@ -189,7 +189,9 @@ func (c *Coordinator) Resign(why error) {
 
 // Know passes the current catalog state. Before the first call, commits for any topic are accepted.
 func (c *Coordinator) Know(s *catalog.State) {
+	before := c.topics
 	c.topics, c.limits = s, c.configured.withSettings(s)
+	c.followRecreations(before)
 	c.forgetTopics()
 	c.subscribeIfDue()
 	c.reassignAll()
