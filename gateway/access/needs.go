@@ -64,7 +64,7 @@ func (d *Denied) Error() string {
 			"`troupe user create`", d.User)
 	case d.unnamed:
 		return fmt.Sprintf("this needs the %v permission on a topic of the queue that you may not describe; an "+
-			"administrator can see it in the queue's description", d.Operation)
+			"administrator can see it in the queue's description, and grant that or remove the topic from the queue", d.Operation)
 	case d.User == "" && d.Forbidden:
 		return fmt.Sprintf("an ACL denies unauthenticated clients %v permission on %s; find the ACL with "+
 			"`troupe acl list` and remove it with `troupe --secret-file FILE acl remove` (if the broker generated "+

@@ -4,6 +4,7 @@ import (
 	"encoding/binary"
 	"fmt"
 	"slices"
+	"strings"
 
 	"troupe/partitions/id"
 	"troupe/partitions/queues"
@@ -23,6 +24,9 @@ type awaitedTopic struct {
 
 // awaitTopic records the queues of a topic that is about to be removed.
 func (s *State) awaitTopic(t *Topic) {
+	if t.Renamed != 0 && strings.HasSuffix(string(t.Name), ReplacedName("", t.ID.String())) { // no producer uses that name
+		return
+	}
 	for _, name := range s.QueuesOf(t.ID) {
 		if s.Level >= SafeDefaults && !s.Queue(name).Internal() {
 			s.await(awaitedTopic{name, t.Name})

@@ -120,3 +120,16 @@ func TestAwaitedTopicsAreBounded(t *testing.T) {
 		t.Errorf("%d awaited topics from %v on", len(all), all[0])
 	}
 }
+
+func TestQueueAwaitsNoReplacedName(t *testing.T) {
+	s := keeping(t)
+	s.want(Raise{Level: SafeDefaults}, nil)
+	s.want(open("q", 16), nil)
+	s.hide(16)
+	created, _ := s.recreate(topic("a", 1))
+	s.want(UndeleteTopic{Topic: 16, Replace: created, KeepAs: id.Topic(ReplacedName("a", created.String()))}, nil)
+	s.hide(created)
+	if got := s.machine.State().Awaited("q"); got != nil {
+		t.Errorf("the queue awaits %q", got)
+	}
+}
