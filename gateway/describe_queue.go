@@ -89,7 +89,7 @@ func (s *Session) describeQueue(c call, r *protocol.DescribeQueueRequest, seen e
 		c.reject(s.queueError(r.Queue, err))
 		return
 	}
-	resp := &protocol.DescribeQueueResponse{QueueInfo: queueInfo(seen, r.Queue)}
+	resp := &protocol.DescribeQueueResponse{QueueInfo: queueInfo(seen, r.Queue), Incomplete: len(topics) < seen.Queue(r.Queue).Topics.Len()}
 	if showsQueueSettings(seen, r.Queue) {
 		start := "earliest"
 		if len(topics) > 0 && seen.QueueDefaultStart(r.Queue, topics[0].ID) == queues.StartLatest {

@@ -194,11 +194,15 @@ func (s *Session) groupOffsets(c call, r *protocol.GroupOffsetsRequest, seen exc
 		c.reply(&protocol.GroupOffsetsResponse{Offsets: offsets})
 	}
 	coordinate(s, c, r.Group, q, func(a *groups.Fetched) {
-		if !r.Starts {
+		later := func(a *groups.Fetched) { s.run(func() { reply(a) }) }
+		switch {
+		case r.Starts:
+			exchange.PreviewUncommitted(s.broker, q, a, later)
+		case r.Joined:
+			exchange.StartUncommitted(s.broker, q, s.client, a, later)
+		default:
 			reply(a)
-			return
 		}
-		exchange.PreviewUncommitted(s.broker, q, a, func(a *groups.Fetched) { s.run(func() { reply(a) }) })
 	})
 }
 

@@ -34,3 +34,19 @@ func TestHiddenTopicsAreNotNamed(t *testing.T) {
 		}
 	}
 }
+
+func TestPartlyVisibleQueuesSaySo(t *testing.T) {
+	t.Parallel()
+	const secret = "a long test password"
+	b := troupetest.Start(t, troupetest.WithTopic("a.t", 1), troupetest.WithTopic("payroll", 1),
+		troupetest.WithUser("root", secret, "all"), troupetest.WithUser("ann", secret, "all topic:a.t group:a.q"))
+	login := "--broker=" + b.Addr() + " --password-file=" + privateFile(t, "password", []byte(secret)) + " --user="
+	for _, command := range []string{"queue create a.q --topic a.t,payroll", "queue create other --topic payroll", "acl allow ann describe cluster"} {
+		expectExit(t, command+" "+login+"root", cli.ExitOK)
+	}
+	ann := " " + login + "ann"
+	expectExit(t, "queue list"+ann, cli.ExitOK, "has hidden topics", "not authorized")
+	expectExit(t, "queue describe a.q"+ann, cli.ExitOK, "also reads topics that you may not describe")
+	expectExit(t, "queue work a.q --until drained"+ann+" -- true", cli.ExitFailed, "also reads topics that you may not read")
+	expectExit(t, "queue work a.q --topic a.t --until drained"+ann+" -- true", cli.ExitOK)
+}

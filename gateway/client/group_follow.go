@@ -173,9 +173,10 @@ type startPosition struct {
 }
 
 // startPositions returns where to start in each partition: at the offset from GroupResume, else at
-// the committed offset, else at the GroupFrom position.
+// the committed offset, else at the GroupFrom position, unless the broker knows that all records are new to the group.
 func (g *Group) startPositions(t *topic, all []*progress, numbers []int32) ([]startPosition, error) {
 	request := &protocol.GroupOffsetsRequest{Group: g.name, Partitions: []protocol.GroupPartitions{{Topic: t.name, TopicID: t.id, Partitions: numbers}}}
+	request.Joined = g.settings.from.kind == atEnd
 	resp := new(protocol.GroupOffsetsResponse)
 	// The request waits while a transaction has pending offsets. It must hold up neither the commits on
 	// its connection nor, with retries of its own, the release of other partitions.
@@ -194,6 +195,9 @@ func (g *Group) startPositions(t *topic, all []*progress, numbers []int32) ([]st
 	for i, p := range all {
 		committed := resp.Offsets[i].Offset
 		positions[i] = startPosition{committed, committed}
+		if request.Joined && resp.Offsets[i].Time == protocol.NoTimestamp { // the broker's choice, which is no commit
+			positions[i].committed = NoOffset
+		}
 		if g.settings.resume != nil {
 			next, err := g.settings.resume(g.ctx, t.name, p.partition)
 			if err != nil {

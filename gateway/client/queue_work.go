@@ -9,6 +9,8 @@ import (
 	"slices"
 	"sync"
 	"time"
+
+	"troupe/gateway/protocol"
 )
 
 // A WorkOption configures [Queue.Work].
@@ -184,6 +186,10 @@ func (q *Queue) drained(ctx context.Context) (bool, error) {
 		case !p.Started, p.Waiting+p.Locked+p.Delayed > 0, p.Dead > 0 && p.Problem == "":
 			return false, nil
 		}
+	}
+	if described.Incomplete && len(q.topics) == 0 {
+		return false, wrapError("drain queue "+q.name, protocol.NewError(protocol.CodeNotAuthorized,
+			"the queue also reads topics that you may not read; get that permission, or name the topics to work on"))
 	}
 	return true, nil
 }

@@ -111,6 +111,9 @@ type GroupOffsetsRequest struct {
 	// Starts adds the offset at which a member would start in a partition without a commit, where the broker
 	// decides that. Its Time is NoTimestamp. A request for all partitions also gets the commits in deleted topics.
 	Starts bool
+	// Joined is set by a member that would skip records in a partition without a commit. It gets the offsets of Starts,
+	// and its subscriptions are stored.
+	Joined bool
 }
 
 // GroupOffsetsResponse lists the requested partitions in order, or all that have a committed

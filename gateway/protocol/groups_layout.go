@@ -141,6 +141,7 @@ func (m *GroupOffsetsRequest) layout() []field {
 		listField("partitions", &m.Partitions, MaxTopics),
 		boolField("ignore_pending", &m.IgnorePending),
 		boolField("starts", &m.Starts),
+		omitZero(boolField("joined", &m.Joined), &m.Joined),
 	}
 }
 

@@ -67,6 +67,8 @@ type DescribeQueueResponse struct {
 	// Members counts the Kafka share consumers; -1 if unknown. Native workers are not members.
 	Members    int32
 	Partitions []QueuePartition // ordered by topic and number
+	// Incomplete is set if the queue also reads topics that the client may not describe.
+	Incomplete bool
 }
 
 // QueuePartition is a queue's state in one partition.

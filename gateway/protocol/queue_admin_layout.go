@@ -44,7 +44,8 @@ func (m *DescribeQueueRequest) layout() []field {
 
 func (m *DescribeQueueResponse) layout() []field {
 	return append(m.QueueInfo.layout(), settingsField("default_settings", &m.Defaults),
-		intField("members", &m.Members, -1), listField("partitions", &m.Partitions, maxResponseItems))
+		intField("members", &m.Members, -1), listField("partitions", &m.Partitions, maxResponseItems),
+		omitZero(boolField("incomplete", &m.Incomplete), &m.Incomplete))
 }
 
 func (p *QueuePartition) layout() []field {

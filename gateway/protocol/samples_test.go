@@ -203,7 +203,7 @@ func samples() []sample {
 			TransactionalID: "copier", Producer: 1 << 52, ProducerEpoch: 3,
 			Offsets: []OffsetCommit{{Topic: "orders", TopicID: 17, Partition: 3, Offset: 41, Metadata: "half"}}}},
 		{"CommitOffsetsResponse", &CommitOffsetsResponse{Offsets: sampleGroupOffsets()}},
-		{"GroupOffsetsRequest", &GroupOffsetsRequest{Group: "billing", Partitions: sampleGroupPartitions(), IgnorePending: true, Starts: true}},
+		{"GroupOffsetsRequest", &GroupOffsetsRequest{Group: "billing", Partitions: sampleGroupPartitions(), IgnorePending: true, Starts: true, Joined: true}},
 		{"GroupOffsetsResponse", &GroupOffsetsResponse{Offsets: sampleGroupOffsets()}},
 		{"DescribeGroupRequest", &DescribeGroupRequest{Group: "billing"}},
 		{"DescribeGroupResponse", &DescribeGroupResponse{Kind: "heartbeat", State: "stable", Epoch: 5, Protocol: "sticky", IdleSince: 1431857103000, Members: []GroupMember{

@@ -10,6 +10,7 @@ import (
 	"github.com/twmb/franz-go/pkg/kmsg"
 	"github.com/twmb/franz-go/pkg/kversion"
 
+	"troupe/gateway/client"
 	"troupe/gateway/troupetest"
 	"troupe/partitions/catalog"
 	"troupe/partitions/groups"
@@ -253,5 +254,33 @@ func TestNewGroupSkipsNothingThatWasCompactedLater(t *testing.T) {
 		t.Fatal(err)
 	} else if got := fetchedOffsets(t, member, 1); got[0] != 0 {
 		t.Errorf("the member starts at %d", got[0])
+	}
+}
+
+func TestNativeGroupFromTheEndSkipsNoAddedPartition(t *testing.T) {
+	t.Parallel()
+	b := troupetest.Start(t, troupetest.WithTopic("t", 1))
+	ctx, c := t.Context(), b.Client(t)
+	if _, err := c.SetGroupOffsets(ctx, "g", map[string]map[int32]id.Offset{"t": {0: 0}}); err != nil {
+		t.Fatal(err)
+	} else if _, err := c.AddPartitions(ctx, "t", 2); err != nil {
+		t.Fatal(err)
+	}
+	c = b.Client(t)
+	enqueue(t, c, "t", 1, "new")
+	assigned := make(chan struct{}, 1)
+	g, err := c.Group(ctx, "g", []string{"t"}, client.GroupFrom(client.FromEnd()),
+		client.GroupAssigned(func(map[string][]int32) { assigned <- struct{}{} }))
+	if err != nil {
+		t.Fatal(err)
+	}
+	defer g.Close()
+	<-assigned
+	enqueue(t, c, "t", 1, "later")
+	for r, err := range g.Records(ctx) {
+		if err != nil || string(r.Value) != "new" {
+			t.Errorf("the first record is %+v, %v", r, err)
+		}
+		break
 	}
 }

@@ -182,6 +182,8 @@ func SummarizeQueue(q *client.DescribeQueueResponse, topic string) QueueRow {
 		row.State = "keeps dead records"
 	case row.Unstarted > 0:
 		row.State = "not started"
+	case q.Incomplete && topic == "":
+		row.State = "has hidden topics"
 	}
 	return row
 }
@@ -210,6 +212,8 @@ func ListQueues(ctx context.Context, broker *client.Client, topic string) ([]Que
 			switch {
 			case err == nil:
 				rows = append(rows, SummarizeQueue(described[i], topic))
+			case errors.Is(err, client.CodeNotAuthorized): // describe on the cluster lists it
+				rows = append(rows, QueueRow{chunk[i].Queue, append([]string{}, chunk[i].Topics...), "not authorized", QueueCounts{Unknown: 1, OldestAge: -1}})
 			case !errors.Is(err, client.CodeUnknownQueue): // otherwise it was just deleted
 				return rows, err
 			}

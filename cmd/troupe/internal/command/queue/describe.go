@@ -109,6 +109,9 @@ func queueNotes(q *client.DescribeQueueResponse, c view.QueueCounts) []string {
 		}
 		notes = append(notes, strings.Replace(key, "%s", where, 1))
 	}
+	if q.Incomplete {
+		notes = append(notes, "also reads topics that you may not describe; their records are not counted, and your workers do not get them")
+	}
 	if len(q.Unread) > 0 {
 		notes = append(notes, "holds but does not read "+view.TopicsText(q.Unread)+", which came back after a deletion; run "+
 			"`troupe queue alter` with --add-topic, or `troupe queue delete` with --topic")
