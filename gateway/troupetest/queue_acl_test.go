@@ -78,7 +78,9 @@ func TestQueueACLs(t *testing.T) {
 			must(nil, q.Acknowledge(ctx, client.Ack{Delivery: d, Type: client.AckReject})[0])
 		}
 	}
-	// The queue is drained once it knows that the dead letters are written.
+	// The topic is drained once the queue knows that the dead letters are written.
+	q, err = worker.Queue(ctx, "mail", []string{"jobs"})
+	must(nil, err)
 	must(nil, q.Work(ctx, 1, func(context.Context, *client.Delivery) error { return nil }, client.WorkUntilDrained()))
 
 	lacksHidden := func(_ any, err error) {
