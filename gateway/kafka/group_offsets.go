@@ -56,7 +56,10 @@ func (s *Session) offsetCommit(c *call, r *kmsg.OffsetCommitRequest) {
 			topic, err := seen.ResolvePartition(name, 0, p.Partition)
 			if err != nil {
 				result.Partitions[j].ErrorCode = c.partitionCode(err)
-				continue
+				// The coordinator knows whether a member's missing partition is one of a deleted topic of that name.
+				if topic == nil || int(p.Partition) < len(topic.Partitions) || r.Generation < 0 || p.Offset < 0 {
+					continue
+				}
 			}
 			q.Offsets = append(q.Offsets, groups.Commit{
 				Partition: id.Partition{Topic: topic.ID, Number: p.Partition},
@@ -112,7 +115,7 @@ func allowedCommits(seen exchange.CatalogView, r *kmsg.OffsetCommitRequest) bool
 	})
 }
 
-// setCommitCodes stores each partition's result in its error code.
+// setCommitCodes stores each partition's result in its error code. A code that is set already stays, unless the commit succeeded.
 func (c *call) setCommitCodes(codes []*int16, a *groups.Committed) {
 	whole := c.groupCode(a.Err)
 	switch {
@@ -122,9 +125,12 @@ func (c *call) setCommitCodes(codes []*int16, a *groups.Committed) {
 		whole = codeIllegalGeneration
 	}
 	for i, code := range codes {
-		*code = whole
+		result := whole
 		if i < len(a.Errors) && a.Err == nil {
-			*code = c.partitionCode(a.Errors[i])
+			result = c.partitionCode(a.Errors[i])
+		}
+		if *code == codeNone || result == codeNone {
+			*code = result
 		}
 	}
 }

@@ -139,7 +139,7 @@ func (c *Coordinator) commitOffsets(req *pendingRequest, q *CommitOffsets) {
 	var errs []error
 	k.Offsets, errs = c.validOffsets(q.Offsets)
 	if g.Member(k.Member) != nil {
-		k.Offsets = c.withoutLostTopics(g, k.Offsets)
+		c.dropLostOffsets(g, q, k, errs)
 	}
 	if err := c.checkCommitLimits(q.Group, g, k.Offsets); err != nil {
 		c.reject(req, err)

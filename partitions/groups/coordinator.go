@@ -192,6 +192,7 @@ func (c *Coordinator) Know(s *catalog.State) {
 	before := c.topics
 	c.topics, c.limits = s, c.configured.withSettings(s)
 	c.followRecreations(before)
+	c.followGrowth(before)
 	c.forgetTopics()
 	c.subscribeIfDue()
 	c.reassignAll()

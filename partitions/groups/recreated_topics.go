@@ -66,11 +66,18 @@ func (c *Coordinator) noteLostTopics(lost *lostTopics, g *Group, before *catalog
 	}
 }
 
-// withoutLostTopics removes those of a member's offsets that are meant for a deleted topic.
-func (c *Coordinator) withoutLostTopics(g *Group, offsets []Commit) []Commit {
+// dropLostOffsets removes from a member's commit the offsets that are meant for a deleted topic. They succeed even if the new
+// topic lacks their partition, because a consumer would retry them instead of rejoining. errs is that of validOffsets.
+func (c *Coordinator) dropLostOffsets(g *Group, q *CommitOffsets, k *commit, errs []error) {
 	active := c.groups[g.Name]
 	if active == nil || active.classic.lost.next == nil {
-		return offsets
+		return
 	}
-	return slices.DeleteFunc(offsets, func(o Commit) bool { return active.classic.lost.replaces(g, c.topics.Topics.At(o.Partition.Topic)) })
+	lost := func(o Commit) bool { return active.classic.lost.replaces(g, c.topics.Topics.At(o.Partition.Topic)) }
+	k.Offsets = slices.DeleteFunc(k.Offsets, lost)
+	for i := range errs {
+		if lost(q.Offsets[i]) {
+			errs[i] = nil
+		}
+	}
 }

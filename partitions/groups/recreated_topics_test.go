@@ -31,7 +31,11 @@ func TestClassicGroupStartsOverInARecreatedTopic(t *testing.T) {
 			p := id.Partition{Topic: created.Topic("t").ID}
 			commit := func() int {
 				q := &CommitOffsets{Group: "g", Member: c.member, Epoch: c.generation, Offsets: []Commit{{Partition: p, Offset: 20}}}
-				expect(t, "commit", ask[*Committed](c.host, q).Err, nil)
+				q.Offsets = append(q.Offsets, Commit{Partition: id.Partition{Topic: p.Topic, Number: 9}})
+				a := ask[*Committed](c.host, q)
+				if a.Err != nil || (a.Errors[1] == nil) != (c.generation == 1) {
+					t.Errorf("a commit with a missing partition in epoch %d: %+v", c.generation, a)
+				}
 				return len(c.machine.Group("g").Commits)
 			}
 			if commit() != 0 {
@@ -58,10 +62,21 @@ func TestUndeletionNeedsNoRebalance(t *testing.T) {
 func TestStaticMemberRebalancesForAddedPartitions(t *testing.T) {
 	for topic, want := range map[string]int32{"t:4": 1, "t:5": 2} {
 		c := classicGroup(t, "pod")
-		c.c.Know(atNewestLevel(topic))
+		c.c.topics = atNewestLevel(topic) // as at a coordinator that has taken over since
 		c.member = ""
 		if got := c.joined(c.sendJoin()).Epoch; got != want {
 			t.Errorf("after a restart with %s, the epoch is %d, want %d", topic, got, want)
 		}
+	}
+}
+
+func TestGroupWithAStaticLeaderRebalancesWhenItsTopicGrows(t *testing.T) {
+	for instance, want := range map[string]error{"": nil, "pod": ErrRebalancing} {
+		c := classicGroup(t, instance)
+		beat := &ClassicBeat{Group: "g", Member: c.member, Instance: instance, Epoch: c.generation}
+		c.c.Know(atNewestLevel("t:4", "other:1"))
+		expect(t, "after the creation of another topic", ask[*Done](c.host, beat).Err, nil)
+		c.c.Know(atNewestLevel("t:5", "other:1"))
+		expect(t, "after the growth", ask[*Done](c.host, beat).Err, want)
 	}
 }

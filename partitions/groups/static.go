@@ -3,6 +3,7 @@ package groups
 import (
 	"slices"
 
+	"troupe/partitions/catalog"
 	"troupe/partitions/id"
 )
 
@@ -74,13 +75,11 @@ func wantsSame(stored *Group, old *memberSession, q *ClassicJoin) bool {
 // missesPartitions reports whether one of a consumer's topics has grown or appeared since the last assignment. The
 // group's leader would not notice that after a restart, because its first metadata has those partitions already.
 func (c *Coordinator) missesPartitions(g *Group, m *Member) bool {
-	at := slices.IndexFunc(m.Protocols, func(p Protocol) bool { return p.Name == g.Protocol })
-	if c.topics == nil || g.Type != consumerType || at < 0 {
+	if c.topics == nil {
 		return false
 	}
 	last := map[id.Partition]bool{}
-	names, _ := consumerTopics(m.Protocols[at].Metadata)
-	for _, name := range names {
+	for _, name := range g.classicTopics(m) {
 		if t := c.topics.Topic(name); t != nil {
 			last[id.Partition{Topic: t.ID, Number: int32(len(t.Partitions) - 1)}] = true
 		}
@@ -95,4 +94,33 @@ func (c *Coordinator) missesPartitions(g *Group, m *Member) bool {
 		}
 	}
 	return len(last) > 0
+}
+
+// followGrowth rebalances the groups with a static leader whose topics have grown since an earlier catalog. If that leader
+// has restarted and cannot skip the assignment, it was told that another member leads, so no member watches the topics.
+func (c *Coordinator) followGrowth(before *catalog.State) {
+	if before == nil || c.term == 0 || !c.atLevel(catalog.SafeDefaults) || countTopics(before) == countTopics(c.topics) {
+		return
+	}
+	grown := func(name id.Topic) bool {
+		was, is := before.Topic(name), c.topics.Topic(name)
+		return is != nil && was != nil && len(was.Partitions) < len(is.Partitions)
+	}
+	for _, name := range sorted(c.groups) {
+		g := c.machine.Group(name)
+		if g == nil || g.Kind != Classic || g.Member(g.Leader) == nil || g.Member(g.Leader).Instance == "" {
+			continue
+		}
+		if slices.ContainsFunc(g.Members, func(m Member) bool { return slices.ContainsFunc(g.classicTopics(&m), grown) }) {
+			c.startJoining(c.groups[name])
+		}
+	}
+}
+
+// classicTopics returns the topics to which a member of a classic group subscribes, if it is a consumer.
+func (g *Group) classicTopics(m *Member) (names []id.Topic) {
+	if at := slices.IndexFunc(m.Protocols, func(p Protocol) bool { return p.Name == g.Protocol }); at >= 0 && g.Type == consumerType {
+		names, _ = consumerTopics(m.Protocols[at].Metadata)
+	}
+	return names
 }

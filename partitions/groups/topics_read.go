@@ -31,8 +31,8 @@ func (g *Group) TopicsRead(s *catalog.State) []id.TopicID {
 		// A subscription by pattern has no names, so assignments count too.
 		names, assigned := m.Topics, slices.Concat(m.Owned, m.Target)
 		if g.Kind == Classic && g.Type == consumerType {
-			if at := slices.IndexFunc(m.Protocols, func(p Protocol) bool { return p.Name == g.Protocol }); at >= 0 {
-				names, _ = consumerTopics(m.Protocols[at].Metadata)
+			if subscribed := g.classicTopics(m); subscribed != nil {
+				names = subscribed
 			}
 			assigned, _, _ = decodeAssignment(m.Assignment, s)
 		}
