@@ -45,7 +45,7 @@ func TestPartlyVisibleQueuesSaySo(t *testing.T) {
 		expectExit(t, command+" "+login+"root", cli.ExitOK)
 	}
 	ann := " " + login + "ann"
-	expectExit(t, "queue list"+ann, cli.ExitOK, "has hidden topics", "not authorized")
+	expectExit(t, "queue list"+ann, cli.ExitOK, "has hidden topics", "-       not authorized")
 	expectExit(t, "queue describe a.q"+ann, cli.ExitOK, "also reads topics that you may not describe")
 	expectExit(t, "queue work a.q --until drained"+ann+" -- true", cli.ExitFailed, "also reads topics that you may not read")
 	expectExit(t, "queue work a.q --topic a.t --until drained"+ann+" -- true", cli.ExitOK)

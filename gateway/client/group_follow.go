@@ -176,7 +176,7 @@ type startPosition struct {
 // the committed offset, else at the GroupFrom position, unless the broker knows that all records are new to the group.
 func (g *Group) startPositions(t *topic, all []*progress, numbers []int32) ([]startPosition, error) {
 	request := &protocol.GroupOffsetsRequest{Group: g.name, Partitions: []protocol.GroupPartitions{{Topic: t.name, TopicID: t.id, Partitions: numbers}}}
-	request.Joined = g.settings.from.kind == atEnd
+	request.Joined = g.settings.from.kind == atEnd || g.settings.from.kind == atTime
 	resp := new(protocol.GroupOffsetsResponse)
 	// The request waits while a transaction has pending offsets. It must hold up neither the commits on
 	// its connection nor, with retries of its own, the release of other partitions.

@@ -55,7 +55,7 @@ func WorkLimit(n int64) WorkOption { return func(s *workSettings) { s.limit = n 
 // WorkUntilDrained makes Work return once the queue has no unfinished records. That includes waiting
 // for delayed records and for those that other workers hold, but not for dead letters that cannot be
 // written. A queue that reads committed records waits for an open transaction only if committed
-// records follow it. If the handle names no topics, and the user may not read all of the queue's, Work
+// records follow it. If the handle names no topics, and the user may not describe all of the queue's, Work
 // returns NOT_AUTHORIZED once the others are drained.
 func WorkUntilDrained() WorkOption { return func(s *workSettings) { s.untilDrained = true } }
 

@@ -146,6 +146,9 @@ func RejectQueue(ctx context.Context, broker *client.Client, name, verb string) 
 	return nil
 }
 
+// notAuthorized is the state of a queue that the user may list, but not describe.
+const notAuthorized = "not authorized"
+
 // QueueRow summarizes a queue.
 type QueueRow struct {
 	Queue  string   `json:"queue"`
@@ -213,7 +216,8 @@ func ListQueues(ctx context.Context, broker *client.Client, topic string) ([]Que
 			case err == nil:
 				rows = append(rows, SummarizeQueue(described[i], topic))
 			case errors.Is(err, client.CodeNotAuthorized): // describe on the cluster lists it
-				rows = append(rows, QueueRow{chunk[i].Queue, append([]string{}, chunk[i].Topics...), "not authorized", QueueCounts{Unknown: 1, OldestAge: -1}})
+				unknown := QueueCounts{Unknown: 1, OldestAge: -1}
+				rows = append(rows, QueueRow{chunk[i].Queue, append([]string{}, chunk[i].Topics...), notAuthorized, unknown})
 			case !errors.Is(err, client.CodeUnknownQueue): // otherwise it was just deleted
 				return rows, err
 			}
@@ -248,8 +252,11 @@ func QueueTable(s *cli.Session, queues []QueueRow) error {
 		scheduleTitles = ScheduleTitles
 	}
 	for _, q := range queues {
-		rows = append(rows, slices.Concat([]string{Printable(q.Queue), Printable(strings.Join(q.Topics, ","))},
-			q.Cells(), q.ScheduleCells()[:len(scheduleTitles)], []string{q.State}))
+		counts := slices.Concat(q.Cells(), q.ScheduleCells()[:len(scheduleTitles)])
+		if q.State == notAuthorized {
+			counts = slices.Repeat([]string{"-"}, len(counts))
+		}
+		rows = append(rows, slices.Concat([]string{Printable(q.Queue), Printable(strings.Join(q.Topics, ","))}, counts, []string{q.State}))
 	}
 	titles := slices.Concat([]string{"QUEUE", "TOPICS"}, QueueCountTitles, scheduleTitles, []string{"STATE"})
 	return terminal.WriteList(s.Out, titles, rows, s.Rows(), "queue")
