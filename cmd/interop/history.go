@@ -48,6 +48,9 @@ type history struct {
 	// below them.
 	committed   map[int]int64
 	committedAt mark
+	// startsOver is set if consumers may have kept their positions in a new topic of the same name, until the broker made
+	// the group start at its first records. Order counts from then on.
+	startsOver bool
 }
 
 func (h *history) mark() mark { return mark{len(h.sends), len(h.deliveries)} }

@@ -1,6 +1,9 @@
 package main
 
-import "fmt"
+import (
+	"fmt"
+	"maps"
+)
 
 // verdict is the result of one client in one scenario.
 type verdict string
@@ -197,6 +200,9 @@ func reorderedDeliveries(h *history) (violations []string) {
 			continue
 		}
 		seen[d.position()] = true
+		if h.startsOver && d.offset == 0 {
+			maps.DeleteFunc(latest, func(reader [2]int, _ int64) bool { return reader[1] == d.partition })
+		}
 		reader := [2]int{d.member, d.partition}
 		if d.offset < latest[reader] {
 			violations = append(violations, fmt.Sprintf("offset %d of partition %d was first received after offset %d",

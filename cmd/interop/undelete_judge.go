@@ -71,6 +71,7 @@ func (n *nameHistory) judge(h *history, live, other topicLog, g guarantees) outc
 	}
 	own := *h // without what went through the other topic
 	own.sends, own.deliveries, own.committedAt = slices.Clone(h.sends), nil, mark{}
+	own.startsOver = n.renamed
 	for key, count := range copies(h, other) {
 		if count > 0 {
 			own.sends[key].state = pending

@@ -41,3 +41,19 @@ func TestJudgeUndeletion(t *testing.T) {
 		}
 	}
 }
+
+func TestOrderCountsFromWhereAGroupStartsOver(t *testing.T) {
+	for _, c := range []struct {
+		startsOver bool
+		offsets    []int64
+		want       int
+	}{{true, []int64{3, 0, 1, 2, 3}, 0}, {false, []int64{3, 0, 1, 2, 3}, 3}, {true, []int64{3, 0, 2, 1}, 1}} {
+		h := &history{startsOver: c.startsOver}
+		for _, offset := range c.offsets {
+			h.deliveries = append(h.deliveries, delivery{offset: offset, key: int(offset)})
+		}
+		if got := reorderedDeliveries(h); len(got) != c.want {
+			t.Errorf("%+v: %q", c, got)
+		}
+	}
+}
