@@ -257,6 +257,7 @@ func TestJSONPayloads(t *testing.T) {
 	}
 	for input, want := range map[string]string{
 		`{"n":"1"}`: "at '/n': got string, want integer", `{"x":1}`: "'x' not allowed", `{"s":"e"}`: "at '/s'", `{} {}`: "not JSON",
+		`{"n":1,"n":2}`: `the field "n" is given twice`,
 	} {
 		_, err := s.Encode(nil, []byte(input), "")
 		wantError(t, err, want)

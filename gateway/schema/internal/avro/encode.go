@@ -16,7 +16,7 @@ import (
 // Encode appends the binary encoding of a JSON value to dst. A missing field gets its default, or
 // null if it has none and is nullable.
 func (s *Schema) Encode(dst, json []byte) ([]byte, error) {
-	v, err := jsontree.Parse(json)
+	v, err := jsontree.ParseUnique(json)
 	if err != nil {
 		return nil, err
 	}
@@ -42,6 +42,9 @@ type encoder struct {
 	start int // of the payload in out
 	// values counts what is in out. steps also counts attempts that a union discarded.
 	values, steps int
+	// change weighs the values in out that read back differently: rounded numbers, and text as bytes. It is counted
+	// only while a union is choosing among branches of one shape.
+	change, choosing int
 	// literal is set within a default, which has neither wrapped unions nor spelled-out logical types.
 	literal bool
 	// validating is set if the output is discarded. Any string is then a valid bytes or fixed value,
@@ -135,6 +138,9 @@ func (e *encoder) float(n *node, v *jsontree.Value) error {
 		return mismatch(n, v)
 	}
 	f, err := strconv.ParseFloat(v.Text, 8*int(widths[n.kind]))
+	if e.choosing > 0 && err == nil && !special && n.rounds(v.Text) {
+		e.change += 8 / int(widths[n.kind]) // a double rounds less
+	}
 	switch {
 	case err != nil:
 		return mismatch(n, v)
@@ -154,7 +160,9 @@ func (e *encoder) binary(n *node, v *jsontree.Value) (err error) {
 	case e.validating && v.Kind == jsontree.String:
 		return nil
 	case e.literal || n.logical.name == "":
-		b, err = parseBytes(v)
+		if b, err = parseBytes(v); e.choosing > 0 {
+			e.change++
+		}
 	default:
 		b, err = n.parseBinary(v)
 	}

@@ -5,6 +5,7 @@ import (
 	"encoding/binary"
 	"errors"
 	"fmt"
+	"math"
 	"slices"
 	"strconv"
 
@@ -71,13 +72,14 @@ func (n *node) startsWithTag(json []byte) bool {
 }
 
 // union encodes a value with the first branch that accepts it. It tries the branch that a wrapper
-// names, then those of the value's shape, then the others. A number prefers a branch that holds it exactly.
+// names, then those of the value's shape, then the others. Among those of its shape, a value prefers the one that
+// changes it least.
 func (e *encoder) union(n *node, v *jsontree.Value, depth int) error {
-	start, values := len(e.out), e.values
+	start, values, change := len(e.out), e.values, e.change
 	var firstErr error
 	// done tries a branch, and reports whether the search is over.
 	done := func(i int, v *jsontree.Value, likely bool) bool {
-		e.out, e.values = binary.AppendVarint(e.out[:start], int64(i)), values
+		e.out, e.values, e.change = binary.AppendVarint(e.out[:start], int64(i)), values, change
 		err := e.value(n.branches[i], v, depth)
 		final := err == nil || errors.Is(err, format.ErrLimit)
 		if final || firstErr == nil && likely {
@@ -92,13 +94,23 @@ func (e *encoder) union(n *node, v *jsontree.Value, depth int) error {
 		}
 	}
 	e.steps += len(n.branches) / 8
-	if v.Kind == jsontree.Number && n.shapes[v.Kind] > 1 && !e.literal {
-		for _, rounding := range []kind{kindNull, kindDouble} { // first none, and then the least
-			for i, b := range n.branches {
-				if b.shape() == v.Kind && (b.kind == rounding || !b.rounds(v.Text)) && done(i, v, false) {
-					return firstErr
-				}
+	if n.shapes[v.Kind] > 1 && !e.literal {
+		e.choosing++
+		best, minChange := -1, math.MaxInt
+		for i, b := range n.branches {
+			if b.shape() != v.Kind || !done(i, v, false) {
+				continue
 			}
+			if firstErr != nil || e.change == change {
+				e.choosing--
+				return firstErr
+			}
+			if e.change < minChange {
+				best, minChange = i, e.change
+			}
+		}
+		if e.choosing--; best >= 0 && done(best, v, false) {
+			return firstErr
 		}
 	}
 	for _, sameShape := range []bool{true, false} {
@@ -114,11 +126,9 @@ func (e *encoder) union(n *node, v *jsontree.Value, depth int) error {
 	return firstErr
 }
 
-// rounds reports whether a type would turn a number into one that reads back differently.
+// rounds reports whether a float or double would turn a number into one that reads back differently. The other types
+// refuse what they cannot hold.
 func (n *node) rounds(number string) bool {
-	if n.kind != kindFloat && n.kind != kindDouble {
-		return false // the other types refuse what they cannot hold
-	}
 	bits := 8 * int(widths[n.kind])
 	f, _ := strconv.ParseFloat(number, bits) // an infinity differs too
 	if exact, err := strconv.ParseInt(number, 10, 64); err == nil {

@@ -27,7 +27,7 @@ func (s *Schema) Decode(payload []byte) ([]byte, error) {
 
 // Encode validates a value and appends it to dst without white space. Formats are not enforced.
 func (s *Schema) Encode(dst, text []byte) ([]byte, error) {
-	tree, err := jsontree.Parse(text)
+	tree, err := jsontree.ParseUnique(text)
 	if err != nil {
 		return nil, err
 	}

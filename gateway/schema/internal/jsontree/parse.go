@@ -11,25 +11,29 @@ import (
 	"troupe/gateway/schema/internal/format"
 )
 
-// Check returns an error unless text is one JSON value in UTF-8, within the limits.
-func Check(text []byte) error {
-	depth, values := 0, 0
-	for i := 0; i < len(text); i++ {
+// Measure returns about how many values text has, and how deeply they are nested. It does not validate text.
+func Measure(text []byte) (values, deepest int) {
+	for i, depth := 0, 0; i < len(text); i++ {
 		switch text[i] {
 		case '"':
 			i = stringEnd(text, i) - 1
 		case '[', '{':
-			values++
-			if depth++; depth > format.MaxDepth {
-				return format.ErrDepth
-			}
+			values, depth = values+1, depth+1
+			deepest = max(deepest, depth)
 		case ']', '}':
 			depth--
 		case ',':
 			values++
 		}
 	}
-	if values > format.MaxValues {
+	return values, deepest
+}
+
+// Check returns an error unless text is one JSON value in UTF-8, within the limits.
+func Check(text []byte) error {
+	if values, depth := Measure(text); depth > format.MaxDepth {
+		return format.ErrDepth
+	} else if values > format.MaxValues {
 		return format.ErrValues
 	}
 	if !utf8.Valid(text) {
@@ -98,10 +102,24 @@ func Parse(text []byte) (*Value, error) {
 	return p.value(), nil
 }
 
+// ParseUnique is Parse for data, in which a repeated key would lose a value.
+func ParseUnique(text []byte) (*Value, error) {
+	if err := Check(text); err != nil {
+		return nil, err
+	}
+	p := parser{text: string(text)}
+	v := p.value()
+	if p.repeated != nil {
+		return nil, fmt.Errorf("the field %q is given twice", format.Clip(*p.repeated))
+	}
+	return v, nil
+}
+
 // parser reads text that Check has accepted, so it treats punctuation as white space.
 type parser struct {
-	text string
-	pos  int
+	text     string
+	pos      int
+	repeated *string // a key that an object has twice
 }
 
 func (p *parser) peek() byte {
@@ -124,8 +142,10 @@ func (p *parser) value() *Value {
 		p.pos++
 	case Object:
 		for p.pos++; p.peek() != '}'; {
-			key := p.string()
-			v.set(key, p.value())
+			key, keys := p.string(), len(v.Keys)
+			if v.set(key, p.value()); len(v.Keys) == keys {
+				p.repeated = new(key)
+			}
 		}
 		p.pos++
 	default:
