@@ -6,6 +6,7 @@ import (
 	"troupe/gateway/schema/internal/avro"
 	"troupe/gateway/schema/internal/format"
 	"troupe/gateway/schema/internal/jsonschema"
+	"troupe/gateway/schema/internal/jsontree"
 	"troupe/gateway/schema/internal/protobuf"
 )
 
@@ -45,6 +46,15 @@ func (s *Schema) Encode(dst, json []byte, message string) (out []byte, err error
 		return nil, format.ErrPayloadSize
 	}
 	return out, err
+}
+
+// ValueBytes is about the most memory that Encode needs for each value in a document.
+const ValueBytes = 256
+
+// EncodingBytes estimates the memory that Encode needs for a document, beyond its input and output.
+func EncodingBytes(json []byte) int {
+	values, _ := jsontree.Measure(json)
+	return (values + 1) * ValueBytes
 }
 
 // MessageOf returns the full name of the message in a Protobuf payload. It returns "" for other

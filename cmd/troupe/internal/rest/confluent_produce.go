@@ -75,7 +75,7 @@ func (c *call) produceV2() (err error) {
 	if err != nil {
 		return err
 	}
-	err = w.load(body, bytes.Count(body, []byte("{")), false, func() ([]record, error) {
+	err = w.load(body, bytes.Count(body, []byte("{")), 0, func() ([]record, error) {
 		return parseV2(body, binary, partition, c.Broker.Now().Time)
 	})
 	if err == nil && missing {

@@ -2,6 +2,7 @@ package rest
 
 import (
 	"bytes"
+	"cmp"
 	"encoding/json"
 	"encoding/json/jsontext"
 	"errors"
@@ -46,11 +47,15 @@ type input struct {
 
 	bytes int // of the records so far
 	paid  int // the bytes of records for which the request holds memory
+	work  int // the memory that it holds for encoding one document
 }
 
 // format returns the body's format.
 func (in *input) format(body []byte) (string, error) {
 	switch format, mediaType := in.query.Get("format"), in.mediaType(); {
+	case (format == formatLines || format == formatJSON) && strings.HasPrefix(mediaType, "multipart/"):
+		return "", unsupportedf("this route does not unpack %.64s; send the lines themselves as the body, with curl's "+
+			"--data-binary instead of -F", mediaType)
 	case format == formatRaw, format == formatLines, format == formatJSON:
 		return format, nil
 	case in.query.Has("format"):
@@ -172,6 +177,9 @@ func (in *input) parseLine(line []byte, format string) (r record, err error) {
 func (in *input) finish(r *record, from recordjson.Parsed) error {
 	if len(r.headers) > protocol.MaxHeaders {
 		return fmt.Errorf("a record can have at most %d headers", protocol.MaxHeaders)
+	}
+	if err := cmp.Or(in.reserveEncoding(&in.key, r.key), in.reserveEncoding(&in.value, r.value)); err != nil {
+		return err
 	}
 	if err := in.key.encode(r, &r.key, from.KeySchema); err != nil {
 		return err

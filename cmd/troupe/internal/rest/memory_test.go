@@ -14,6 +14,7 @@ import (
 	"troupe/gateway/access"
 	"troupe/gateway/client"
 	"troupe/gateway/exchange"
+	"troupe/gateway/schema"
 	"troupe/gateway/troupetest"
 )
 
@@ -160,4 +161,23 @@ func TestCrowdedPortAcceptsSlowlyWhileRequestsWait(t *testing.T) {
 		}
 		first.Release()
 	})
+}
+
+// A document's values take far more memory than its text while it is encoded.
+func TestEncodingWithASchemaIsCharged(t *testing.T) {
+	p, native := start(t, 1)
+	h := p.server.Handler.(*handler)
+	h.memoryWait = 0
+	status, _, err := native.CallRegistry(t.Context(), "POST", "/subjects/s/versions", []byte(`{"schema":"{\"type\":\"array\",\"items\":\"int\"}"}`))
+	if err != nil || status != 200 {
+		t.Fatal(status, err)
+	}
+	array := func(n int) string { return "[" + strings.Repeat("1,", n-1) + "1]" }
+	others := h.takeBodies(h.memory.Limit())
+	p.want(200, "", post+"?schema=s", array(10))
+	p.want(429, "THROTTLED", post+"?schema=s", array(5000))
+	p.want(429, "THROTTLED", post+"?schema=s&format=json", `{"value":"`+array(5000)+`"}`)
+	others.Release()
+	p.want(200, "", post+"?schema=s", array(5000))
+	p.want(413, "JSON values", post+"?schema=s", array(h.memory.Limit()/schema.ValueBytes))
 }

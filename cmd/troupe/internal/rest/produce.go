@@ -53,7 +53,8 @@ func (c *call) produce() error {
 	if format != formatRaw {
 		count = min(count+bytes.Count(body, []byte("\n")), maxWriteRecords)
 	}
-	err = w.load(body, count, in.hasSchema(), func() ([]record, error) { return in.records(body, format, count) })
+	in.work = in.encodingBytes(body, format)
+	err = w.load(body, count, in.work, func() ([]record, error) { return in.records(body, format, count) })
 	if err == nil {
 		err = w.prepare()
 	}

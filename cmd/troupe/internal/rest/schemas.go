@@ -1,6 +1,7 @@
 package rest
 
 import (
+	"bytes"
 	"context"
 	"errors"
 	"fmt"
@@ -12,6 +13,7 @@ import (
 	"troupe/cmd/troupe/internal/recordjson"
 	"troupe/cmd/troupe/internal/schemaclient"
 	"troupe/gateway/protocol"
+	"troupe/gateway/schema"
 	"troupe/partitions/batch"
 )
 
@@ -85,6 +87,38 @@ func (c *call) callRegistry(_ context.Context, method, path string, body []byte)
 		return c.request(&protocol.RegistryRequest{Method: method, Path: path, Body: body}, &resp)
 	})
 	return int(resp.Status), resp.Body, err
+}
+
+// encodingBytes estimates the memory for encoding the largest document in a body, up to what a request may have.
+func (in *input) encodingBytes(body []byte, format string) (largest int) {
+	switch {
+	case !in.hasSchema():
+		return 0
+	case format == formatRaw:
+		return min(schema.EncodingBytes(body), in.memory.Limit())
+	}
+	for line := range bytes.Lines(body) {
+		largest = max(largest, schema.EncodingBytes(line))
+	}
+	return min(largest, in.memory.Limit())
+}
+
+// reserveEncoding makes sure that the request holds the memory for encoding a document. One that a JSON line has as
+// a string or in base64 was not counted before.
+func (in *input) reserveEncoding(s *partSchema, document []byte) error {
+	if s.encoder == nil || len(document)*schema.ValueBytes <= in.work {
+		return nil
+	}
+	switch need, limit := schema.EncodingBytes(document), in.memory.Limit(); {
+	case need > limit:
+		return tooLargef("a %v has about %d JSON values, and this broker has the memory to encode %d with a schema; "+
+			"split it, or encode it in the client", s.part, need/schema.ValueBytes, limit/schema.ValueBytes)
+	case need > max(in.work, smallBytes):
+		more := need - in.work
+		in.work = need
+		return in.reserveWithin(in.body.Bytes()+more, 0) // as in finish
+	}
+	return nil
 }
 
 // encode replaces *data, which is the key or value of r. from is the schema with which a line was decoded,

@@ -62,16 +62,16 @@ var errNotSent = protocol.NewError(protocol.CodeUnavailable, "not written, becau
 // recordMemory is about the size of a record and its result, without its data.
 const recordMemory = 256
 
-// load sets the records to the result of convert. It first takes the memory for up to count of them, and for
-// their batches. See parse for expensive.
-func (w *write) load(body []byte, count int, expensive bool, convert func() ([]record, error)) error {
+// load sets the records to the result of convert. It first takes the memory for up to count of them, for their
+// batches, and the work bytes that convert needs meanwhile.
+func (w *write) load(body []byte, count, work int, convert func() ([]record, error)) error {
 	count = min(count, maxWriteRecords)
-	if err := w.reserve(max(w.body.Bytes(), len(body)) + len(body) + count*recordMemory); err != nil {
+	if err := w.reserve(max(w.body.Bytes(), len(body)) + len(body) + count*recordMemory + work); err != nil {
 		return err
 	}
-	return w.parse(expensive || len(body) > smallBytes, func() (err error) {
+	return w.parse(work > 0 || len(body) > smallBytes, func() (err error) {
 		w.records, err = convert()
-		w.body.Shrink(w.body.Bytes() - (count-len(w.records))*recordMemory)
+		w.body.Shrink(w.body.Bytes() - (count-len(w.records))*recordMemory - work)
 		return err
 	})
 }

@@ -87,6 +87,7 @@ func TestRefusedRequestsWriteNothing(t *testing.T) {
 		{415, "--data-binary", post, good + good, curl},
 		{415, "format=json", post, `{"a":1}{"a":2}`, curl},
 		{415, "format=json", post, `{"value":1}`, curl},
+		{415, "instead of -F", post + "?format=lines", "--b\r\n", "Content-Type: multipart/form-data; boundary=b"},
 		{415, "multipart/form-data", post, "--b\r\n", "Content-Type: multipart/form-data; boundary=b"},
 		{415, "POST /topics/TOPIC", post, v2Good + "{}]}", v2JSON},
 		{400, "its list twice", "POST /topics/t", `{"records":[{"value":1}],"records":[{"value":2}]}`, v2JSON},
