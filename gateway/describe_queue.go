@@ -90,6 +90,11 @@ func (s *Session) describeQueue(c call, r *protocol.DescribeQueueRequest, seen e
 		return
 	}
 	resp := &protocol.DescribeQueueResponse{QueueInfo: queueInfo(seen, r.Queue), Incomplete: len(topics) < seen.Queue(r.Queue).Topics.Len()}
+	for _, t := range topics {
+		if !seen.Identity.May(seen.Security, catalog.OperationRead, catalog.ResourceTopic, string(t.Name)) {
+			resp.Unreadable = append(resp.Unreadable, string(t.Name))
+		}
+	}
 	if showsQueueSettings(seen, r.Queue) {
 		start := "earliest"
 		if len(topics) > 0 && seen.QueueDefaultStart(r.Queue, topics[0].ID) == queues.StartLatest {

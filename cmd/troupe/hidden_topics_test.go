@@ -49,4 +49,11 @@ func TestPartlyVisibleQueuesSaySo(t *testing.T) {
 	expectExit(t, "queue describe a.q"+ann, cli.ExitOK, "also reads topics that you may not describe")
 	expectExit(t, "queue work a.q --until drained"+ann+" -- true", cli.ExitFailed, "also reads topics that you may not read")
 	expectExit(t, "queue work a.q --topic a.t --until drained"+ann+" -- true", cli.ExitOK)
+	expectExit(t, "queue delete a.q --dry-run"+ann, cli.ExitFailed, "would be refused")
+
+	expectExit(t, "acl allow ann describe topic:payroll "+login+"root", cli.ExitOK)
+	must(t, "a job\n", strings.Fields("produce payroll "+login+"root")...)
+	expectExit(t, "queue work a.q --until drained"+ann+" -- true", cli.ExitFailed, "this worker does not get their records", "get that permission")
+	expectExit(t, "queue delete a.q --dry-run"+ann, cli.ExitFailed, "would be refused")
+	expectExit(t, "queue delete a.q --topic a.t --dry-run"+ann, cli.ExitOK, "would delete")
 }

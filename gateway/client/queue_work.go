@@ -180,7 +180,7 @@ func (q *Queue) drained(ctx context.Context) (bool, error) {
 	}
 	for i := range described.Partitions {
 		switch p := &described.Partitions[i]; {
-		case len(q.topics) > 0 && !slices.Contains(q.topics, p.Topic):
+		case len(q.topics) > 0 && !slices.Contains(q.topics, p.Topic), slices.Contains(described.Unreadable, p.Topic):
 		case p.Err != nil:
 			action := fmt.Sprintf("describe queue %s in %s/%d", q.name, p.Topic, p.Partition)
 			return false, partitionError{wrapError(action, p.Err)}
@@ -188,7 +188,7 @@ func (q *Queue) drained(ctx context.Context) (bool, error) {
 			return false, nil
 		}
 	}
-	if described.Incomplete && len(q.topics) == 0 {
+	if (described.Incomplete || len(described.Unreadable) > 0) && len(q.topics) == 0 {
 		return false, wrapError("drain queue "+q.name, protocol.NewError(protocol.CodeNotAuthorized,
 			"the queue also reads topics that you may not read; get that permission, or name the topics to work on"))
 	}

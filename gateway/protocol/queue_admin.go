@@ -69,6 +69,8 @@ type DescribeQueueResponse struct {
 	Partitions []QueuePartition // ordered by topic and number
 	// Incomplete is set if the queue also reads topics that the client may not describe.
 	Incomplete bool
+	// Unreadable lists those of Topics that the client may not read, so its workers do not get their records.
+	Unreadable []string
 }
 
 // QueuePartition is a queue's state in one partition.

@@ -45,7 +45,7 @@ func (m *DescribeQueueRequest) layout() []field {
 func (m *DescribeQueueResponse) layout() []field {
 	return append(m.QueueInfo.layout(), settingsField("default_settings", &m.Defaults),
 		intField("members", &m.Members, -1), listField("partitions", &m.Partitions, maxResponseItems),
-		omitZero(boolField("incomplete", &m.Incomplete), &m.Incomplete))
+		omitZero(boolField("incomplete", &m.Incomplete), &m.Incomplete), optionalTextsField("unreadable_topics", &m.Unreadable))
 }
 
 func (p *QueuePartition) layout() []field {

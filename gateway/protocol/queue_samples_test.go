@@ -34,7 +34,7 @@ func queueSamples() []sample {
 		{"ListQueuesResponse", &ListQueuesResponse{Queues: []QueueInfo{info}}},
 		{"DescribeQueueRequest", &DescribeQueueRequest{Queue: "mail", Detail: true, Zones: true, Kept: true}},
 		{"DescribeQueueResponse", &DescribeQueueResponse{
-			Incomplete: true,
+			Incomplete: true, Unreadable: []string{"refunds"},
 			QueueInfo:  info, Defaults: map[string]string{"share.delivery.count.limit": "5"}, Members: 2,
 			Partitions: []QueuePartition{{
 				Topic: "jobs", TopicID: 17, Partition: 3, Err: sampleLeader(), Started: true, Start: 12, Next: 40,

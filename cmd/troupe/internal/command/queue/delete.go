@@ -58,7 +58,9 @@ func deleteQueue(ctx context.Context, s *cli.Session, broker *client.Client, req
 				return fmt.Errorf("queue %s does not read topic %s; it reads %s", name, view.Printable(topic), view.TopicsText(q.Topics))
 			}
 		}
-		if !dryRun {
+		if dryRun {
+			err = predictRefusal(q, req)
+		} else {
 			err = broker.DeleteQueue(ctx, req)
 		}
 	}
@@ -103,4 +105,28 @@ func deleteQueue(ctx context.Context, s *cli.Session, broker *client.Client, req
 		records += "\nthat does not count its records in the deleted " + view.TopicsText(gone) + ", whose position goes too"
 	}
 	return s.Printf("%s %s with %s\n", done, what, records)
+}
+
+// predictRefusal returns why the broker would refuse a deletion, as far as the queue's description shows it.
+func predictRefusal(q *client.DescribeQueueResponse, req client.DeleteQueueRequest) error {
+	affected := func(topic string) bool { return len(req.Topics) == 0 || slices.Contains(req.Topics, topic) }
+	some := func(is func(client.QueuePartition) bool) bool {
+		return slices.ContainsFunc(q.Partitions, func(p client.QueuePartition) bool { return affected(p.Topic) && is(p) })
+	}
+	var reason string
+	switch {
+	case q.Incomplete && len(req.Topics) == 0, slices.ContainsFunc(q.Unreadable, affected):
+		reason = "it reads topics that you may not read"
+	case q.Members > 0:
+		reason = "it has active Kafka share consumers; stop them first"
+	case req.Force:
+		return nil
+	case some(func(p client.QueuePartition) bool { return p.Locked > 0 }):
+		reason = "workers hold locks on records; stop them first, or add --force"
+	case some(func(p client.QueuePartition) bool { return p.Err != nil }):
+		reason = "some of its partitions cannot be checked for locked records; wait for them, or add --force"
+	default:
+		return nil
+	}
+	return fmt.Errorf("the deletion of queue %s would be refused, because %s", view.Printable(req.Queue), reason)
 }

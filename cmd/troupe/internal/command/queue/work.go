@@ -139,6 +139,9 @@ func work(ctx context.Context, s *cli.Session, broker *client.Client, name strin
 	} else if err != nil {
 		return err
 	}
+	if len(flags.topics) == 0 {
+		warnOfUnreadable(ctx, s, broker, name)
+	}
 	ctx, stop := context.WithCancelCause(ctx)
 	defer stop(nil)
 	var output sync.Mutex
@@ -191,6 +194,16 @@ func work(ctx context.Context, s *cli.Session, broker *client.Client, name strin
 		return report.err
 	}
 	return err
+}
+
+// warnOfUnreadable warns if a queue has topics whose records this worker will not get.
+func warnOfUnreadable(ctx context.Context, s *cli.Session, broker *client.Client, name string) {
+	ctx, cancel := context.WithTimeout(ctx, time.Second) // a partition without a leader must not hold up the others
+	defer cancel()
+	if q, err := broker.DescribeQueue(ctx, name); err == nil && (q.Incomplete || len(q.Unreadable) > 0) {
+		fmt.Fprintf(s.Problems, "warning: queue %s also reads topics that you may not read; this worker does not get their records\n",
+			view.Printable(name))
+	}
 }
 
 // releaseTime is how long the records of killed commands may take to be released.
