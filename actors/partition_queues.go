@@ -24,6 +24,7 @@ type queueRunner struct {
 	tier      *tiering.Runner
 	letters   letterWriters
 	scheduled scheduleRunner
+	cached    int64 // its part of shared.queueCaches
 }
 
 // queueHost is what queues need from their partition.
@@ -123,6 +124,7 @@ func (r *queueRunner) stop() {
 	r.letterStall.Store(nil)
 	r.hasQueues.Store(false)
 	r.scheduled.stop()
+	r.countCache(0)
 }
 
 // endTurn publishes whether the partition needs tendQueues.
@@ -131,7 +133,27 @@ func (r *queueRunner) endTurn() (needsTicks bool) {
 		r.hasQueues.Store(has)
 	}
 	r.scheduled.endTurn(r.host.active().replica)
+	if r.hasQueues.Load() || r.cached > 0 {
+		r.boundCache(r.host.active().replica)
+	}
 	return false
+}
+
+// boundCache drops what this turn has read and served, if the broker's queues cache far too much. tailCaches would do
+// that at the next tick, but by then every partition may have read a megabyte for each of its queues.
+func (r *queueRunner) boundCache(replica *partitions.Replica) {
+	before := r.cached
+	if total := r.countCache(replica.CachedBytes()); r.cached > before && total > r.limits.CacheBytes*3/2 {
+		replica.DropCache()
+		r.countCache(replica.CachedBytes())
+	}
+}
+
+// countCache sets the partition's part of shared.queueCaches, and returns the total.
+func (r *queueRunner) countCache(bytes int) int64 {
+	change := int64(bytes) - r.cached
+	r.cached += change
+	return r.queueCaches.Add(change)
 }
 
 // carryOut starts the jobs that the queues have put into an outbox.

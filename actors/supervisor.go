@@ -53,6 +53,7 @@ type shared struct {
 	inflate     inflater
 	excerpts    excerpts
 	schedules   scheduleCaches
+	queueCaches atomic.Int64 // the cached bytes of the partitions that have queues
 	ahead       readAhead
 	tiers       *tiering.Services
 	tierCache   *downloads.Cache

@@ -40,3 +40,19 @@ func TestCachesAreBoundedTogether(t *testing.T) {
 		t.Errorf("after one more record partitions %v read their logs, want 0 to 2", got)
 	}
 }
+
+// What a queue has read beyond the limit goes in the same turn, and its workers still get every record.
+func TestQueueCachesAreBoundedBetweenTicks(t *testing.T) {
+	c := newQueueCluster(t, 1, func(o *Options) { o.Limits.CacheBytes = 10_000 })
+	b, value := c.brokers[0], strings.Repeat("v", 10_000)
+	q := c.newTestQueue(b)
+	b.produce(q.p, value, value, value)
+	for _, want := range []string{"0-0/1", "1-1/1", "2-2/1"} {
+		got, _ := q.send(b, acquireRequest(1))
+		c.run() // no time passes
+		q.expect(got.only(t), want)
+		if cached := b.node.shared.queueCaches.Load(); cached >= int64(len(value)) {
+			t.Errorf("%d bytes are cached after the delivery of %s", cached, want)
+		}
+	}
+}
