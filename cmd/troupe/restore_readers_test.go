@@ -53,7 +53,7 @@ func TestRestoreChecksTheQueuesThatATopicJoins(t *testing.T) {
 		{"acl allow support read topic:fail*", cli.ExitOK, ""},
 		{restore + "pay", cli.ExitFailed, "may let User:support read them"},
 		{restore + "pay --accept-new-readers", cli.ExitOK, ""},
-		{"queue describe charge", cli.ExitOK, "copy.protection"},
+		{"queue describe charge", cli.ExitOK, "copy.shared.topics"},
 	})
 }
 

@@ -208,7 +208,7 @@ func TestKafkaPortChangesNoQueueOfUnreadableTopics(t *testing.T) {
 }
 
 func withNewReaders(settings map[string]string) map[string]string {
-	settings[catalog.QueueCopyProtection] = "false"
+	settings[catalog.QueueSharedTopics] = "*"
 	return settings
 }
 

@@ -108,8 +108,12 @@ func (c AlterSettings) result(s *State) (map[string]string, error) {
 		if c.Scope == ScopeBroker && brokerTable.lookup(name) == nil && clusterTable.lookup(name) != nil {
 			return nil, fmt.Errorf("%s must be the same on all brokers: set it for the cluster (--entity-default): %w", name, ErrInvalidSetting)
 		}
-		if n := len(c.Set[name]); n > maxScopedBytes {
-			return nil, fmt.Errorf("the value of %s has %d bytes: must be at most %d: %w", name, n, maxScopedBytes, ErrInvalidSetting)
+		limit := maxScopedBytes
+		if name == QueueSharedTopics {
+			limit = maxSharedTopicsBytes
+		}
+		if n := len(c.Set[name]); n > limit {
+			return nil, fmt.Errorf("the value of %s has %d bytes: must be at most %d: %w", name, n, limit, ErrInvalidSetting)
 		}
 	}
 	if c.ChosenBy != nil && c.ChosenBy.Token && s.Level < OIDC { // earlier releases reject it as undecodable
@@ -119,7 +123,7 @@ func (c AlterSettings) result(s *State) (map[string]string, error) {
 		return nil, s.requireLevel(SafeDefaults, "restoring the user that chose a dead-letter topic")
 	}
 	stored := s.Stored(c.Scope, c.Name)
-	settings, err := c.Scope.table().altered(stored, c.Set, c.Unset, max(s.Level, KafkaParity))
+	settings, err := c.Scope.table().altered(stored, c.Set, c.unset(stored), max(s.Level, KafkaParity))
 	switch {
 	case err != nil:
 	case c.Scope == ScopeCluster:

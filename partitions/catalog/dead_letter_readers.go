@@ -1,9 +1,11 @@
 package catalog
 
 import (
+	"crypto/sha256"
 	"fmt"
 	"maps"
 	"slices"
+	"strings"
 
 	"troupe/partitions/id"
 )
@@ -11,15 +13,60 @@ import (
 // Dead letters are copies by default, so they would show a topic's records to all readers of the dead-letter topic.
 // The catalog refuses a change of a queue that would add readers so, and a broker checks again before it writes.
 
-// QueueCopyProtection is the group setting that refuses such a gain of readers.
-const QueueCopyProtection = "errors.deadletterqueue.copy.protection"
+// QueueSharedTopics is the group setting that lists the gains of readers that are accepted. An item is * for all, a
+// topic for all of that topic, or TOPIC@ID for one principal. The ID is a hash, because workers can see the setting.
+const QueueSharedTopics = "errors.deadletterqueue.copy.shared.topics"
 
-var copyProtectionSetting = boolean(QueueCopyProtection, true, "whether to reject a topic or a dead-letter topic if the "+
-	"copies would have readers that the originals do not").addedAt(SafeDefaults)
+var sharedTopicsSetting = Setting{
+	Name: QueueSharedTopics, Type: TypeList, Unit: "list", Range: "topic names, or *", since: SafeDefaults,
+	Description: "topics whose dead letters may have readers that the originals do not; a change of the dead-letter topic resets it",
+}
 
-// ProtectsCopies reports whether a queue with the given settings writes copies, and must not give them new readers.
-func ProtectsCopies(settings map[string]string) bool {
-	return settings[QueueDeadLetterTopic] != "" && settings[QueueCopyRecords] == "true" && settings[QueueCopyProtection] != "false"
+// maxSharedTopicsBytes bounds the value of QueueSharedTopics.
+const maxSharedTopicsBytes = 8 << 10
+
+func sharedWith(topic id.Topic, principal string) string {
+	sum := sha256.Sum256([]byte(principal))
+	return fmt.Sprintf("%s@%x", topic, sum[:6])
+}
+
+// Unaccepted returns those of a topic's new readers that would get copies from a queue with the given settings, and
+// that are not accepted. It modifies readers.
+func Unaccepted(settings map[string]string, topic id.Topic, readers []string) []string {
+	shared := SplitList(settings[QueueSharedTopics])
+	if settings[QueueDeadLetterTopic] == "" || settings[QueueCopyRecords] != "true" ||
+		slices.Contains(shared, "*") || slices.Contains(shared, string(topic)) {
+		return nil
+	}
+	return slices.DeleteFunc(readers, func(principal string) bool { return slices.Contains(shared, sharedWith(topic, principal)) })
+}
+
+// UnacceptedReaders is Unaccepted for the readers that a topic's records gain in the queue's dead-letter topic.
+func UnacceptedReaders(settings map[string]string, rules []Rule, topic id.Topic) []string {
+	return Unaccepted(settings, topic, GainedReaders(rules, topic, rules, id.Topic(settings[QueueDeadLetterTopic])))
+}
+
+// AcceptingReaders returns the value of QueueSharedTopics with the result of UnacceptedReaders, as far as it fits.
+func AcceptingReaders(settings map[string]string, rules []Rule, topic id.Topic) string {
+	list := settings[QueueSharedTopics]
+	for _, principal := range UnacceptedReaders(settings, rules, topic) {
+		if item := "," + sharedWith(topic, principal); len(list)+len(item) <= maxSharedTopicsBytes {
+			list += item
+		}
+	}
+	return strings.TrimPrefix(list, ",")
+}
+
+// unset returns the names that the command resets, given the stored settings. Readers that were accepted for one
+// dead-letter topic are not accepted for the next.
+func (c AlterSettings) unset(stored map[string]string) []string {
+	next, named := c.Set[QueueDeadLetterTopic]
+	was := stored[QueueDeadLetterTopic]
+	leaves := was != "" && (named && strings.TrimSpace(next) != was || slices.Contains(c.Unset, QueueDeadLetterTopic))
+	if _, set := c.Set[QueueSharedTopics]; !leaves || set || stored[QueueSharedTopics] == "" || slices.Contains(c.Unset, QueueSharedTopics) {
+		return c.Unset
+	}
+	return append(slices.Clip(c.Unset), QueueSharedTopics)
 }
 
 // UnchosenReaders is GainedReaders for a topic's dead letters, without those whose ACL names the dead-letter topic exactly,
@@ -40,20 +87,20 @@ func UnchosenReaders(rules []Rule, topic, letters id.Topic) []string {
 // errLetterReaders names no user, because any worker can get it.
 func errLetterReaders(from, to id.Topic) error {
 	return fmt.Errorf("the ACLs may let other users read dead-letter topic %q, which would get copies of the records of topic %q, "+
-		"but not that topic; change the ACLs, or to accept that, set %s=false on the queue",
-		to, from, QueueCopyProtection)
+		"but not that topic; change the ACLs, or to accept that, also set the queue's %s to a list with that topic",
+		to, from, QueueSharedTopics)
 }
 
 // checkLetterReaders rejects topics whose records would gain readers as dead letters of a queue with the given settings.
 // A restore checks the topics that it is loading itself.
 func (s *State) checkLetterReaders(settings groupValues, topics []id.TopicID, kind error) error {
-	if s.Level < SafeDefaults || !ProtectsCopies(settings) {
+	if s.Level < SafeDefaults || settings[QueueDeadLetterTopic] == "" {
 		return nil
 	}
 	letters, rules := id.Topic(settings[QueueDeadLetterTopic]), s.Security.Rules
 	for _, topic := range topics {
 		t := s.Topics.At(topic)
-		if len(GainedReaders(rules, t.Name, rules, letters)) > 0 && t.Restore.Phase != RestoreLoading {
+		if len(UnacceptedReaders(settings, rules, t.Name)) > 0 && t.Restore.Phase != RestoreLoading {
 			return fmt.Errorf("%w: %w", errLetterReaders(t.Name, letters), kind)
 		}
 	}
@@ -69,7 +116,7 @@ func (s *State) checkNewLetterReaders(queue string, settings groupValues) error 
 	}
 	letters, rules := id.Topic(settings[QueueDeadLetterTopic]), s.Security.Rules
 	for _, topic := range s.Awaited(queue) {
-		if ProtectsCopies(settings) && len(GainedReaders(rules, topic, rules, letters)) > 0 {
+		if len(UnacceptedReaders(settings, rules, topic)) > 0 {
 			return fmt.Errorf("%w: %w", errLetterReaders(topic, letters), ErrInvalidSetting)
 		}
 	}
@@ -86,19 +133,17 @@ func (s *State) CopiesLetters(queue string, t *Topic) (bool, error) {
 	case s.Level < SafeDefaults:
 	case settings[QueueCopyRecords] == "":
 		return t.InheritsExpiry() && len(GainedReaders(rules, t.Name, rules, letters)) == 0, nil
-	case ProtectsCopies(settings):
-		if len(UnchosenReaders(rules, t.Name, letters)) > 0 {
-			return false, errLetterReaders(t.Name, letters)
-		}
+	case len(Unaccepted(settings, t.Name, UnchosenReaders(rules, t.Name, letters))) > 0:
+		return false, errLetterReaders(t.Name, letters)
 	}
 	return settings[QueueCopyRecords] == "true", nil
 }
 
-// acceptLetterReaders turns a queue's QueueCopyProtection off if it would hold back the dead letters of a topic.
+// acceptLetterReaders adds a topic's present readers to a queue's QueueSharedTopics if its dead letters would otherwise wait.
 func (s *State) acceptLetterReaders(queue string, t *Topic) {
 	if _, err := s.CopiesLetters(queue, t); err != nil {
 		settings := maps.Clone(s.GroupSettings.At(queue))
-		settings[QueueCopyProtection] = "false"
+		settings[QueueSharedTopics] = AcceptingReaders(settings, s.Security.Rules, t.Name)
 		s.GroupSettings = s.GroupSettings.With(queue, settings)
 	}
 }

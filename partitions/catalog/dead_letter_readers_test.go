@@ -49,9 +49,12 @@ func TestDeadLettersGainNoReadersByDefault(t *testing.T) {
 	if copies, err := s.machine.State().CopiesLetters("q", s.machine.State().Topic("a")); !copies || err != nil {
 		t.Errorf("after the readers were accepted: %v, %v", copies, err)
 	}
+	s.want(open("q", 17), ErrInvalidSetting) // they were accepted for one topic
+	s.want(alter(QueueDeadLetterTopic+"=public"), ErrInvalidSetting)
+	s.want(alter(QueueSharedTopics+"=*"), nil)
 	s.want(open("q", 17), nil)
 
-	s.want(alter(QueueCopyRecords+"=false "+QueueCopyProtection+"=true"), nil)
+	s.want(alter(QueueCopyRecords+"=false "+QueueSharedTopics+"=other"), nil)
 	s.want(alter(QueueCopyRecords+"=true"), ErrInvalidSetting)
 }
 
@@ -79,6 +82,33 @@ func TestEarlierQueuesCopyJobsThatWouldExpire(t *testing.T) {
 	for name, copies := range want {
 		if got, err := s.machine.State().CopiesLetters(name, topicOf(name)); got != copies || err != nil {
 			t.Errorf("queue %s copies its jobs: %v, %v", name, got, err)
+		}
+	}
+	shared := func() string { return s.machine.State().GroupSettings.At("shared")[QueueSharedTopics] }
+	if shared() != sharedWith("jobs", "User:bob") {
+		t.Errorf("readers are accepted for %q", shared())
+	}
+	s.want(allowRead("eve", "*"), nil)
+	s.want(denyRead("eve", "jobs"), nil)
+	if _, err := s.machine.State().CopiesLetters("shared", jobs); err == nil {
+		t.Error("a later reader gets the copies")
+	}
+	if s.want(AlterSettings{Scope: ScopeGroup, Name: "shared", Unset: []string{QueueDeadLetterTopic}}, nil); shared() != "" {
+		t.Errorf("without their dead-letter topic, readers are accepted for %q", shared())
+	}
+}
+
+func TestOnlyAdministratorsGainNothing(t *testing.T) {
+	alter := func(principal string, p Permission) Rule {
+		return Rule{Principal: principal, Host: "*", Resource: ResourceCluster, Operation: OperationAlter, Permission: p}
+	}
+	for want, cluster := range [][]Rule{
+		{alter("User:ann", PermissionAllow), alter("User:bob", PermissionDeny)},
+		{alter("User:ann", PermissionAllow), alter("User:ann", PermissionDeny)},
+	} {
+		rules := slices.Concat(allowRead("ann", "public").Rules, cluster)
+		if got := GainedReaders(rules, "private", rules, "public"); len(got) != want {
+			t.Errorf("with %v: got %v", cluster, got)
 		}
 	}
 }

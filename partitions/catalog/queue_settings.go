@@ -80,7 +80,7 @@ var queueSettings = []Setting{
 	}.revisedAt(Queues, func(old *Setting) { old.check = nil }),
 	boolean(QueueCopyRecords, false, "whether a dead letter includes the record's key, value and headers; "+
 		"setting the dead-letter topic turns this on, unless it has a value"),
-	copyProtectionSetting,
+	sharedTopicsSetting,
 }
 
 // atLeast gives a 32-bit setting a range without an upper limit.
@@ -93,7 +93,7 @@ func atLeast(minimum int64) func(*Setting) {
 // KafkaHas reports whether Kafka has a group setting with the given name.
 func KafkaHas(groupSetting string) bool {
 	switch groupSetting {
-	case QueueBackoff, QueueMaxBackoff, QueueOrder, QueueSchedule, QueueDelay, QueueScheduleProtection, QueueCopyProtection:
+	case QueueBackoff, QueueMaxBackoff, QueueOrder, QueueSchedule, QueueDelay, QueueScheduleProtection, QueueSharedTopics:
 		return false
 	}
 	return true

@@ -78,12 +78,21 @@ func newReaders(from, to readRules) []string {
 // name from and the rules before. It omits those that may alter the cluster, and so could allow it themselves.
 func GainedReaders(before []Rule, from id.Topic, after []Rule, to id.Topic) []string {
 	gained := newReaders((&Security{Rules: before}).readRules(from), (&Security{Rules: after}).readRules(to))
-	return slices.DeleteFunc(gained, func(principal string) bool {
-		return slices.ContainsFunc(after, func(r Rule) bool {
-			return r.Principal == principal && r.Resource == ResourceCluster && r.Permission == PermissionAllow &&
-				(r.Operation == OperationAlter || r.Operation == OperationAll)
-		})
-	})
+	return slices.DeleteFunc(gained, func(principal string) bool { return administers(after, principal) })
+}
+
+// administers reports whether a principal may alter the cluster. A denial counts if it might apply.
+func administers(rules []Rule, principal string) (allowed bool) {
+	for _, r := range rules {
+		switch {
+		case r.Resource != ResourceCluster || r.Operation != OperationAlter && r.Operation != OperationAll:
+		case r.Permission == PermissionAllow:
+			allowed = allowed || r.Principal == principal
+		case r.Principal == principal, ruleSubject{principal: r.Principal}.isBroad(), ruleSubject{principal: principal}.isBroad():
+			return false
+		}
+	}
+	return allowed
 }
 
 // checkRename returns ErrNewReaders if today's ACLs give the second name more readers than the first.

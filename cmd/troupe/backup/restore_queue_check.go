@@ -31,20 +31,21 @@ func (r *restoration) checkQueues(restored []protocol.Rule) error {
 		if catalog.DeliversSooner(saved, settings) {
 			return errDeliversEarly(q.Name)
 		}
-		if !catalog.ProtectsCopies(settings) {
-			continue
-		}
 		letters := id.Topic(settings[catalog.QueueDeadLetterTopic])
 		for _, t := range q.Topics {
+			if len(catalog.UnacceptedReaders(settings, after, id.Topic(t.Topic))) == 0 {
+				continue
+			}
 			if err := r.checkLetterReaders(q.Name, id.Topic(t.Topic), letters, after); err != nil {
 				return err
 			}
-			switch held := r.level >= int64(catalog.SafeDefaults) && len(catalog.UnchosenReaders(after, id.Topic(t.Topic), letters)) > 0; {
+			unchosen := catalog.Unaccepted(settings, id.Topic(t.Topic), catalog.UnchosenReaders(after, id.Topic(t.Topic), letters))
+			switch held := r.level >= int64(catalog.SafeDefaults) && len(unchosen) > 0; {
 			case held && r.AcceptNewReaders:
-				r.acceptLetterReaders(q.Name)
+				r.acceptLetterReaders(q.Name, id.Topic(t.Topic), after)
 			case held:
 				r.Observer.Warn(fmt.Sprintf("the dead letters of queue %q will wait, because %q has readers that topic %q does not; "+
-					"to accept them, set %s=false on the queue", q.Name, letters, t.Topic, catalog.QueueCopyProtection))
+					"to accept them, list the topic in the queue's setting %s", q.Name, letters, t.Topic, catalog.QueueSharedTopics))
 			}
 		}
 	}
@@ -86,14 +87,14 @@ func (r *restoration) checkLetterReaders(queue string, topic, letters id.Topic, 
 		"change the ACLs, or pass --accept-new-readers", queue, topic, letters, strings.Join(gained[:min(len(gained), 5)], ", "))
 }
 
-// acceptLetterReaders turns a queue's protection off in the settings to restore, if the backup has any.
-func (r *restoration) acceptLetterReaders(queue string) {
+// acceptLetterReaders accepts the readers of a topic's dead letters in the queue's settings to restore, if the backup has any.
+func (r *restoration) acceptLetterReaders(queue string, topic id.Topic, rules []catalog.Rule) {
 	adjusted := *r.manifest
 	adjusted.Groups = slices.Clone(adjusted.Groups)
 	for i, g := range adjusted.Groups {
 		if g.Name == queue && g.Settings != nil {
 			adjusted.Groups[i].Settings = maps.Clone(g.Settings)
-			adjusted.Groups[i].Settings[catalog.QueueCopyProtection] = "false"
+			adjusted.Groups[i].Settings[catalog.QueueSharedTopics] = catalog.AcceptingReaders(g.Settings, rules, topic)
 		}
 	}
 	r.manifest = &adjusted
