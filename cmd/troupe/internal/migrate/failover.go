@@ -11,6 +11,7 @@ import (
 	"troupe/cmd/troupe/internal/mirror"
 	"troupe/cmd/troupe/internal/schemacopy"
 	"troupe/gateway/client"
+	"troupe/gateway/protocol"
 	"troupe/partitions/catalog"
 	"troupe/partitions/id"
 )
@@ -88,6 +89,9 @@ func (m *Migration) planFailover(ctx context.Context) (f failover, done []Cutove
 			continue
 		}
 		f.problems = append(f.problems, slices.Concat(t.problems(true), t.skips())...)
+		if err := f.checkDueTimes(ctx, m.Target, t.Topic); err != nil {
+			return f, nil, err
+		}
 		for _, p := range t.Partitions {
 			name, end := TopicPartition{t.Topic, p.Partition}, stored[t.Topic][p.Partition].SourceEnd
 			if c := cutovers[t.Topic]; c != nil && afterGap(c.ends[p.Partition], end) == p.Copied {
@@ -102,6 +106,22 @@ func (m *Migration) planFailover(ctx context.Context) (f failover, done []Cutove
 		}
 	}
 	return f, done, err
+}
+
+// checkDueTimes adds a problem if a topic has records that are not due, and no queue that waits for them. Records
+// are copied at once, and the settings of queues only every few seconds.
+func (f *failover) checkDueTimes(ctx context.Context, target *client.Client, topic string) error {
+	described, err := target.DescribeTopic(ctx, topic)
+	if err != nil || described.DueTimes != string(catalog.DueTimesUnscheduled) {
+		return err
+	}
+	const clockSkew = time.Minute
+	listed, err := target.ListOffsets(ctx, topic, client.FromTime(time.Now().Add(clockSkew)))
+	if slices.ContainsFunc(listed, func(l protocol.ListedOffset) bool { return l.Err == nil && l.Offset < l.HighWatermark }) {
+		mirror.Addf(&f.problems, "topic %s has records with future timestamps, but no scheduled queue; if they are jobs, "+
+			"schedule their queue before its workers start", topic)
+	}
+	return err
 }
 
 // afterGap returns the first offset after a failover. The gap is a multiple of a recovery's, so that

@@ -1,7 +1,9 @@
 package migrate
 
 import (
+	"context"
 	"fmt"
+	"strings"
 	"testing"
 	"time"
 
@@ -52,4 +54,36 @@ func TestCutoverKeepsRetryDelays(t *testing.T) {
 	described, err := f.Target.DescribeQueue(f.ctx, "mail")
 	f.must(err)
 	f.expect(fmt.Sprint(described.Partitions[0].Delayed), "1")
+}
+
+func TestCutoverStopsForDeadLettersThatStayBehind(t *testing.T) {
+	f, source := newStandby(t)
+	f.Selection.Topics = []string{"orders"}
+	f.ok(source.CreateQueue(f.ctx, "mail", []string{"orders"}, map[string]string{catalog.QueueDeadLetterTopic: "failed"}))
+	q, err := source.Queue(f.ctx, "mail", nil)
+	f.must(err)
+	f.must(q.Work(f.ctx, 1, func(context.Context, *client.Delivery) error { return client.Reject("no") },
+		client.WorkUntilDrained()))
+	_ = f.copyOnce(RunOptions{})
+	if err := f.cutOverWith(CutoverOptions{}); err == nil || !strings.Contains(err.Error(), "dead letters of queue") {
+		t.Fatalf("got %v", err)
+	}
+	var letters []client.DeadLetter
+	for l, err := range source.DeadLetters(f.ctx, "mail", client.DeadLetterOptions{}) {
+		f.must(err)
+		letters = append(letters, l)
+	}
+	f.ok(source.DiscardLetters(f.ctx, "mail", letters))
+	f.must(f.cutOverWith(CutoverOptions{}))
+}
+
+func TestFailoverStopsForJobsWithoutTheirSchedule(t *testing.T) {
+	f, source := newStandby(t)
+	f.must(source.ProduceSync(f.ctx, &client.Record{Topic: "orders", Timestamp: time.Now().Add(30 * time.Minute)}))
+	f.must(f.copyOnce(RunOptions{}))
+	f.Source = nil
+	if _, err := f.Failover(f.ctx, CutoverOptions{}); err == nil || !strings.Contains(err.Error(), "no scheduled queue") {
+		t.Fatalf("got %v", err)
+	}
+	f.ok(f.Failover(f.ctx, CutoverOptions{AcceptGaps: true}))
 }

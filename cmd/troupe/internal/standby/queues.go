@@ -64,7 +64,12 @@ func (p *Pass) CopyQueues(ctx context.Context, mirrors func() (map[string]bool, 
 	}
 	for name, q := range sources {
 		switch {
-		case slices.Contains(p.ExcludeGroups, name), len(c.mirrorsAmong(slices.Concat(q.Topics, q.Unread))) == 0:
+		case len(c.mirrorsAmong(slices.Concat(q.Topics, q.Unread))) == 0:
+		case slices.Contains(p.ExcludeGroups, name):
+			if catalog.Scheduled(q.Settings) {
+				mirror.Addf(&p.Notes, "the excluded queue %q is scheduled; create it with its schedule before its workers "+
+					"start, or they run jobs before they are due", name)
+			}
 		case cluster.Level < int64(catalog.Interoperability):
 			mirror.Addf(&p.Losses, "queue %q is not copied, because the target is below feature level %d; upgrade it, or "+
 				"pass --exclude-group", name, catalog.Interoperability)
@@ -153,6 +158,9 @@ func (c queueCopier) copy(ctx context.Context, want, have client.QueueInfo) erro
 			return sourceError(readErr)
 		}
 	}
+	if len(names) == 1 && err == nil {
+		err = c.noteStrandedLetters(ctx, want, exports[0])
+	}
 	for i := len(names) - 1; i >= 0 && err == nil; i-- {
 		err = c.copyPositions(ctx, names[i], exports[i])
 	}
@@ -186,7 +194,7 @@ func (c queueCopier) copySettings(ctx context.Context, want, have client.QueueIn
 		for name, value := range have.Settings {
 			if wanted, set := want.Settings[name]; !set {
 				req.Unset = append(req.Unset, name)
-			} else if wanted == value {
+			} else if wanted == value && name != catalog.QueueSharedTopics { // a new dead-letter topic would reset that
 				delete(req.Settings, name)
 			}
 		}
