@@ -77,8 +77,9 @@ func GroupPattern(expression string) GroupOption {
 
 // GroupFrom sets where to start in a partition that has no committed offset, like Kafka's
 // auto.offset.reset. The default is [FromStart]. Any other position is committed immediately, so
-// that a member that takes over later does not skip records produced in the meantime. The end or a time does
-// not apply to a partition whose records are all newer than the group's subscription, such as an added one.
+// that a member that takes over later does not skip records produced in the meantime. It does not apply
+// to a partition whose records are all newer than the group's subscription, such as an added one. An offset beyond a
+// partition's end means that end.
 func GroupFrom(p Position) GroupOption { return func(s *groupSettings) { s.from = p } }
 
 // GroupInstance enables static membership with the given instance ID, like Kafka's

@@ -136,7 +136,10 @@ func (g *Group) startTopic(all []*progress) error {
 		if !still(p, starting) {
 			continue
 		}
-		p.stage, p.deleted, p.rewound = consuming, NoOffset, false
+		p.stage, p.deleted, p.rewound, p.oldest = consuming, NoOffset, false, NoOffset
+		if positions[i].oldest {
+			p.oldest = positions[i].next
+		}
 		p.committed, p.done, p.returned = min(positions[i].committed, positions[i].next), positions[i].next, positions[i].next
 		if !p.announced {
 			p.announced = true
@@ -170,13 +173,14 @@ func (t *topic) has(numbers []int32) bool {
 type startPosition struct {
 	next      id.Offset
 	committed id.Offset // NoOffset if the group has committed nothing
+	oldest    bool      // next is the log start, where the next owner would begin too
 }
 
 // startPositions returns where to start in each partition: at the offset from GroupResume, else at
 // the committed offset, else at the GroupFrom position, unless the broker knows that all records are new to the group.
 func (g *Group) startPositions(t *topic, all []*progress, numbers []int32) ([]startPosition, error) {
 	request := &protocol.GroupOffsetsRequest{Group: g.name, Partitions: []protocol.GroupPartitions{{Topic: t.name, TopicID: t.id, Partitions: numbers}}}
-	request.Joined = g.settings.from.kind == atEnd || g.settings.from.kind == atTime
+	request.Joined = g.settings.from.kind != atStart
 	resp := new(protocol.GroupOffsetsResponse)
 	// The request waits while a transaction has pending offsets. It must hold up neither the commits on
 	// its connection nor, with retries of its own, the release of other partitions.
@@ -194,7 +198,7 @@ func (g *Group) startPositions(t *topic, all []*progress, numbers []int32) ([]st
 	var at []int      // their indexes in all
 	for i, p := range all {
 		committed := resp.Offsets[i].Offset
-		positions[i] = startPosition{committed, committed}
+		positions[i] = startPosition{next: committed, committed: committed}
 		if request.Joined && resp.Offsets[i].Time == protocol.NoTimestamp { // the broker's choice, which is no commit
 			positions[i].committed = NoOffset
 		}
@@ -230,11 +234,9 @@ func (g *Group) startPositions(t *topic, all []*progress, numbers []int32) ([]st
 		}
 		positions[i].next = listed[k].Offset
 		if from.kind == atOffset && from.offset > all[i].deleted {
-			positions[i].next = from.offset
+			positions[i].next = min(from.offset, listed[k].LogEnd) // a commit beyond the end would skip later records
 		}
-		if from.kind == atStart && positions[i].committed == NoOffset {
-			positions[i].committed = positions[i].next // nothing to commit: the next owner also begins at the start
-		}
+		positions[i].oldest = from.kind == atStart && positions[i].committed == NoOffset
 	}
 	return positions, nil
 }

@@ -46,6 +46,7 @@ type progress struct {
 	done      id.Offset // offset of the next unprocessed record
 	returned  id.Offset // offset of the next record that Poll has not returned
 	deleted   id.Offset // offset that was found deleted, or NoOffset; a restart must begin above it
+	oldest    id.Offset // where GroupFrom has started the partition at its oldest record, or NoOffset
 	rewound   bool      // a transaction has aborted: reading resumes at done if nothing is committed
 }
 
@@ -227,8 +228,15 @@ func (g *Group) commitRequest(which func(*progress) bool) (*protocol.CommitOffse
 	defer g.mu.Unlock()
 	request := &protocol.CommitOffsetsRequest{Group: g.name, Member: g.member, Instance: g.settings.instance, Epoch: g.epoch}
 	var parts []*progress
+	due := func(p *progress) bool { return p.stage != lapsed && p.done > p.committed && which(p) }
+	// A partition that is still at its oldest record is committed along with others, so that the next owner notices
+	// if records are deleted unread. Not with transactions: such a commit could arrive late, and undo theirs.
+	withOldest := false
 	for _, p := range g.partitions { // any order
-		if p.stage != lapsed && p.done > p.committed && which(p) && len(parts) < protocol.MaxPartitions {
+		withOldest = withOldest || !g.transactional && p.done != p.oldest && due(p)
+	}
+	for _, p := range g.partitions { // any order
+		if due(p) && (p.done != p.oldest || withOldest) && len(parts) < protocol.MaxPartitions {
 			parts = append(parts, p)
 			request.Offsets = append(request.Offsets, protocol.OffsetCommit{Topic: p.topic, TopicID: p.topicID, Partition: p.partition, Offset: p.done})
 		}

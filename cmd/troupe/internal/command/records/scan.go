@@ -63,6 +63,11 @@ func (scan *topicScan) Begin(ctx context.Context, broker *client.Client, topic s
 		}
 	}
 	scan.topic = topic
+	if scan.endless && chosen == nil { // for the partitions that are added later; the others move below
+		if err := broker.Consume(ctx, topic, client.FromStart()); err != nil {
+			return err
+		}
+	}
 	// Partitions that start at the same offset are consumed together, so that they share fetches.
 	together := map[id.Offset][]int32{}
 	for _, l := range partitions {
