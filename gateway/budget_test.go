@@ -275,7 +275,7 @@ func TestWaitingFrameReservesItsWholeSize(t *testing.T) {
 		budget.AwaitHeap = func(int) { held <- budget.Used() - budget.Limit() }
 		large := slices.Repeat(batchOf(t, "v", 100_000, testStart), 4)
 		go l.send(produceTo("a", 0, large))
-		if l.receive(); len(held) != 1 || <-held < len(large) {
+		if l.receive(); len(held) != 2 || <-held < len(large) { // once before it is read, and once for its copies
 			t.Error("the frame was read in steps")
 		}
 	})

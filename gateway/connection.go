@@ -274,6 +274,7 @@ func (c *connection) readFrame(from *bufio.Reader, held *exchange.Hold, begun de
 	}
 	frame := incomingFrame{connection: c, from: from, held: held, until: until}
 	payload, err := frame.read()
+	c.server.shared.Bytes.MakeRoom(exchange.CopyBytes(len(payload))) // others may have taken the room while it arrived
 	c.largest = max(c.largest, len(payload))
 	return payload, frame.until, err
 }

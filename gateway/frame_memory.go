@@ -88,8 +88,8 @@ func (f *incomingFrame) reserve(more int) error {
 	return f.pause(f.used, short)
 }
 
-// pause waits until the heap has room for a buffer of n bytes. If the budget is short, it first waits for the rest
-// of the frame.
+// pause waits until the heap has room for a buffer of n bytes and its copies. If the budget is short, it first waits for
+// the rest of the frame.
 func (f *incomingFrame) pause(n int, short bool) error {
 	began := time.Now()
 	if short {
@@ -98,7 +98,7 @@ func (f *incomingFrame) pause(n int, short bool) error {
 		}
 		f.reserved = f.cost()
 	}
-	f.server.shared.Bytes.MakeRoom(n)
+	f.server.shared.Bytes.MakeRoom(n + exchange.CopyBytes(n))
 	f.until.at = f.until.at.Add(time.Since(began))
 	return f.setReadDeadline(f.until)
 }

@@ -35,16 +35,17 @@ type Budget struct {
 	anonymous *Account // for holds without an account
 	bodies    *Account // for the bodies of all HTTP requests
 
-	mu        sync.Mutex
-	used      int
-	reserved  int                 // the part of used that tryReserve has given beyond limit
-	records   int                 // the part of used that is for fetched records
-	responses int                 // the part of used that counts against the responses' share
-	accounts  map[string]*Account // those that some connection has open
-	overdrawn *Hold               // of the frame that may exceed limit, or nil
-	bulk      int                 // the part of used that is for large frames, bodies and batches
-	lanes     []*memoryLane       // in the order of their turns
-	waiting   int                 // the waiters in lanes
+	mu         sync.Mutex
+	used       int
+	reserved   int                 // the part of used that tryReserve has given beyond limit
+	records    int                 // the part of used that is for fetched records
+	responses  int                 // the part of used that counts against the responses' share
+	accounts   map[string]*Account // those that some connection has open
+	overdrawn  *Hold               // of the frame that may exceed limit, or nil
+	overdrafts []laneKey           // the lanes that have overdrawn, the latest last
+	bulk       int                 // the part of used that is for large frames, bodies and batches
+	lanes      []*memoryLane       // in the order of their turns
+	waiting    int                 // the waiters in lanes
 
 	requestTurns, responseTurns, recordTurns turnQueue
 }

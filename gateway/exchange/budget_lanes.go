@@ -122,13 +122,32 @@ func (b *Budget) grantLanes() {
 	for w := b.next(); w != nil && (b.fits(w.more) || b.fitsSpare(w.hold, w.more)); w = b.next() {
 		b.give(w)
 	}
-	for i := 0; i < len(b.lanes) && b.overdrawn == nil; i++ {
-		if w := b.lanes[i].waiters[0]; w.hold.bytes > 0 || w.hold.bulk != nil {
-			b.overdrawn = w.hold
-			b.give(w)
-			b.grantLanes() // for those behind it
+	if w := b.nextOverdraft(); w != nil {
+		b.overdrawn = w.hold
+		key := w.hold.laneKey()
+		b.overdrafts = slices.DeleteFunc(b.overdrafts, func(k laneKey) bool { return k == key })
+		b.overdrafts = append(b.overdrafts[max(len(b.overdrafts)+1-maxOverdrafts, 0):], key)
+		b.give(w)
+		b.grantLanes() // for those behind it
+	}
+}
+
+// maxOverdrafts bounds Budget.overdrafts.
+const maxOverdrafts = 64
+
+// nextOverdraft returns the waiter that may overdraw now, or nil. It is from the lane whose last overdraft is the
+// oldest. A lane's place in the order would not do: it loses that with each small step, and when its waiters time out.
+func (b *Budget) nextOverdraft() (next *waiter) {
+	if b.overdrawn != nil {
+		return nil
+	}
+	oldest := maxOverdrafts
+	for _, l := range b.lanes {
+		if w, i := l.waiters[0], slices.Index(b.overdrafts, l.key); i < oldest && (w.hold.bytes > 0 || w.hold.bulk != nil) {
+			next, oldest = w, i
 		}
 	}
+	return next
 }
 
 // give reserves a waiter's memory, wakes it, and ends its lane's turn.

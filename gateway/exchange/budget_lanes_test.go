@@ -33,7 +33,7 @@ func TestCrowdOfLargeFramesStarvesNoOtherKind(t *testing.T) {
 			h.Release()
 			h = <-served
 		}
-		if !slices.Equal(order, []any{"crowd", "other", "crowd", "crowd"}) {
+		if !slices.Equal(order, []any{"other", "crowd", "crowd", "crowd"}) {
 			t.Errorf("served %v", order)
 		}
 	})
@@ -44,5 +44,18 @@ func TestTinyRequestPassesTheLargeOnesOfItsClient(t *testing.T) {
 	client := b.Account("client")
 	if !client.Hold().Try(b.limit/2) || !b.bulkOf("", b.limit/2).TryFrame(b.limit/2) || !client.Hold().Try(1<<10) || client.Hold().Try(1<<20) {
 		t.Error("not just the tiny request gets memory")
+	}
+}
+
+// A lane is gone while its waiters retry, and must not lose its turn to those that have just had theirs.
+func TestLaneThatReturnsKeepsItsTurn(t *testing.T) {
+	b := NewBudget(1000)
+	wait := func(port string) *waiter { return b.enqueue(b.bulkOf(port, 600), 600) }
+	first, second := wait("a"), wait("b")
+	first.hold.Release()
+	crowd, rare := wait("a"), wait("rare")
+	second.hold.Release()
+	if crowd.isGranted() || !rare.isGranted() {
+		t.Error("a lane overdraws twice before another one has once")
 	}
 }

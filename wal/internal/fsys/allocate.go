@@ -3,34 +3,53 @@ package fsys
 import (
 	"runtime"
 	"runtime/metrics"
+	"sync"
 )
 
 // LargeBufferBytes is the size above which a buffer is large.
 const LargeBufferBytes = 4 << 20
 
-// Allocate returns n new bytes. If they are many, it first calls AwaitHeap.
+// Allocate returns n new bytes. If they are many, it first waits as AwaitHeap does.
 func Allocate(n int) []byte {
 	if n > LargeBufferBytes {
-		AwaitHeap(n)
+		heapTurn.Lock()
+		defer heapTurn.Unlock()
+		collectFor(n)
 	}
 	return make([]byte, n)
 }
 
-// AwaitHeap waits for a collection if n more bytes would exceed Go's memory limit. The runtime does not: it slows a
-// goroutine down by the pointers that it has to scan, and batches have none.
+// AwaitHeap waits while n more bytes would exceed Go's memory limit. The runtime does not: it slows a goroutine down
+// by the pointers that it has to scan, and batches have none.
 func AwaitHeap(n int) {
-	if exceedsMemoryLimit(n) {
+	heapTurn.Lock()
+	defer heapTurn.Unlock()
+	collectFor(n)
+}
+
+// heapTurn keeps two goroutines from taking the same free memory.
+var heapTurn sync.Mutex
+
+// maxCollections bounds a wait, because the memory may be held by the goroutine that waits, or for good.
+const maxCollections = 4
+
+// collectFor collects garbage until the heap has room for n bytes. Other requests finish meanwhile, and free theirs.
+func collectFor(n int) {
+	for i := 0; i < maxCollections && exceedsMemoryLimit(n, i > 0); i++ {
 		runtime.GC()
 	}
 }
 
 // exceedsMemoryLimit reports whether n more bytes would exceed the limit, if garbage counts as in use.
-func exceedsMemoryLimit(n int) bool {
+func exceedsMemoryLimit(n int, collected bool) bool {
 	s := []metrics.Sample{
 		{Name: "/gc/gomemlimit:bytes"}, {Name: "/memory/classes/total:bytes"},
 		{Name: "/memory/classes/heap/released:bytes"}, {Name: "/memory/classes/heap/free:bytes"},
 	}
 	metrics.Read(s)
-	used := s[1].Value.Uint64() - s[2].Value.Uint64() - s[3].Value.Uint64()
-	return used+uint64(n) > s[0].Value.Uint64()/8*7 // the rest is for the copy that may follow, and for other goroutines
+	limit, used := s[0].Value.Uint64(), s[1].Value.Uint64()-s[2].Value.Uint64()-s[3].Value.Uint64()
+	if !collected {
+		limit = limit / 8 * 7 // the rest is for the copy that may follow, and for other goroutines
+	}
+	return used+uint64(n) > limit
 }
