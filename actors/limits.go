@@ -51,6 +51,8 @@ type Limits struct {
 	// CacheBytes limits the total size of all replicas' tail caches. It is enforced at each tick.
 	// The partitions with scheduled queues share as much again for their next records.
 	CacheBytes int64 // default 64 MiB
+	// Producers is how many idempotent producers all replicas remember together before idle ones expire early.
+	Producers int64 // default about a million
 	// ReadAheadBytes limits the ranges that a broker holds for fetches that have not arrived yet.
 	ReadAheadBytes int // default 32 MiB
 	// RestAfter is how long a log must be without writes before it releases its memory.
@@ -248,6 +250,7 @@ func (l Limits) orDefaults() Limits {
 func (l Limits) WithSizes(s sizing.Sizes) Limits {
 	l.Compactions, l.Uploads, l.Downloads = s.Compactions, s.Uploads, s.Downloads
 	l.CacheBytes, l.TierCacheBytes = s.TailCacheBytes, s.TierCacheBytes
+	l.Producers = s.Producers
 	l.CatchUpInFlightBytes, l.ReadAheadBytes = int(s.CatchUpBytes), int(s.ReadAheadBytes)
 	return l
 }

@@ -1,6 +1,7 @@
 package actors
 
 import (
+	"math"
 	"time"
 
 	"troupe/partitions/catalog"
@@ -25,8 +26,12 @@ func (t *ticker) expireProducers(all []*address) {
 	if t.level() < catalog.Expiry || !t.clocks.agrees() {
 		return
 	}
-	idle, _ := t.newest.Load().ClusterDuration(catalog.ProducerIDExpiration)
-	overdue := t.seams.Clock.Now().Time - id.Timestamp((idle + min(idle/10, maxExpiryDelay)).Milliseconds())
+	now := t.seams.Clock.Now().Time
+	idle, chosen := t.newest.Load().ClusterDuration(catalog.ProducerIDExpiration)
+	if !chosen {
+		idle = min(idle, affordableIdleTime(all, t.limits.Producers, now))
+	}
+	overdue := now - id.Timestamp((idle + min(idle/10, maxExpiryDelay)).Milliseconds())
 	for _, a := range all {
 		if oldest := id.Timestamp(a.oldestProducer.Load()); oldest != 0 && oldest <= overdue && a.leads.Load() != 0 {
 			t.send(a.pid, expireProducers{idle: idle})
@@ -34,9 +39,30 @@ func (t *ticker) expireProducers(all []*address) {
 	}
 }
 
-// publishProducers updates the time that the ticker reads.
+// minProducerIdleTime is well above the time for which clients retry a batch by default.
+const minProducerIdleTime = 15 * time.Minute
+
+// affordableIdleTime returns how long producers may be idle. While the replicas remember more than limit, it expires
+// the oldest quarter of the time that they cover.
+func affordableIdleTime(all []*address, limit int64, now id.Timestamp) time.Duration {
+	total, first := int64(0), now
+	for _, a := range all {
+		total += a.producers.Load()
+		if oldest := id.Timestamp(a.oldestProducer.Load()); oldest != 0 && a.leads.Load() != 0 {
+			first = min(first, oldest)
+		}
+	}
+	if total <= limit {
+		return math.MaxInt64
+	}
+	return max(time.Duration(now-first)*time.Millisecond/4*3, minProducerIdleTime)
+}
+
+// publishProducers updates what the ticker reads.
 func (p *partition) publishProducers() {
-	if oldest := int64(p.current.replica.OldestProducerTime()); oldest != p.oldestProducer.Load() {
-		p.oldestProducer.Store(oldest)
+	n, oldest := p.current.replica.ProducerUsage()
+	if int64(oldest) != p.oldestProducer.Load() || int64(n) != p.producers.Load() {
+		p.oldestProducer.Store(int64(oldest))
+		p.producers.Store(int64(n))
 	}
 }

@@ -35,13 +35,13 @@ func ParseProducerExpiry(b []byte) (ProducerExpiry, error) {
 	return ProducerExpiry{Through: id.Index(binary.LittleEndian.Uint64(b))}, nil
 }
 
-// OldestProducerTime returns when the least recently used producer was last used, or 0 if there is
-// no producer. No producer expires earlier than that one.
-func (r *Replica) OldestProducerTime() id.Timestamp {
+// ProducerUsage returns how many producers the replica remembers, and when the least recently used one was last
+// used, or 0 if there is none. No producer expires earlier than that one.
+func (r *Replica) ProducerUsage() (n int, oldest id.Timestamp) {
 	if e := r.applied.producers.order.Front(); e != nil {
-		return max(1, e.Value.(*trackedProducer).usedAt)
+		oldest = max(1, e.Value.(*trackedProducer).usedAt)
 	}
-	return 0
+	return r.applied.producers.order.Len(), oldest
 }
 
 // ExpireProducers makes a leader remove the producers that have been idle for the given time. It

@@ -27,6 +27,7 @@ type Sizes struct {
 	CatchUpBytes    int64 // read for lagging followers, and not yet acknowledged
 	ReadAheadBytes  int64 // read for fetches that have not arrived yet
 	OpenBytes       int64 // for the segments of the logs that are being opened
+	Producers       int64 // idempotent producers, counted in each replica that they have written to
 
 	// These workers only compute, so they depend on Machine.Threads alone.
 	Actors        int
@@ -57,6 +58,8 @@ const (
 	// readBytes is the memory for each concurrent read, and for each decompression. Both return a whole batch, before
 	// a budget has counted it.
 	readBytes = 112 << 20
+	// producerBytes is about what a replica needs to remember one producer.
+	producerBytes = 256
 	// actorsPerThread exceeds 1, because an actor occasionally waits for a lock.
 	actorsPerThread = 4
 )
@@ -94,6 +97,7 @@ func For(m Machine) Sizes {
 		CatchUpBytes:    share(int64(transfers) * 32 << 20),
 		ReadAheadBytes:  share(32 << 20),
 		OpenBytes:       share(min(units, 4) * 256 << 20),
+		Producers:       memory / 8 / producerBytes,
 
 		Actors:       max(2, m.Threads) * actorsPerThread,
 		ReplySenders: max(1, m.Threads),
