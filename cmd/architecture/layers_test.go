@@ -233,7 +233,7 @@ var layers = []layer{
 			"cmd/troupe/internal/recordjson", "cmd/troupe/internal/schemaclient", "gateway", "gateway/access", "gateway/charset",
 			"gateway/client", "gateway/exchange", "gateway/protocol", "gateway/schema", "partitions", "partitions/batch", "partitions/catalog",
 			"partitions/id", "partitions/queues", "cmd/troupe/internal/origin"},
-		tests: []string{"cmd/troupe/internal/oidc", "cmd/troupe/internal/oidctest", "gateway/troupetest"}},
+		tests: []string{"cmd/troupe/internal/oidc", "cmd/troupe/internal/oidctest", "gateway/troupetest", "partitions/groups"}},
 	{folder: "cmd/troupe/console",
 		imports: []string{"cmd/troupe/internal/hostcheck", "cmd/troupe/internal/inprocess", "cmd/troupe/health", "cmd/troupe/internal/hint", "cmd/troupe/internal/mirror", "cmd/troupe/internal/position", "cmd/troupe/internal/recordjson", "cmd/troupe/rules", "gateway", "gateway/access", "gateway/client", "gateway/exchange", "gateway/protocol", "partitions", "partitions/batch",
 			"partitions/catalog", "partitions/groups", "partitions/id", "partitions/schemas", "partitions/transactions",

@@ -1,6 +1,7 @@
 package exchange
 
 import (
+	"errors"
 	"slices"
 	"strings"
 
@@ -21,14 +22,36 @@ func IsStreamsInternal(g *groups.Group, name id.Topic) bool {
 	return use == protocol.StreamsChangelog || use == protocol.StreamsRepartition
 }
 
-// StreamsOwners returns the groups for which Kafka Streams would give an internal topic this name.
-func StreamsOwners(name id.Topic) (names []string) {
+// streamsOwners returns the groups for which Kafka Streams would give an internal topic this name.
+func streamsOwners(name id.Topic) (names []string) {
 	for i := 1; i < len(name) && len(name) <= catalog.MaxNameBytes; i++ {
 		if group := string(name[:i]); name[i] == '-' && IsStreamsInternal(&groups.Group{Name: group, Protocol: streamsProtocol}, name) {
 			names = append(names, group)
 		}
 	}
 	return names
+}
+
+// OwnedByStreams completes with true if a streams group has an internal topic of this name, or its coordinator cannot
+// say. Nothing may create such a topic automatically: the group's next heartbeat does, with the partitions and
+// settings that the topology needs.
+func OwnedByStreams(b Broker, name id.Topic, done func(bool)) {
+	ownedByAny(b, name, streamsOwners(name), done)
+}
+
+func ownedByAny(b Broker, name id.Topic, candidates []string, done func(bool)) {
+	if len(candidates) == 0 {
+		done(false)
+		return
+	}
+	b.Coordinate(&groups.Describe{Group: candidates[0]}, func(answer groups.Answer) {
+		a := answer.(*groups.Described)
+		if a.Err != nil && !errors.Is(a.Err, groups.ErrUnknownGroup) || a.Group.Kind == groups.Streams && IsStreamsInternal(&a.Group, name) {
+			done(true)
+			return
+		}
+		ownedByAny(b, name, candidates[1:], done)
+	})
 }
 
 // StreamsUse returns what a topic of the name would be to a group, or "" if that is not Kafka Streams.

@@ -1,13 +1,10 @@
 package kafka
 
 import (
-	"errors"
-
 	"github.com/twmb/franz-go/pkg/kmsg"
 
 	"troupe/gateway/exchange"
 	"troupe/partitions/catalog"
-	"troupe/partitions/groups"
 	"troupe/partitions/id"
 )
 
@@ -22,27 +19,13 @@ func (s *Session) createMissing(c *call, r *kmsg.MetadataRequest, seen exchange.
 	}
 	all := exchange.NewGather(len(missing), func() { then(c.view(nil)) })
 	for _, name := range missing {
-		s.createUnlessOwned(c, name, exchange.StreamsOwners(name), all.Done)
+		exchange.OwnedByStreams(s.cfg.Broker, name, func(owned bool) {
+			if owned {
+				all.Done()
+				return
+			}
+			r := &kmsg.CreateTopicsRequestTopic{Topic: string(name), NumPartitions: -1, ReplicationFactor: -1}
+			s.cfg.Run(func() { s.createTopic(c, r, false, func(*catalog.Topic, error) { all.Done() }) })
+		})
 	}
-}
-
-// createUnlessOwned creates a topic with the default settings, unless one of the candidates is a streams
-// group that has it as an internal topic, or its coordinator cannot say. The group's next heartbeat
-// creates such a topic with the partitions and settings that the topology needs.
-func (s *Session) createUnlessOwned(c *call, name id.Topic, candidates []string, done func()) {
-	if len(candidates) == 0 {
-		r := &kmsg.CreateTopicsRequestTopic{Topic: string(name), NumPartitions: -1, ReplicationFactor: -1}
-		s.createTopic(c, r, false, func(*catalog.Topic, error) { done() })
-		return
-	}
-	s.cfg.Broker.Coordinate(&groups.Describe{Group: candidates[0]}, func(answer groups.Answer) {
-		a := answer.(*groups.Described)
-		switch {
-		case a.Err != nil && !errors.Is(a.Err, groups.ErrUnknownGroup),
-			a.Group.Kind == groups.Streams && exchange.IsStreamsInternal(&a.Group, name):
-			done()
-		default:
-			s.cfg.Run(func() { s.createUnlessOwned(c, name, candidates[1:], done) })
-		}
-	})
 }

@@ -81,7 +81,7 @@ func (t *Topology) Resolve(existing func(id.Topic) int32) *Layout {
 // repartition topics whose count does not follow from a source.
 //
 // A repartition topic that exists keeps its count: any is correct, and the classic protocol may have
-// chosen another. A new one gets the largest count that is known among its writer's inputs. Waiting
+// chosen another. A new one gets that of its reader's state, or else the largest that is known among its writer's inputs. Waiting
 // for all of them would never end in a foreign-key join, whose two subtopologies feed each other.
 func (t *Topology) repartitionCounts(sources, repartitions func(id.Topic) int32) map[id.Topic]int32 {
 	counts, readers := map[id.Topic]int32{}, map[id.Topic]int{}
@@ -92,7 +92,7 @@ func (t *Topology) repartitionCounts(sources, repartitions func(id.Topic) int32)
 		}
 		for _, topic := range t.Subtopologies[i].Repartitions {
 			readers[topic.Name] = i
-			if n := cmp.Or(topic.Partitions, repartitions(topic.Name)); n > 0 {
+			if n := cmp.Or(topic.Partitions, repartitions(topic.Name), t.Subtopologies[i].stateCount(repartitions)); n > 0 {
 				counts[topic.Name], due[i] = n, true
 			}
 		}
@@ -113,6 +113,15 @@ func (t *Topology) repartitionCounts(sources, repartitions func(id.Topic) int32)
 		}
 	}
 	return counts
+}
+
+// stateCount returns the partitions of a subtopology's existing changelog, if it has one input. Its state is of use
+// only with that many. Otherwise it returns 0.
+func (s *Subtopology) stateCount(existing func(id.Topic) int32) int32 {
+	if len(s.Sources)+len(s.Repartitions) > 1 || len(s.Changelogs) == 0 {
+		return 0
+	}
+	return existing(s.Changelogs[0].Name)
 }
 
 // widest returns the largest partition count among the subtopology's inputs.

@@ -71,6 +71,7 @@ func TestResolve(t *testing.T) {
 		"new":        {wordCount(), counts{"lines": 3}, MissingInternal, "counts, words", []int32{3, 3}, counts{"words": 3, "counts": 3}},
 		"no source":  {wordCount(), nil, MissingSources, "lines", nil, nil},
 		"grown":      {wordCount(), counts{"lines": 4, "words": 3, "counts": 3}, NoProblem, "", []int32{4, 3}, nil},
+		"returns":    {wordCount(), counts{"lines": 4, "counts": 3}, MissingInternal, "words", []int32{4, 3}, counts{"words": 3}},
 		"too narrow": {wordCount(), counts{"lines": 3, "words": 3, "counts": 1}, WrongPartitions, `input "words" and its changelog "counts" must have the same number of partitions, but have 3 and 1`, nil, nil},
 		"grown join": {join(0), counts{"a": 8, "b": 3, "r": 2}, WrongPartitions, `"r" has 2 partitions, but the topology needs 3`, nil, nil},
 		"too large":  {wordCount(), counts{"lines": MaxTasks/2 + 1}, TooManyTasks, "50002 tasks", nil, nil},

@@ -10,6 +10,7 @@ import (
 	"net/url"
 	"strings"
 
+	"troupe/gateway/exchange"
 	"troupe/gateway/protocol"
 	"troupe/partitions/catalog"
 	"troupe/partitions/id"
@@ -210,6 +211,11 @@ func v2Results(records []record) []v2Result {
 
 // createTopic creates the topic in the path with the cluster's defaults.
 func (c *call) createTopic() (*catalog.Topic, error) {
+	owned := make(chan bool, 1)
+	if exchange.OwnedByStreams(c.Broker, id.Topic(c.name), func(is bool) { owned <- is }); <-owned {
+		return nil, failf(http.StatusServiceUnavailable, "UNAVAILABLE", "%s does not exist, and may be an internal topic of a "+
+			"Kafka Streams application, which creates it when it runs", c.subject())
+	}
 	partitions, _ := c.Broker.Catalog().ClusterNumber(catalog.NumPartitions)
 	req := &protocol.CreateTopicRequest{Topic: c.name, Partitions: int32(max(partitions, 1))}
 	err := c.retry(func() error { return c.request(req, new(protocol.CreateTopicResponse)) })

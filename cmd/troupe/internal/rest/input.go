@@ -121,6 +121,9 @@ func (in *input) records(body []byte, format string, count int) (records []recor
 	if body, err = decodeText(body); err != nil {
 		return nil, err
 	}
+	if !bytes.Contains(body, []byte("\n")) && bytes.Contains(bytes.TrimSpace(body), []byte("\r")) {
+		return nil, invalidf("the lines end with carriage returns alone; convert them to line feeds, or add format=raw for one value")
+	}
 	records = make([]record, 0, count)
 	number := 0
 	for line := range bytes.Lines(body) {

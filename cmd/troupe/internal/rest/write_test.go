@@ -21,6 +21,7 @@ import (
 	"troupe/gateway/troupetest"
 	"troupe/partitions"
 	"troupe/partitions/batch"
+	"troupe/partitions/groups"
 	"troupe/partitions/id"
 )
 
@@ -87,6 +88,7 @@ func TestRefusedRequestsWriteNothing(t *testing.T) {
 		{415, "--data-binary", post, good + good, curl},
 		{415, "format=json", post, `{"a":1}{"a":2}`, curl},
 		{415, "format=json", post, `{"value":1}`, curl},
+		{400, "carriage returns", post + "?format=lines", "a\rb\r", curl},
 		{415, "instead of -F", post + "?format=lines", "--b\r\n", "Content-Type: multipart/form-data; boundary=b"},
 		{415, "multipart/form-data", post, "--b\r\n", "Content-Type: multipart/form-data; boundary=b"},
 		{415, "POST /topics/TOPIC", post, v2Good + "{}]}", v2JSON},
@@ -179,6 +181,15 @@ func TestV2CreatesTopics(t *testing.T) {
 	p.want(404, "", "POST /v1/topics/new/records", "x")
 	p.want(200, "[]", "GET /topics", "")
 	p.want(200, `"partition":3`, "POST /topics/new/partitions/3", `{"records":[{"value":1}]}`, v2JSON)
+
+	joined := make(chan error, 1)
+	b.Inside().Coordinate(&groups.StreamsBeat{Group: "app", Member: "m", Client: "c", Host: "h", Process: "p",
+		Topology: &groups.Topology{Subtopologies: []groups.Subtopology{
+			{ID: "0", Sources: []id.Topic{"missing"}, Changelogs: []groups.InternalTopic{{Name: "app-s-changelog"}}},
+		}},
+	}, func(a groups.Answer) { joined <- a.Refused() })
+	check(t, <-joined)
+	p.want(503, "Kafka Streams", "POST /topics/app-s-changelog", `{"records":[{"value":1}]}`, v2JSON)
 }
 
 func TestConditionalWrite(t *testing.T) {
