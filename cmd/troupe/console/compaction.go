@@ -94,6 +94,9 @@ func (v *visit) compacted(name string) bool {
 
 // compactTopic starts a compaction pass in every partition. The topic's page shows the progress.
 func (v *visit) compactTopic() error {
+	if v.recreated(v.topicName()) {
+		return v.redisplay(errRecreated, v.topic)
+	}
 	resp := new(protocol.CompactResponse)
 	if err := v.request(v.r.Context(), &protocol.CompactRequest{Topic: v.topicName()}, resp); err != nil {
 		return v.redisplay(err, v.topic)

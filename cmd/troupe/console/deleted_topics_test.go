@@ -51,6 +51,26 @@ func TestUndeleteAndPurge(t *testing.T) {
 	}
 }
 
+func TestFormsLeaveARecreatedTopicAlone(t *testing.T) {
+	t.Parallel()
+	b := troupetest.Start(t, troupetest.WithTopic("pets", 1))
+	c, s := b.Client(t), serveConsole(t, b)
+	for _, page := range []string{"", "/produce"} {
+		expectPage(t, s.URL+"/topics/pets"+page, nil, 200, `name="topic-id" value="16"`)
+	}
+	must(t, c.DeleteTopic(t.Context(), "pets"))
+	_, err := c.CreateTopic(t.Context(), "pets", 1, nil)
+	must(t, err)
+	for action, form := range map[string]string{
+		"partitions": "partitions=5", "settings": "setting=max.message.bytes&value=1000", "compact": "", "produce": "value=x",
+	} {
+		status, body, _ := request(t, http.MethodPost, s.URL+"/topics/pets/"+action, "topic-id=16&"+form)
+		if status != 400 || !strings.Contains(body, "created again") {
+			t.Errorf("%s: status %d", action, status)
+		}
+	}
+}
+
 func TestUndeleteReplacesATopic(t *testing.T) {
 	t.Parallel()
 	b := troupetest.Start(t, troupetest.WithTopic("pets", 1))

@@ -45,6 +45,9 @@ func (v *visit) recreated(name string) bool {
 	return shown != "" && shown != fmt.Sprintf("%d", v.topicID(name))
 }
 
+// errRecreated rejects such a form.
+var errRecreated = &formError{"nothing was changed: the topic was created again after you opened its page"}
+
 // resetTarget is one partition in the reset of a group or queue.
 type resetTarget struct {
 	topic     id.TopicID

@@ -22,6 +22,7 @@ const produceRoute = "POST /topics/{topic}/produce"
 // producePage is the form that produces one record.
 type producePage struct {
 	Topic, Path string
+	TopicID     id.TopicID
 	Partitions  []string
 	Formats     []string
 	Form        produceForm
@@ -76,7 +77,7 @@ func (v *visit) showProduce(form produceForm) error {
 		return err
 	}
 	p := &producePage{
-		Topic: t.Topic, Path: topicPath(t.Topic), Formats: formats, Form: form,
+		Topic: t.Topic, TopicID: t.TopicID, Path: topicPath(t.Topic), Formats: formats, Form: form,
 		MayRead: v.rightsOn(catalog.ResourceTopic, t.Topic).Read,
 		Encodes: v.checkRegistry() == nil || form.KeyFormat == schemaFormat || form.ValueFormat == schemaFormat,
 	}
@@ -135,6 +136,9 @@ func (v *visit) produceRecord() error {
 	}
 	if due, err := strconv.ParseInt(v.form("copied-due"), 10, 64); err == nil {
 		form.CopiedDue = id.Timestamp(due)
+	}
+	if v.recreated(t.Topic) {
+		return v.redisplay(errRecreated, func() error { return v.showProduce(form) })
 	}
 	produced, err := v.appendForm(t, form)
 	if err != nil {

@@ -225,6 +225,9 @@ func settingText(s catalog.Value) string {
 
 // alterTopic changes the topic setting in the form. An empty value resets it to the default.
 func (v *visit) alterTopic() error {
+	if v.recreated(v.topicName()) {
+		return v.redisplay(errRecreated, v.topic)
+	}
 	change := &protocol.AlterTopicRequest{Topic: v.topicName(), Settings: map[string]string{}}
 	name, value := v.form("setting"), v.form("value")
 	if value == "" {
@@ -247,6 +250,9 @@ func (v *visit) alterTopic() error {
 }
 
 func (v *visit) addPartitions() error {
+	if v.recreated(v.topicName()) {
+		return v.redisplay(errRecreated, v.topic)
+	}
 	n, err := strconv.ParseInt(v.form("partitions"), 10, 32)
 	if err != nil {
 		return v.redisplay(errNoNumber, v.topic)

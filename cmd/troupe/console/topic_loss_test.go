@@ -34,6 +34,6 @@ func TestSettingsThatDeleteRecordsAreConfirmed(t *testing.T) {
 	post(typo, 400, "is protected")
 	post(typo+"&typed=pets&topic-id=16", 400, "is protected")
 	post("setting=deletion.protection&value=false", 303)
-	post(typo+"&typed=pets&topic-id=15", 200, `name="topic-id" value="16"`)
+	post(typo+"&typed=pets&topic-id=15", 400, "created again", `name="topic-id" value="16"`)
 	post(typo+"&typed=pets&topic-id=16", 303)
 }
