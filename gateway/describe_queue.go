@@ -8,8 +8,11 @@ import (
 	"troupe/gateway/access"
 	"troupe/gateway/exchange"
 	"troupe/gateway/protocol"
+	"troupe/partitions"
 	"troupe/partitions/catalog"
+	"troupe/partitions/id"
 	"troupe/partitions/queues"
+	"troupe/partitions/transactions"
 )
 
 var listQueuesAPI = api{
@@ -111,8 +114,7 @@ func (s *Session) describeQueue(c call, r *protocol.DescribeQueueRequest, seen e
 		all.Done()
 	})
 	options := exchange.DescribeOptions{Unfinished: r.Detail, Oldest: true}
-	partitions := exchange.PartitionsOf(seen.State, topicIDs(topics))
-	s.queues.Describe(r.Queue, partitions, options, func(statuses []exchange.QueueStatus) {
+	s.queues.Describe(r.Queue, exchange.PartitionsOf(seen.State, topicIDs(topics)), options, func(statuses []exchange.QueueStatus) {
 		for i := range statuses {
 			status := &statuses[i]
 			if status.Schedule != nil && len(status.Schedule.Zones) > 0 && !r.Zones {
@@ -124,8 +126,27 @@ func (s *Session) describeQueue(c call, r *protocol.DescribeQueueRequest, seen e
 			}
 			resp.Partitions = append(resp.Partitions, s.queuePartition(seen.Topics.At(status.Partition.Topic), status))
 		}
-		all.Done()
+		s.markBlocked(seen, r.Queue, resp.Partitions, all.Done)
 	})
+}
+
+// markBlocked finds the partitions in which a queue has reached an open transaction, and committed records wait behind it.
+func (s *Session) markBlocked(seen exchange.CatalogView, queue string, all []protocol.QueuePartition, done func()) {
+	var suspects []*protocol.QueuePartition
+	for i := 0; i < len(all) && seen.Topic(transactions.TopicName) != nil; i++ {
+		config, _ := seen.QueueConfig(seen.QueueID(queue, all[i].TopicID))
+		if p := &all[i]; config != nil && config.ReadCommitted && p.Started && p.Waiting > 0 {
+			suspects = append(suspects, p)
+		}
+	}
+	listed := exchange.NewGather(len(suspects), done)
+	for _, p := range suspects {
+		at := id.Partition{Topic: p.TopicID, Number: p.Partition}
+		s.broker.ListOffsets(at, partitions.ListOffsets{At: partitions.OffsetLatest}, func(a partitions.OffsetAnswer) {
+			p.Blocked = a.Err == nil && a.Withheld.StableOffset(a.HighWatermark) <= p.Next && p.Next < a.HighWatermark
+			listed.Done()
+		})
+	}
 }
 
 // queueDefaults returns the settings of native workers that are not set on the queue itself.

@@ -67,7 +67,7 @@ func (s *Session) describeGroup(c call, r *protocol.DescribeGroupRequest, seen e
 		}
 		for i := range g.Members {
 			m := &g.Members[i]
-			member := protocol.GroupMember{Member: m.ID, Instance: m.Instance, Client: m.Client, Host: m.Host, Epoch: m.Epoch, Pattern: m.Pattern}
+			member := protocol.GroupMember{Member: m.ID, Instance: m.Instance, Client: m.Client, Host: m.Host, Epoch: m.Epoch, Pattern: m.Pattern, Stopped: m.Away}
 			if g.Kind == groups.Classic {
 				member.Epoch = g.Epoch
 				member.Topics, member.Partitions = classicSubscription(state, g, m)

@@ -69,6 +69,8 @@ func (s *Session) describeRoutes(seen exchange.CatalogView, view partitions.Clus
 		resp.Nodes[i] = protocol.MetadataNode{Node: n.Node, Gateway: n.Gateway, Alive: n.Alive, Rack: readRack(seen.State, n.Node)}
 		alive[n.Node] = n.Alive
 	}
+	leader, _ := s.broker.Leader(catalog.Partition())
+	resp.Stale = seen.Doubt != nil || !alive[leader]
 	names := r.Topics
 	if len(names) == 0 {
 		names = userTopics(seen)

@@ -151,3 +151,49 @@ func TestReadersWaitForOpenTransactions(t *testing.T) {
 		})
 	}
 }
+
+func TestGroupMissesNothingInPartitionsThatItHasNotRead(t *testing.T) {
+	t.Parallel()
+	c := transactionTest{t, troupetest.Start(t, troupetest.WithTopic("t", 2), troupetest.WithTopic("grows", 1)).Addr()}
+	c.run("a\n", "produce t --partition 0", cli.ExitOK)
+	c.prints("consume t --group g -n 1", "a\n")
+	c.run("b\nc\nd\n", "produce t --partition 1", cli.ExitOK)
+	c.run("", "topic trim t --partition 1 --before 2", cli.ExitOK)
+	c.stops("consume t --group g -n 1", "", "deleted")
+
+	c.run("a\nb\n", "produce grows", cli.ExitOK)
+	c.prints("consume grows --group h --from 1 -n 1", "b\n")
+	c.run("", "topic alter grows --partitions 2", cli.ExitOK)
+	c.run("c\nd\n", "produce grows --partition 1", cli.ExitOK)
+	c.prints("consume grows --group h --from 1 -n 1", "c\n")
+
+	c.run("e\nf\ng\n", "produce grows --partition 0", cli.ExitOK)
+	c.prints("consume grows --group short --from 4 -n 1", "g\n")
+	c.run("h\n", "produce grows --partition 1", cli.ExitOK)
+	c.prints("consume grows --group short --from 4 -n 1", "h\n")
+}
+
+func TestQueueCommandsSayWhatTheyWaitForOrSkip(t *testing.T) {
+	t.Parallel()
+	c := transactionTest{t, troupetest.Start(t, troupetest.WithTopic("t", 1)).Addr()}
+	c.run("", "queue create q --topic t", cli.ExitOK)
+	c.run("a\nb\n", "produce t", cli.ExitOK)
+	c.run("", "queue reset q --to 1", cli.ExitOK, "skips up to 1 unfinished record")
+	c.run("", "queue reset q --to end", cli.ExitOK)
+	err := c.client(client.WithTransactionalID("import")).Transact(t.Context(), func(tx *client.Tx) error {
+		err := errors.Join(tx.Produce(t.Context(), &client.Record{Topic: "t"}), tx.Flush(t.Context()))
+		c.run("c\n", "produce t", cli.ExitOK)
+		c.run("", "queue describe q", cli.ExitOK, "an open transaction hides the next records")
+		c.run("", "queue list", cli.ExitOK, "behind a transaction")
+		return err
+	})
+	if err != nil {
+		t.Fatal(err)
+	}
+}
+
+func TestFailedProduceSaysWhereTheTopicIsIncomplete(t *testing.T) {
+	t.Parallel()
+	c := transactionTest{t, troupetest.Start(t, troupetest.WithTopic("t", 1)).Addr()}
+	c.run("a\nb\n"+strings.Repeat("x", 2<<20)+"\nc\n", "produce t", cli.ExitFailed, "only before record 3")
+}

@@ -202,11 +202,20 @@ func (c *Client) CompareReplicas(ctx context.Context, topic string, partition in
 
 // ListTopics returns all topics except internal ones, sorted by name.
 func (c *Client) ListTopics(ctx context.Context) ([]protocol.MetadataTopic, error) {
-	var resp protocol.MetadataResponse
-	if err := c.cluster.query(ctx, "list topics", &protocol.MetadataRequest{}, &resp); err != nil {
+	resp, err := c.Metadata(ctx)
+	if err != nil {
 		return nil, err
 	}
 	return resp.Topics, nil
+}
+
+// Metadata is ListTopics with the rest of the response, which says whether the list may be stale.
+func (c *Client) Metadata(ctx context.Context) (*protocol.MetadataResponse, error) {
+	resp := new(protocol.MetadataResponse)
+	if err := c.cluster.query(ctx, "list topics", &protocol.MetadataRequest{}, resp); err != nil {
+		return nil, err
+	}
+	return resp, nil
 }
 
 // DescribeCluster returns the state of the cluster and its brokers, as seen by one broker.

@@ -59,6 +59,8 @@ type (
 	ListedGroup             = protocol.ListedGroup
 	ListedOffset            = protocol.ListedOffset
 	ListedUser              = protocol.ListedUser
+	MetadataNode            = protocol.MetadataNode
+	MetadataResponse        = protocol.MetadataResponse
 	MetadataTopic           = protocol.MetadataTopic
 	PartitionLag            = protocol.PartitionLag
 	TopicLag                = protocol.TopicLag

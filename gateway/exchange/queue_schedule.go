@@ -66,7 +66,8 @@ func errScheduled(state *catalog.State, c catalog.DeleteQueue, why string) error
 		}
 		arguments += " --topic " + name
 	}
-	return fmt.Errorf("the queue %s; to give them up, use `troupe queue delete %s --force`, or set %s=false on the queue: %w",
+	return fmt.Errorf("the queue %s; to go on, use `troupe queue delete %s --force`, or set %s=false on the queue; "+
+		"the records then stay in their topic, and a queue without a schedule delivers them at once: %w",
 		why, arguments, catalog.QueueScheduleProtection, queues.ErrInUse)
 }
 

@@ -146,6 +146,8 @@ type GroupMember struct {
 	Pattern    string
 	Partitions []GroupPartitions // assigned partitions
 	Streams    *StreamsMember    // nil unless it is in a streams group
+	// Stopped is set for a static member that has stopped, and keeps its assignment until its session ends.
+	Stopped bool
 }
 
 // ListGroupsRequest requests all groups.

@@ -30,6 +30,7 @@ func (m *GroupMember) layout() []field {
 		textField("member", &m.Member), textField("instance", &m.Instance), textField("client", &m.Client), textField("host", &m.Host),
 		intField("epoch", &m.Epoch, 0), textsField("topics", &m.Topics, maxResponseItems), textField("pattern", &m.Pattern),
 		listField("partitions", &m.Partitions, maxResponseItems), optionalField("streams", &m.Streams),
+		omitZero(boolField("stopped", &m.Stopped), &m.Stopped),
 	}
 }
 

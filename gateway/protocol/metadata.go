@@ -14,6 +14,8 @@ type MetadataResponse struct {
 	Catalog id.Offset       // the broker's catalog offset
 	Nodes   []MetadataNode  // sorted by id
 	Topics  []MetadataTopic // in the order of the request, or else sorted by name
+	// Stale is set if the broker knows no live leader of the catalog, so Topics may lack recent changes.
+	Stale bool
 }
 
 // MetadataNode is one broker.
@@ -63,6 +65,7 @@ func (m *MetadataResponse) layout() []field {
 		offsetField("catalog", &m.Catalog),
 		listField("nodes", &m.Nodes, maxResponseItems),
 		listField("topics", &m.Topics, maxResponseItems),
+		omitZero(boolField("stale", &m.Stale), &m.Stale),
 	}
 }
 

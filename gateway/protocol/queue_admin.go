@@ -104,6 +104,8 @@ type QueuePartition struct {
 	KeptOffsets []OffsetSpan
 	// Delays lists those of Unfinished that wait for a retry, if the request asked for KeptOffsets.
 	Delays []QueueDelay
+	// Blocked is set if an open transaction hides the queue's next records.
+	Blocked bool
 }
 
 // Uncounted returns how many offsets the counts omit because the queue has not started in the partition.

@@ -61,6 +61,7 @@ func (p *QueuePartition) layout() []field {
 		intField("redriven", &p.Redriven, 0), textField("limit", &p.Limit), textField("problem", &p.Problem),
 		listField("unfinished", &p.Unfinished, maxResponseItems), optionalField("schedule", &p.Schedule),
 		omitZero(intField("kept", &p.Kept, 0), &p.Kept), keptField(&p.KeptOffsets), delaysField(&p.Delays),
+		omitZero(boolField("blocked", &p.Blocked), &p.Blocked),
 	}
 }
 

@@ -41,7 +41,7 @@ func queueSamples() []sample {
 				LogStart: 10, HighWatermark: 50, Waiting: 1, Locked: 2, Delayed: 3, Dead: 4, OldestAgeMillis: 5,
 				Delivered: 6, Accepted: 7, Released: 8, Expired: 9, Rejected: 10, Exhausted: 11, DeadLettered: 12,
 				Trimmed: 13, Redriven: 14, Limit: "locks", Problem: "no such topic", Unfinished: spans,
-				Kept: 2, KeptOffsets: spans, Delays: []QueueDelay{{3, 5, 1, 1700000000000}},
+				Kept: 2, Blocked: true, KeptOffsets: spans, Delays: []QueueDelay{{3, 5, 1, 1700000000000}},
 				Schedule: &QueueSchedule{
 					Scheduled: 15, NextDue: 1700000000123, OverdueMillis: 16, HeldBytes: 17, Blocked: "a clock",
 					Zones: []QueueZone{{12, 30, 15, 1700000000123, 14, 1700000000456}},

@@ -86,7 +86,7 @@ func samples() []sample {
 		{"PingRequest", &PingRequest{}},
 		{"PingResponse", &PingResponse{Now: 1700000000000}},
 		{"MetadataRequest", &MetadataRequest{Topics: []string{"orders", "events"}}},
-		{"MetadataResponse", &MetadataResponse{Cluster: cluster, Catalog: 12,
+		{"MetadataResponse", &MetadataResponse{Cluster: cluster, Catalog: 12, Stale: true,
 			Nodes: []MetadataNode{{Node: node, Gateway: "127.0.0.1:9642", Alive: true, Rack: "zone-a"}},
 			Topics: []MetadataTopic{
 				{Topic: "orders", TopicID: 17, Mirror: RestoreLoading, Partitions: []MetadataPartition{{Partition: 1, Leader: node, Term: 5, Replicas: []id.Node{node, other}}}},
@@ -207,7 +207,7 @@ func samples() []sample {
 		{"GroupOffsetsResponse", &GroupOffsetsResponse{Offsets: sampleGroupOffsets()}},
 		{"DescribeGroupRequest", &DescribeGroupRequest{Group: "billing"}},
 		{"DescribeGroupResponse", &DescribeGroupResponse{Kind: "heartbeat", State: "stable", Epoch: 5, Protocol: "sticky", IdleSince: 1431857103000, Members: []GroupMember{
-			{Member: "m1", Instance: "host-7", Client: "troupe-go", Host: "127.0.0.1", Epoch: 5, Topics: []string{"orders"}, Pattern: "eu-.*", Partitions: sampleGroupPartitions(),
+			{Member: "m1", Instance: "host-7", Client: "troupe-go", Host: "127.0.0.1", Epoch: 5, Topics: []string{"orders"}, Pattern: "eu-.*", Partitions: sampleGroupPartitions(), Stopped: true,
 				Streams: &StreamsMember{Process: "p1", Endpoint: "host-7:8080",
 					Active: []StreamsTasks{{"0", []int32{0, 2}}}, Standby: []StreamsTasks{{"1", []int32{1}}}}}},
 			Streams: &StreamsGroup{Inputs: []string{"orders"}, Statuses: []StreamsStatus{{"shutdown", "m1 has failed"}}}}},

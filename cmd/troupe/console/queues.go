@@ -54,7 +54,7 @@ func sumQueue(partitions []protocol.QueuePartition, topic string) (s queueSum) {
 			continue
 		}
 		s.Started, s.OldestAgeMillis = s.Started || p.Started, max(s.OldestAgeMillis, p.OldestAgeMillis)
-		s.Limit, s.Problem = cmp.Or(s.Limit, p.Limit), cmp.Or(s.Problem, p.Problem)
+		s.Limit, s.Problem, s.Blocked = cmp.Or(s.Limit, p.Limit), cmp.Or(s.Problem, p.Problem), s.Blocked || p.Blocked
 		s.Waiting, s.Locked, s.Delayed, s.Dead = s.Waiting+p.Waiting, s.Locked+p.Locked, s.Delayed+p.Delayed, s.Dead+p.Dead
 		s.Accepted, s.Released, s.Expired = s.Accepted+p.Accepted, s.Released+p.Released, s.Expired+p.Expired
 		s.Rejected, s.Exhausted = s.Rejected+p.Rejected, s.Exhausted+p.Exhausted
@@ -99,6 +99,8 @@ func (s queueSum) State() state {
 		return state{Sign: "bad", Word: "schedule blocked", rank: 4}
 	case s.Schedule != nil && s.Schedule.OverdueMillis >= overdueAfter.Milliseconds():
 		return state{Sign: "warn", Word: "overdue", rank: 3}
+	case s.Blocked:
+		return state{Sign: "warn", Word: "behind an open transaction", rank: 3}
 	case s.Kept > 0:
 		return state{Sign: "warn", Word: "keeps dead records", rank: 3}
 	case s.Locked > 0:

@@ -18,6 +18,7 @@ import (
 
 // topicsPage is one page of the list of topics.
 type topicsPage struct {
+	Stale bool // the list may lack recent changes
 	pager
 	Order    *listOrder
 	Topics   []topicRow
@@ -68,7 +69,7 @@ func (v *visit) listTopics(form topicForm) error {
 		return err
 	}
 	p := &topicsPage{
-		Order: readOrder(v.r.URL, "/topics", topicColumns), Total: len(all.Topics), Form: form,
+		Order: readOrder(v.r.URL, "/topics", topicColumns), Total: len(all.Topics), Stale: all.Stale, Form: form,
 		Settings: catalog.Settings(), Copies: []string{"1", "3", "5"}, Policies: cleanupPolicies,
 		Creates: v.mayCreate(), At: v.brokerFlag(),
 	}

@@ -42,10 +42,8 @@ func OfTopic(t *protocol.DescribeTopicResponse) Loss {
 	return l
 }
 
-// Counted reports whether the number of a partition's records is known.
-func Counted(p *protocol.DescribedPartition) bool {
-	return p.LogStart >= 0 && (p.Ready || p.Records() > 0)
-}
+// Counted reports whether the number of a partition's records is known. A replica that does not lead may lack some.
+func Counted(p *protocol.DescribedPartition) bool { return p.LogStart >= 0 && p.Ready }
 
 // OfDeleted returns the loss of a topic that could be undeleted.
 func OfDeleted(t protocol.DeletedTopic) Loss {

@@ -38,6 +38,9 @@ func (c *call) listTopics() error {
 	if err != nil {
 		return err
 	}
+	if resp.Stale { // the format has no room for a warning
+		return failf(http.StatusServiceUnavailable, "UNAVAILABLE", "this broker cannot reach the catalog's leader, so its list of topics may be outdated")
+	}
 	names := make([]string, len(resp.Topics))
 	for i := range resp.Topics {
 		names[i] = resp.Topics[i].Topic

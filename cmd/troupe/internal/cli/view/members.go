@@ -1,6 +1,7 @@
 package view
 
 import (
+	"cmp"
 	"fmt"
 	"maps"
 	"slices"
@@ -21,6 +22,7 @@ type MemberRow struct {
 	Host       string             `json:"host"`
 	Partitions map[string][]int32 `json:"partitions"`
 	Streams    *streamThread      `json:"streams,omitempty"`
+	Stopped    bool               `json:"stopped,omitempty"`
 }
 
 // streamThread is the part of a MemberRow that only a streams group has.
@@ -29,6 +31,14 @@ type streamThread struct {
 	Endpoint string           `json:"endpoint,omitempty"`
 	Active   clienttext.Tasks `json:"active_tasks"`
 	Standby  clienttext.Tasks `json:"standby_tasks"`
+}
+
+// MemberName returns a member's instance or ID, and says if it has stopped.
+func MemberName(m *protocol.GroupMember) string {
+	if m.Stopped {
+		return m.Instance + " (stopped)"
+	}
+	return cmp.Or(m.Instance, m.Member)
 }
 
 // GroupMembers prints the members of a group or queue.
@@ -43,12 +53,8 @@ func GroupMembers(s *cli.Session, group string, d *protocol.DescribeGroupRespons
 		for _, topic := range slices.Sorted(maps.Keys(reads)) {
 			texts = append(texts, topic+" "+clienttext.Ranges(reads[topic]))
 		}
-		member := MemberRow{Member: m.Member, Instance: m.Instance, Client: m.Client, Host: m.Host, Partitions: reads}
-		name := m.Member
-		if m.Instance != "" {
-			name = m.Instance
-		}
-		row := []string{Printable(name), Printable(m.Client), m.Host}
+		member := MemberRow{Member: m.Member, Instance: m.Instance, Client: m.Client, Host: m.Host, Partitions: reads, Stopped: m.Stopped}
+		row := []string{Printable(MemberName(&m)), Printable(m.Client), m.Host}
 		if t := m.Streams; t != nil {
 			active, standby := clienttext.TasksOf(t.Active), clienttext.TasksOf(t.Standby)
 			member.Streams = &streamThread{t.Process, t.Endpoint, active, standby}

@@ -116,9 +116,9 @@ func (c QueueCounts) ScheduleCells() []string {
 	case !c.Schedules:
 		return []string{"-", "-"}
 	case c.NextDue == 0:
-		return []string{humanize.Comma(c.Scheduled), "-"}
+		return []string{c.cell(c.Scheduled), "-"}
 	}
-	return []string{humanize.Comma(c.Scheduled), terminal.TimeText(c.NextDue)}
+	return []string{c.cell(c.Scheduled), terminal.TimeText(c.NextDue)}
 }
 
 // Cells returns a value for each of QueueCountTitles.
@@ -130,7 +130,15 @@ func (c QueueCounts) Cells() []string {
 	if c.OldestAge >= 0 {
 		oldest = ShortDuration(time.Duration(c.OldestAge) * time.Millisecond)
 	}
-	return []string{waiting, humanize.Comma(c.InFlight), humanize.Comma(c.Delayed), humanize.Comma(c.Dead), oldest}
+	return []string{waiting, c.cell(c.InFlight), c.cell(c.Delayed), c.cell(c.Dead), oldest}
+}
+
+// cell formats a sum over the partitions that have responded.
+func (c QueueCounts) cell(n int64) string {
+	if c.Unknown > 0 {
+		return "at least " + humanize.Comma(n)
+	}
+	return humanize.Comma(n)
 }
 
 // Decimal formats a number without separators.
@@ -179,6 +187,8 @@ func SummarizeQueue(q *client.DescribeQueueResponse, topic string) QueueRow {
 		row.State = "at a limit"
 	case some(func(p client.QueuePartition) bool { return p.Schedule != nil && p.Schedule.Blocked != "" }):
 		row.State = "schedule blocked"
+	case some(func(p client.QueuePartition) bool { return p.Blocked }):
+		row.State = "behind a transaction"
 	case row.Overdue >= overdueAfter.Milliseconds():
 		row.State = "overdue"
 	case row.Kept > 0:

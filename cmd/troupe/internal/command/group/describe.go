@@ -128,7 +128,7 @@ func lagRows(lag *protocol.GroupLag, members []protocol.GroupMember) []*lagRow {
 	for _, m := range members {
 		for _, assigned := range m.Partitions {
 			for _, number := range assigned.Partitions {
-				owners[view.TopicPartition{Topic: assigned.Topic, Partition: number}] = cmp.Or(m.Instance, m.Member)
+				owners[view.TopicPartition{Topic: assigned.Topic, Partition: number}] = view.MemberName(&m)
 			}
 		}
 	}

@@ -87,6 +87,9 @@ func deleteQueue(ctx context.Context, s *cli.Session, broker *client.Client, req
 	}
 	c := view.CountQueue(q.Partitions, "")
 	records := terminal.Plural(c.Lag, "unfinished record")
+	if c.Unknown > 0 || c.Unstarted > 0 {
+		records = "at least " + records
+	}
 	if c.Kept > 0 {
 		records += ", " + terminal.Plural(c.Kept, "kept dead record")
 	}
@@ -95,6 +98,7 @@ func deleteQueue(ctx context.Context, s *cli.Session, broker *client.Client, req
 		if dryRun && !req.Force && q.Settings[catalog.QueueScheduleProtection] != "false" {
 			records += ", but only with --force"
 		}
+		records += "\nthose stay in their topic, and a queue without a schedule delivers them before they are due; `troupe topic trim` deletes them"
 	}
 	if letters := q.Settings[catalog.QueueDeadLetterTopic]; letters != "" && len(req.Topics) == 0 {
 		records += fmt.Sprintf("\nwithout the queue, the dead letters in topic %s expire by that topic's retention", view.Printable(letters))

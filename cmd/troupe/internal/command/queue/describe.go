@@ -95,6 +95,9 @@ func queueNotes(q *client.DescribeQueueResponse, c view.QueueCounts) []string {
 		if p.Err != nil {
 			add("no response", p.Err.Error()+"; run `troupe cluster status`")
 		}
+		if p.Blocked {
+			add("workers wait", "an open transaction hides the next records; see `troupe transaction list`")
+		}
 		add("limit reached", p.Limit)
 		add("problem", p.Problem)
 		if p.Schedule != nil {

@@ -33,7 +33,7 @@ Stop the workers first: a reset is refused while records are in flight or the qu
 An offset outside a partition's range is replaced by the partition's start or end offset. One beyond the end that
 looks like a Unix time is refused.`,
 		Example: `  troupe queue reset mail --to end --dry-run   # preview skipping the backlog
-  troupe queue reset mail --to -1h             # repeat the last hour
+  troupe queue reset mail --to -1h             # deliver the last hour, and no older job
   troupe queue reset mail --to 42 --topic jobs --partition 0`,
 		Args:              oneQueue,
 		ValidArgsFunction: queueNames(s),
@@ -105,7 +105,10 @@ func resetQueue(ctx context.Context, s *cli.Session, broker *client.Client, req 
 		return err
 	}
 	rows, table := []view.ResetRow{}, [][]string{}
-	var failure error
+	var (
+		failure error
+		skipped int64 // offsets, of which some may be finished or have no record
+	)
 	for _, p := range results {
 		if p.Err != nil {
 			failure = fmt.Errorf("%s/%d: %w", p.Topic, p.Partition, p.Err)
@@ -113,10 +116,14 @@ func resetQueue(ctx context.Context, s *cli.Session, broker *client.Client, req 
 		}
 		before := "-"
 		if p.Before != cli.NoOffset {
-			before = view.Decimal(p.Before)
+			before, skipped = view.Decimal(p.Before), skipped+int64(max(p.Offset-p.Before, 0))
 		}
 		rows = append(rows, view.ResetRow{Topic: p.Topic, Partition: p.Partition, Was: p.Before, Is: p.Offset})
 		table = append(table, []string{p.Topic, view.Decimal(p.Partition), before, view.Decimal(p.Offset)})
+	}
+	if skipped > 0 && req.To != protocol.ResetLatest {
+		fmt.Fprintf(s.Problems, "warning: this position skips up to %s; a reset to the old start delivers them\n",
+			terminal.Plural(skipped, "unfinished record"))
 	}
 	if s.Output == "json" {
 		err = s.JSON(map[string]any{"queue": req.Queue, "reset": !req.DryRun && failure == nil, "partitions": rows})

@@ -6,6 +6,7 @@ import (
 	"fmt"
 	"os"
 	"os/signal"
+	"slices"
 	"sync"
 	"sync/atomic"
 	"syscall"
@@ -139,9 +140,7 @@ func work(ctx context.Context, s *cli.Session, broker *client.Client, name strin
 	} else if err != nil {
 		return err
 	}
-	if len(flags.topics) == 0 {
-		warnOfUnreadable(ctx, s, broker, name)
-	}
+	warnOfWithheld(ctx, s, broker, name, flags.topics)
 	ctx, stop := context.WithCancelCause(ctx)
 	defer stop(nil)
 	var output sync.Mutex
@@ -196,13 +195,22 @@ func work(ctx context.Context, s *cli.Session, broker *client.Client, name strin
 	return err
 }
 
-// warnOfUnreadable warns if a queue has topics whose records this worker will not get.
-func warnOfUnreadable(ctx context.Context, s *cli.Session, broker *client.Client, name string) {
+// warnOfWithheld warns of records that a worker for the given topics, or for all, will not get.
+func warnOfWithheld(ctx context.Context, s *cli.Session, broker *client.Client, name string, topics []string) {
 	ctx, cancel := context.WithTimeout(ctx, time.Second) // a partition without a leader must not hold up the others
 	defer cancel()
-	if q, err := broker.DescribeQueue(ctx, name); err == nil && (q.Incomplete || len(q.Unreadable) > 0) {
+	q, err := broker.DescribeQueue(ctx, name)
+	if err != nil {
+		return
+	}
+	if len(topics) == 0 && (q.Incomplete || len(q.Unreadable) > 0) {
 		fmt.Fprintf(s.Problems, "warning: queue %s also reads topics that you may not read; this worker does not get their records\n",
 			view.Printable(name))
+	}
+	if slices.ContainsFunc(q.Partitions, func(p client.QueuePartition) bool {
+		return p.Blocked && (len(topics) == 0 || slices.Contains(topics, p.Topic))
+	}) {
+		fmt.Fprintln(s.Problems, "some records wait for an open transaction; see `troupe transaction list`")
 	}
 }
 

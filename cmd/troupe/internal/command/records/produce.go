@@ -278,6 +278,8 @@ type production struct {
 	mu           sync.Mutex
 	keyless      int64 // lines without a key, although keys were expected
 	stopped      bool  // no more records are sent
+	sent         int64 // records that were passed to the client
+	firstMissing int64 // the number, from 1, of the first of those that was not acknowledged
 	failed       int64
 	first        error // the error of the first failed record
 	unknown      int64 // records that were sent, with an unknown outcome
@@ -302,6 +304,10 @@ func (p *production) send(ctx context.Context, broker *client.Client, record *cl
 	if record.Key == nil && keys.given() {
 		p.keyless++
 	}
+	number := p.sent + 1
+	if err == nil {
+		p.sent = number
+	}
 	p.mu.Unlock()
 	if err != nil {
 		return err
@@ -313,14 +319,15 @@ func (p *production) send(ctx context.Context, broker *client.Client, record *cl
 			p.retries.Succeeded()
 			return
 		}
-		p.note(err)
+		p.note(number, err)
 	})
 }
 
 // note counts a record that was not acknowledged.
-func (p *production) note(err error) {
+func (p *production) note(number int64, err error) {
 	p.mu.Lock()
 	defer p.mu.Unlock()
+	p.firstMissing = min(cmp.Or(p.firstMissing, number), number)
 	if errors.Is(err, client.ErrOutcomeUnknown) {
 		p.unknown++
 		p.firstUnknown = cmp.Or(p.firstUnknown, err)
@@ -399,12 +406,17 @@ func (p *production) end(ctx context.Context, s *cli.Session, broker *client.Cli
 	}
 	if s.Output == "json" {
 		if err := s.JSON(map[string]any{"topic": topic, "acknowledged": records, "bytes": written,
-			"failed": p.failed, "unanswered": p.unknown, "without_key": p.keyless, "seconds": time.Since(p.progress.Began).Seconds()}); err != nil {
+			"failed": p.failed, "unanswered": p.unknown, "first_missing": p.firstMissing,
+			"without_key": p.keyless, "seconds": time.Since(p.progress.Began).Seconds()}); err != nil {
 			return err
 		}
 	} else {
 		if records > 0 || p.failed+p.unknown == 0 && stopped == nil {
 			fmt.Fprintf(s.Problems, "wrote %s\n", done)
+		}
+		if p.firstMissing > 0 && (stopped != nil || p.firstMissing < p.sent) && records > 0 {
+			fmt.Fprintf(s.Problems, "the input is complete in the topic only before record %d; %d of the next %d were written, "+
+				"and any later lines were not sent\n", p.firstMissing, records-p.firstMissing+1, p.sent-p.firstMissing)
 		}
 		if p.keyless > 0 {
 			fmt.Fprintf(s.Problems, "%s had no key\n", terminal.Plural(p.keyless, "line"))

@@ -37,7 +37,7 @@ func TestProduceOutcome(t *testing.T) {
 	} {
 		var p production
 		for _, err := range c.notes {
-			p.note(err)
+			p.note(1, err)
 		}
 		if got := p.outcome(errors.New("interrupted")); got.Error() != c.want {
 			t.Errorf("%s: %v", c.name, got)

@@ -13,6 +13,7 @@ import (
 	"troupe/cmd/internal/task"
 	"troupe/cmd/troupe/internal/cli"
 	"troupe/cmd/troupe/internal/cli/view"
+	"troupe/cmd/troupe/internal/loss"
 	"troupe/cmd/troupe/internal/mirror"
 	"troupe/cmd/troupe/terminal"
 	"troupe/gateway/client"
@@ -45,10 +46,14 @@ if "troupe migrate run" has not reported for 30 seconds.`,
 				if deleted {
 					return listDeleted(c.Context(), s, broker)
 				}
-				topics, err := broker.ListTopics(c.Context())
+				all, err := broker.Metadata(c.Context())
 				if err != nil {
 					return err
 				}
+				if all.Stale {
+					fmt.Fprintln(s.Problems, "warning: the broker cannot reach the catalog's leader, so this list may be outdated")
+				}
+				topics := all.Topics
 				measured := topics
 				if s.Output != "json" && order != "size" {
 					measured = topics[:min(len(topics), s.Rows())]
@@ -85,7 +90,7 @@ func topicSizes(ctx context.Context, broker *client.Client, topics []protocol.Me
 		return nil
 	})
 	sizes := map[string]int64{}
-	unknown := func(p protocol.DescribedPartition) bool { return p.LogStart < 0 }
+	unknown := func(p protocol.DescribedPartition) bool { return !loss.Counted(&p) }
 	for i, t := range described {
 		if t == nil || slices.ContainsFunc(t.Partitions, unknown) {
 			continue

@@ -32,9 +32,13 @@ func TestCreatedIsNotUsable(t *testing.T) {
 // TestRecordsOfWhoIsAway checks that the record count is a lower bound while a partition is
 // offline.
 func TestRecordsOfWhoIsAway(t *testing.T) {
-	seen := protocol.DescribedPartition{HighWatermark: 1200}
+	seen := protocol.DescribedPartition{HighWatermark: 1200, Ready: true}
 	topic := &protocol.DescribeTopicResponse{Partitions: []protocol.DescribedPartition{seen}}
 	if got := recordsText(topic); got != "1,200 records" {
+		t.Error(got)
+	}
+	follower := &protocol.DescribeTopicResponse{Partitions: []protocol.DescribedPartition{{HighWatermark: 1200}}}
+	if got := recordsText(follower); got != "at least 1,200 records" {
 		t.Error(got)
 	}
 	topic.Partitions = append(topic.Partitions, protocol.DescribedPartition{LogStart: -1, HighWatermark: -1})
