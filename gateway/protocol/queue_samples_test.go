@@ -35,7 +35,7 @@ func queueSamples() []sample {
 		{"DescribeQueueRequest", &DescribeQueueRequest{Queue: "mail", Detail: true, Zones: true, Kept: true}},
 		{"DescribeQueueResponse", &DescribeQueueResponse{
 			Incomplete: true, Unreadable: []string{"refunds"},
-			QueueInfo:  info, Defaults: map[string]string{"share.delivery.count.limit": "5"}, Members: 2,
+			QueueInfo: info, Defaults: map[string]string{"share.delivery.count.limit": "5"}, Members: 2,
 			Partitions: []QueuePartition{{
 				Topic: "jobs", TopicID: 17, Partition: 3, Err: sampleLeader(), Started: true, Start: 12, Next: 40,
 				LogStart: 10, HighWatermark: 50, Waiting: 1, Locked: 2, Delayed: 3, Dead: 4, OldestAgeMillis: 5,
