@@ -66,6 +66,17 @@ func TestMetadataTellsTheLeader(t *testing.T) {
 	}
 }
 
+func TestMetadataIsStaleWithoutALiveLeaderOfTheCatalog(t *testing.T) {
+	b := newFakeBroker(t, topic("orders", 1))
+	c := newSessionClient(t, b, Limits{})
+	for leader, want := range map[id.Node]bool{testNode: false, 0: true, 0xb2: true} {
+		b.leads = map[id.Partition]id.Node{catalog.Partition(): leader}
+		if got := as[*protocol.MetadataResponse](t, c.roundTrip(&protocol.MetadataRequest{})).Stale; got != want {
+			t.Errorf("with leader %v: stale is %v", leader, got)
+		}
+	}
+}
+
 func TestMembersAreDescribed(t *testing.T) {
 	at := func(r id.Replica) partitions.Placed { return partitions.Placed{Replica: r, Node: id.Node(r)} }
 	a := catalog.Assignment{Replicas: []partitions.Placed{at(1), at(2), at(5), at(6)}, Leaving: []partitions.Placed{at(3)}}

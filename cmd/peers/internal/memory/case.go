@@ -47,28 +47,54 @@ func (p *plan) runPhase(ctx context.Context, b *broker, m mix) (ph phase, prepar
 	return ph, prepared
 }
 
-// drive runs all clients for the duration of the mix, and then until each load has an outcome.
+// drive runs all clients for the duration of the mix, and then until each load has an outcome, or for the stall time.
+// Large requests take turns, and on saturated processors a round of all kinds can take longer than that. So the loads
+// that have had a success then stop, and each further one extends the wait for the others.
 func (p *plan) drive(ctx context.Context, b *broker, m mix) (tallies []*tally) {
 	ctx, stop := context.WithCancel(ctx)
 	var clients sync.WaitGroup
 	defer clients.Wait()
 	defer stop()
-	durations := []time.Duration{p.duration}
+	durations, decided := []time.Duration{p.duration}, make(chan context.CancelFunc, len(m.loads))
 	for _, l := range m.loads {
 		t := newTally(l.name)
 		tallies, durations = append(tallies, t), append(durations, l.minDuration)
+		ctx, stopLoad := context.WithCancel(ctx)
 		for n := range l.clients {
 			clients.Go(func() { t.run(ctx, b, l.connect, n) })
 		}
+		clients.Go(func() {
+			select {
+			case <-t.decided:
+				decided <- stopLoad
+			case <-ctx.Done():
+				stopLoad()
+			}
+		})
 	}
-	stalled := time.After(p.stall)
+	stalled, easing := time.NewTimer(p.stall), false
+	defer stalled.Stop()
 	_ = task.Sleep(ctx, slices.Max(durations))
-	for _, t := range tallies {
+	for served := []context.CancelFunc{}; len(served) < len(m.loads); {
 		select {
-		case <-t.decided:
-		case <-stalled:
-			return tallies
+		case stopLoad := <-decided:
+			served = append(served, stopLoad)
+		case <-stalled.C:
+			if easing || len(served) == 0 {
+				return tallies
+			}
+			easing = true
+			for _, t := range tallies {
+				t.markStarved()
+			}
 		case <-ctx.Done():
+			return tallies
+		}
+		if easing {
+			for _, stopLoad := range served {
+				stopLoad()
+			}
+			stalled.Reset(p.stall)
 		}
 	}
 	return tallies

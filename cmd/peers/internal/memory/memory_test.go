@@ -11,9 +11,11 @@ import (
 	"runtime"
 	"strings"
 	"testing"
+	"testing/synctest"
 	"time"
 
 	"troupe/cmd/internal/launch"
+	"troupe/cmd/internal/task"
 	"troupe/cmd/peers/internal/rig"
 	"troupe/simulation/testenv"
 )
@@ -103,6 +105,25 @@ func TestStalledLoadsEnd(t *testing.T) {
 			t.Error("a load without a response has passed")
 		}
 	}
+}
+
+func TestServedLoadsMakeRoomForStarvedOnes(t *testing.T) {
+	synctest.Test(t, func(t *testing.T) {
+		room := make(chan struct{})
+		hog := load{name: "hog", clients: 1, connect: func(ctx context.Context, _ *broker, _ int) (step, error) {
+			context.AfterFunc(ctx, func() { close(room) })
+			return func(ctx context.Context) error { return task.Sleep(ctx, time.Second) }, nil
+		}}
+		starved := load{name: "starved", clients: 1, connect: func(context.Context, *broker, int) (step, error) {
+			return func(ctx context.Context) error { <-room; return task.Sleep(ctx, time.Second) }, nil
+		}}
+		p := &plan{duration: time.Second, stall: time.Minute}
+		for _, counts := range p.drive(t.Context(), nil, mix{loads: []load{hog, starved}}) {
+			if err := counts.problem(); err != nil || counts.starved != (counts.load == "starved") {
+				t.Errorf("%s: starved %v, %v", counts.load, counts.starved, err)
+			}
+		}
+	})
 }
 
 func TestWatchKillsAtTheCeiling(t *testing.T) {

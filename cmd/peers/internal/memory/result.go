@@ -72,6 +72,17 @@ func (r result) print(out io.Writer) {
 		verdict = "FAILED"
 	}
 	fmt.Fprintf(out, rowFormat, r.mix, r.limitMiB, r.procs, peaks[0], peaks[1], done, retried, int(r.elapsed.Seconds()), verdict)
+	for _, ph := range r.phases {
+		var starved []string
+		for _, t := range ph.tallies {
+			if t.starved {
+				starved = append(starved, t.load)
+			}
+		}
+		if len(starved) > 0 {
+			fmt.Fprintf(out, "    %s: no success while all loads ran: %s\n", ph.name, strings.Join(starved, ", "))
+		}
+	}
 	for _, text := range problems {
 		fmt.Fprintf(out, "    %s\n", strings.ReplaceAll(text, "\n", "; "))
 	}

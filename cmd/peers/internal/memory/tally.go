@@ -38,6 +38,7 @@ type tally struct {
 	done, retried int
 	lastRetried   error
 	failure       error // the first error that is not retriable
+	starved       bool  // it had no success while all loads ran
 }
 
 func newTally(load string) *tally {
@@ -82,6 +83,12 @@ func (t *tally) count(err error) bool {
 		return false
 	}
 	return true
+}
+
+func (t *tally) markStarved() {
+	t.mu.Lock()
+	defer t.mu.Unlock()
+	t.starved = t.done == 0
 }
 
 // problem returns why the load fails the check, or nil. Its clients must have ended.
