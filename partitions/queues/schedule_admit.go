@@ -122,7 +122,7 @@ func (a *admission) flush() {
 		z.stored = z.Cursor
 	}
 	if l := a.loadOf(z); l != nil {
-		l.arrive(a.added)
+		l.arrive(a.added, a.limit())
 	}
 	z.add(a.added, a.budget(z.bytes))
 	a.change(z)

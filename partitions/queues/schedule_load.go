@@ -82,9 +82,12 @@ func (l *zoneLoad) scan(d *batch.Decompressor, b []byte, t *timedRecords) error 
 	return err
 }
 
-// arrive notes records that were added to the zone behind the load's span.
-func (l *zoneLoad) arrive(records []timedRecord) {
-	l.arrived.add(slices.DeleteFunc(slices.Clone(records), func(r timedRecord) bool { return r.less(l.from) }), l.budget)
+// arrive notes records that were added to the zone behind the load's span. It keeps at most limit bytes, because the
+// queue's share can shrink long before the load has its turn.
+func (l *zoneLoad) arrive(records []timedRecord, limit int) {
+	b := l.budget
+	b.dueBytes, b.futureBytes = min(b.dueBytes, limit), min(b.futureBytes, limit)
+	l.arrived.add(slices.DeleteFunc(slices.Clone(records), func(r timedRecord) bool { return r.less(l.from) }), b)
 }
 
 // limit returns how many bytes of upcoming records the queue may keep.

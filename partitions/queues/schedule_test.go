@@ -564,3 +564,14 @@ func TestRandomSchedules(t *testing.T) {
 		})
 	}
 }
+
+func TestWaitingLoadKeepsNoMoreThanThePresentShare(t *testing.T) {
+	l := &zoneLoad{from: firstCursor, arrived: newUpcoming(lastCursor), budget: budget{dueBytes: maxLoadBytes, futureBytes: maxLoadBytes}}
+	var records []timedRecord
+	for offset := range id.Offset(100) {
+		records = append(records, timedRecord{Cursor: Cursor{Offset: offset}, fields: make([]byte, 1000)})
+	}
+	if l.arrive(records, 5000); len(l.arrived.records) != 4 || l.arrived.rest.Offset != 4 {
+		t.Errorf("it keeps %d records, and the rest begins at %v", len(l.arrived.records), l.arrived.rest)
+	}
+}

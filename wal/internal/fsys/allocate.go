@@ -9,9 +9,12 @@ import (
 // LargeBufferBytes is the size above which a buffer is large.
 const LargeBufferBytes = 4 << 20
 
+// mediumBufferBytes is the size above which a buffer waits if the heap is beyond its limit.
+const mediumBufferBytes = 256 << 10
+
 // Allocate returns n new bytes. If they are many, it first waits as AwaitHeap does.
 func Allocate(n int) []byte {
-	if n > LargeBufferBytes {
+	if n > LargeBufferBytes || n > mediumBufferBytes && exceedsMemoryLimit(n, true) {
 		heapTurn.Lock()
 		defer heapTurn.Unlock()
 		collectFor(n)
