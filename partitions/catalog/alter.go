@@ -47,7 +47,7 @@ func (c AlterTopic) result(s *State) (*Topic, error) {
 			return nil, err
 		}
 	}
-	return altered, cmp.Or(t.CheckProtection(altered), s.admitTiered(altered), s.checkScheduledReaders(t, altered),
+	return altered, cmp.Or(t.CheckProtection(altered), s.admitTiered(altered), s.checkScheduledReaders(t, altered), s.checkLettersCompacted(t, altered),
 		s.checkProtectedHolds(t, altered), s.checkHeldLetters(t, altered))
 }
 

@@ -98,6 +98,15 @@ func TestEarlierQueuesCopyJobsThatWouldExpire(t *testing.T) {
 	}
 }
 
+func TestDeadLettersAreNotCompacted(t *testing.T) {
+	s := withTopics(t, SafeDefaults)
+	s.want(AlterTopic{Topic: 17, Set: pairs(DeadLettersEnable + "=true")}, nil)
+	s.want(AlterSettings{Scope: ScopeGroup, Name: "q", Set: pairs(QueueDeadLetterTopic + "=b"), ChosenBy: &Principal{User: Operator}}, nil)
+	s.want(open("q", 16), nil)
+	s.want(AlterTopic{Topic: 17, Set: pairs(CleanupPolicy + "=compact")}, ErrInvalidSetting)
+	s.want(AlterTopic{Topic: 17, Set: pairs(CleanupPolicy + "=compact " + DeadLettersEnable + "=false")}, nil)
+}
+
 func TestOnlyAdministratorsGainNothing(t *testing.T) {
 	alter := func(principal string, p Permission) Rule {
 		return Rule{Principal: principal, Host: "*", Resource: ResourceCluster, Operation: OperationAlter, Permission: p}

@@ -159,7 +159,7 @@ func (c queueCopier) copy(ctx context.Context, want, have client.QueueInfo) erro
 		}
 	}
 	if len(names) == 1 && err == nil {
-		err = c.noteStrandedLetters(ctx, want, exports[0])
+		err = c.noteStrandedLetters(ctx, want)
 	}
 	for i := len(names) - 1; i >= 0 && err == nil; i-- {
 		err = c.copyPositions(ctx, names[i], exports[i])

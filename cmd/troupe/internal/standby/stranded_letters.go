@@ -3,7 +3,6 @@ package standby
 import (
 	"context"
 	"errors"
-	"slices"
 
 	"troupe/cmd/troupe/internal/mirror"
 	"troupe/gateway/client"
@@ -13,9 +12,9 @@ import (
 
 // noteStrandedLetters adds a loss if a queue's failed jobs wait in a dead-letter topic that is not copied. The copy of
 // the queue would count them as finished, and could not redrive them.
-func (c queueCopier) noteStrandedLetters(ctx context.Context, q client.QueueInfo, positions []protocol.QueuePartition) error {
+func (c queueCopier) noteStrandedLetters(ctx context.Context, q client.QueueInfo) error {
 	letters := q.Settings[catalog.QueueDeadLetterTopic]
-	if letters == "" || !slices.ContainsFunc(positions, func(p protocol.QueuePartition) bool { return p.DeadLettered > 0 }) {
+	if letters == "" {
 		return nil
 	}
 	switch t, err := c.Target.DescribeTopic(ctx, letters); {
