@@ -234,7 +234,9 @@ func (g *Group) startPositions(t *topic, all []*progress, numbers []int32) ([]st
 		}
 		positions[i].next = listed[k].Offset
 		if from.kind == atOffset && from.offset > all[i].deleted {
-			positions[i].next = min(from.offset, listed[k].LogEnd) // a commit beyond the end would skip later records
+			if positions[i].next = from.offset; from.offset > listed[k].LogEnd { // its commit would skip later records
+				positions[i].next = listed[k].HighWatermark
+			}
 		}
 		positions[i].oldest = from.kind == atStart && positions[i].committed == NoOffset
 	}

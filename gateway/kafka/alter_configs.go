@@ -167,7 +167,7 @@ func (a alteration) scopedCommand(seen exchange.CatalogView) (command catalog.Al
 	command = command.WithCopies(seen.State)
 	if len(command.Set)+len(command.Unset) > 0 {
 		err = cmp.Or(checkQueueChange(seen, command), command.Check(seen.State),
-			command.CheckProtectedCopies(seen.State), command.CheckHeldLetters(seen.State),
+			command.CheckProtectedCopies(seen.State), command.CheckHeldLetters(seen.State), command.CheckLettersCompacted(seen.State),
 			command.CheckUnscheduledQueues(seen.State, nil, seen.ListsGroup))
 	}
 	if a.of == kmsg.ConfigResourceTypeBroker && errors.Is(err, catalog.ErrInvalidSetting) {

@@ -129,7 +129,7 @@ func (c AlterSettings) result(s *State) (map[string]string, error) {
 	case c.Scope == ScopeCluster:
 		err = cmp.Or(checkClusterSettings(settings), checkSessionBounds(settings), checkOIDCSettings(settings),
 			s.checkTieredTopics(settings), s.checkGroupDefaults(settings),
-			s.checkProtectedTopics(settings, (*Topic).CheckProtection), s.checkScheduledDefaults(settings))
+			s.checkProtectedTopics(settings, (*Topic).CheckProtection), s.checkScheduledDefaults(settings), s.checkLettersInherit(settings))
 	case stored == nil && settings != nil && s.configured(c.Scope).Len() >= MaxConfigured:
 		err = fmt.Errorf("at most %d brokers or groups can have individual settings; remove the settings "+
 			"of another broker or group first: %w",

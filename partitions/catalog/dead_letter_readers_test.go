@@ -105,6 +105,14 @@ func TestDeadLettersAreNotCompacted(t *testing.T) {
 	s.want(open("q", 16), nil)
 	s.want(AlterTopic{Topic: 17, Set: pairs(CleanupPolicy + "=compact")}, ErrInvalidSetting)
 	s.want(AlterTopic{Topic: 17, Set: pairs(CleanupPolicy + "=compact " + DeadLettersEnable + "=false")}, nil)
+	choose := AlterSettings{Scope: ScopeGroup, Name: "other", Set: pairs(QueueDeadLetterTopic + "=b")}
+	if err := choose.CheckLettersCompacted(s.machine.State()); !errors.Is(err, ErrInvalidSetting) {
+		t.Errorf("choosing a compacted topic: %v", err)
+	}
+
+	s.want(kafkaTopic("inherits", DeadLettersEnable+"=true"), nil)
+	s.want(AlterSettings{Scope: ScopeGroup, Name: "q", Set: pairs(QueueDeadLetterTopic + "=inherits"), ChosenBy: &Principal{User: Operator}}, nil)
+	s.want(AlterSettings{Scope: ScopeCluster, Set: pairs("log.cleanup.policy=compact")}, ErrInvalidSetting)
 }
 
 func TestOnlyAdministratorsGainNothing(t *testing.T) {
