@@ -69,6 +69,7 @@ func (w *write) load(body []byte, count, work int, convert func() ([]record, err
 	if err := w.reserve(max(w.body.Bytes(), len(body)) + len(body) + count*recordMemory + work); err != nil {
 		return err
 	}
+	defer w.memory.MakeRoom(3 * len(body)) // for its batches, their frames and their log entries
 	return w.parse(work > 0 || len(body) > smallBytes, func() (err error) {
 		w.records, err = convert()
 		w.body.Shrink(w.body.Bytes() - (count-len(w.records))*recordMemory - work)
