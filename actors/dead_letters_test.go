@@ -110,7 +110,9 @@ func TestDeadLettersWaitForTheirTopic(t *testing.T) {
 	c.alter(dead.Topic, catalog.DeadLettersEnable, "true")
 	q.expectProblem("max.message.bytes is 100")
 
+	c.alter(dead.Topic, catalog.DeadLettersEnable, "false") // or compaction is refused
 	c.alter(dead.Topic, "cleanup.policy", "compact")
+	c.alter(dead.Topic, catalog.DeadLettersEnable, "true")
 	c.alter(dead.Topic, "max.message.bytes", "1000")
 	q.expectProblem("has no key")
 

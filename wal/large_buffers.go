@@ -42,7 +42,7 @@ func (f *freeBuffers) put(b *readBuffer) {
 	f.free = append(f.free, weak.Make(b))
 }
 
-// AwaitHeap waits for a collection if n more bytes would exceed Go's memory limit. Logs do that before they allocate a
+// AwaitHeap waits for collections while n more bytes would exceed Go's memory limit. Logs do that before they allocate a
 // large buffer, and so should the code that fills them.
 func AwaitHeap(n int) { fsys.AwaitHeap(n) }
 

@@ -38,8 +38,14 @@ func TestLargeAllocationWaitsForACollectionAtTheLimit(t *testing.T) {
 	defer debug.SetMemoryLimit(debug.SetMemoryLimit(1 << 40))
 	below := forced(2 * fsys.LargeBufferBytes)
 	debug.SetMemoryLimit(fsys.LargeBufferBytes)
-	if small, large := forced(fsys.LargeBufferBytes), forced(2*fsys.LargeBufferBytes); below != 0 || small != 0 || large != 1 {
-		t.Errorf("%d collections below the limit; at the limit %d for a small buffer and %d for a large one", below, small, large)
+	if small, medium := forced(64<<10), forced(1<<20); below != 0 || small != 0 || medium == 0 {
+		t.Errorf("%d collections below the limit; at the limit %d for a small buffer and %d for a medium one", below, small, medium)
+	}
+	for range 20 { // the heap stays above the limit
+		forced(1 << 20)
+	}
+	if medium, large := forced(1<<20), forced(2*fsys.LargeBufferBytes); medium != 0 || large != 1 {
+		t.Errorf("after futile waits, %d collections for a medium buffer and %d for a large one", medium, large)
 	}
 }
 

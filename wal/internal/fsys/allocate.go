@@ -4,6 +4,7 @@ import (
 	"runtime"
 	"runtime/metrics"
 	"sync"
+	"sync/atomic"
 )
 
 // LargeBufferBytes is the size above which a buffer is large.
@@ -14,12 +15,20 @@ const mediumBufferBytes = 256 << 10
 
 // Allocate returns n new bytes. If they are many, it first waits as AwaitHeap does.
 func Allocate(n int) []byte {
-	if n > LargeBufferBytes || n > mediumBufferBytes && exceedsMemoryLimit(n, true) {
+	if n > LargeBufferBytes || n > mediumBufferBytes && mediumMustWait(n) {
 		heapTurn.Lock()
 		defer heapTurn.Unlock()
 		collectFor(n)
 	}
 	return make([]byte, n)
+}
+
+func mediumMustWait(n int) bool {
+	if exceedsMemoryLimit(n, true) {
+		return futileWaits.Load() < maxFutileWaits
+	}
+	futileWaits.Store(0)
+	return false
 }
 
 // AwaitHeap waits while n more bytes would exceed Go's memory limit. The runtime does not: it slows a goroutine down
@@ -30,17 +39,31 @@ func AwaitHeap(n int) {
 	collectFor(n)
 }
 
-// heapTurn keeps two goroutines from taking the same free memory.
-var heapTurn sync.Mutex
+var (
+	// heapTurn keeps two goroutines from taking the same free memory.
+	heapTurn sync.Mutex
+	// futileWaits counts the waits that have found no room, since there last was some.
+	futileWaits atomic.Int64
+)
 
-// maxCollections bounds a wait, because the memory may be held by the goroutine that waits, or for good.
-const maxCollections = 4
+const (
+	// maxCollections bounds a wait, because the goroutine that waits may hold the memory.
+	maxCollections = 4
+	// After maxFutileWaits, the heap is taken to be above the limit for good, and waiting would only slow every read
+	// down. A large buffer then waits for one collection, and a medium one for none.
+	maxFutileWaits = 16
+)
 
 // collectFor collects garbage until the heap has room for n bytes. Other requests finish meanwhile, and free theirs.
 func collectFor(n int) {
-	for i := 0; i < maxCollections && exceedsMemoryLimit(n, i > 0); i++ {
+	for i := 0; exceedsMemoryLimit(n, i > 0); i++ {
+		if i == maxCollections || i > 0 && futileWaits.Load() >= maxFutileWaits {
+			futileWaits.Add(1)
+			return
+		}
 		runtime.GC()
 	}
+	futileWaits.Store(0)
 }
 
 // exceedsMemoryLimit reports whether n more bytes would exceed the limit, if garbage counts as in use.
