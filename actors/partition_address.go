@@ -46,8 +46,8 @@ type address struct {
 	problem         atomic.Pointer[string]
 	lags            atomic.Pointer[[]lag] // followers that lagged at the last check, or nil
 
-	oldestProducer  atomic.Int64 // see Replica.ProducerUsage
-	producers       atomic.Int64 // likewise
+	oldestProducer  atomic.Int64 // see Replica.OldestProducerTime
+	producers       atomic.Int64 // see Replica.ProducerCount
 	times           timeRange
 	damageState     atomic.Pointer[damageState]   // nil until the replica is quarantined
 	compactionStall atomic.Pointer[string]        // why compaction cannot proceed, or nil

@@ -60,7 +60,7 @@ func affordableIdleTime(all []*address, limit int64, now id.Timestamp) time.Dura
 
 // publishProducers updates what the ticker reads.
 func (p *partition) publishProducers() {
-	n, oldest := p.current.replica.ProducerUsage()
+	n, oldest := p.current.replica.ProducerCount(), p.current.replica.OldestProducerTime()
 	if int64(oldest) != p.oldestProducer.Load() || int64(n) != p.producers.Load() {
 		p.oldestProducer.Store(int64(oldest))
 		p.producers.Store(int64(n))

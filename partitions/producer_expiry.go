@@ -35,14 +35,17 @@ func ParseProducerExpiry(b []byte) (ProducerExpiry, error) {
 	return ProducerExpiry{Through: id.Index(binary.LittleEndian.Uint64(b))}, nil
 }
 
-// ProducerUsage returns how many producers the replica remembers, and when the least recently used one was last
-// used, or 0 if there is none. No producer expires earlier than that one.
-func (r *Replica) ProducerUsage() (n int, oldest id.Timestamp) {
+// OldestProducerTime returns when the least recently used producer was last used, or 0 if there is
+// no producer. No producer expires earlier than that one.
+func (r *Replica) OldestProducerTime() id.Timestamp {
 	if e := r.applied.producers.order.Front(); e != nil {
-		oldest = max(1, e.Value.(*trackedProducer).usedAt)
+		return max(1, e.Value.(*trackedProducer).usedAt)
 	}
-	return r.applied.producers.order.Len(), oldest
+	return 0
 }
+
+// ProducerCount returns how many producers the replica remembers.
+func (r *Replica) ProducerCount() int { return r.applied.producers.order.Len() }
 
 // ExpireProducers makes a leader remove the producers that have been idle for the given time. It
 // needs feature level 10. It does nothing if it cannot write now, so the owner must call it again.

@@ -77,7 +77,7 @@ func TestIdleProducersExpire(t *testing.T) {
 	g.now += 25 * hour
 	g.expire()
 	g.expectProducers()
-	if _, got := g.replica().ProducerUsage(); got != 0 {
+	if got := g.replica().OldestProducerTime(); got != 0 {
 		t.Errorf("got the time %d without producers", got)
 	}
 }
