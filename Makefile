@@ -25,7 +25,7 @@ install: ## install troupe, troupe-sim, man pages and shell completions under PR
 uninstall: ## remove the installed files; use the same PREFIX and DESTDIR
 
 packages: ## build reproducible tar.gz, deb, rpm and OCI packages for amd64 and arm64, and the Helm chart, in bin/packages
-	go run ./cmd/packages -out bin/packages
+	go run ./cmd/dev/packages -out bin/packages
 
 run: build ## run the demo and keep its brokers running until Ctrl-C
 	@bin/troupe demo --keep
@@ -42,7 +42,7 @@ test-long: ## run the root module's tests at full size, with real processes, a b
 check: test rest check-packages fuzz-briefly ## run both test tiers, linters, race detector, fuzzing, 100 seeds, compatibility, torture, upgrade and packages
 
 nightly: build ## run the checks that CI omits, with new seeds (hours); select with PARTS=a,b and repeat with SEED=n
-	@go build -o bin/ ./cmd/nightly
+	@go build -o bin/ ./cmd/dev/nightly
 	@bin/nightly $(if $(SEED),-seed '$(SEED)') '$(PARTS)'
 
 sim: build ## run SEEDS=500 simulator seeds, a fifth of them with compaction, and a tenth again with real files

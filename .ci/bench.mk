@@ -21,7 +21,7 @@ $(addprefix bench-,open quotas schemas lookup backup idle many): bench-%: build
 	bin/troupe bench $* $(if $(IN),--in $(IN))
 
 bench-degraded: bin/troupe bin/volume ## measure and check how slow brokers are demoted (35 minutes); select with ROWS=regexp, each lasts LENGTH=1m; needs root
-	@$(MAKE) --silent -C cmd/interop producers
+	@$(MAKE) --silent -C cmd/dev/interop producers
 	go test -C simulation/real -vet=off -timeout 0 -v -run '^TestDegraded$$/^($(or $(ROWS),.*))$$' \
 	  -degraded '$(CURDIR)/bin' -length $(or $(LENGTH),1m) -baseline '$(abspath $(BASELINE))'
 
@@ -30,7 +30,7 @@ bench-capacity: bin/troupe bin/volume ## measure and check growth from 3 to 6 br
 	  -capacity '$(abspath $(or $(BROKER),bin/troupe))' -volume '$(CURDIR)/bin/volume'
 
 peers:
-	go -C cmd/peers build -o "$(CURDIR)/bin/peers" .
+	go -C cmd/dev/peers build -o "$(CURDIR)/bin/peers" .
 
 figures: bin/optimized/troupe bin/volume peers ## measure the figures of README.md and SIZING.md, and write their tables (70 minutes); resumes, or select with PARTS=a,b; needs root, and Java 25 in PATH or in JDK=dir
 	bin/peers figures --parts '$(PARTS)' --out $(RESULTS)/figures

@@ -9,7 +9,7 @@ torture-devices: build bin/volume ## test real brokers on XFS and ext4 with writ
 
 .PHONY: bin/volume
 bin/volume:
-	go build -C cmd/volume -o '$(CURDIR)/$@'
+	go build -C cmd/dev/volume -o '$(CURDIR)/$@'
 
 # The runs on devices mostly wait, so both file systems run at once.
 torture-briefly: build bin/volume

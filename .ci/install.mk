@@ -2,7 +2,7 @@
 
 # The profile that guides the compiler for installed and packaged programs. A build with it compiles every package
 # again, so tests and other builds do without it.
-PROFILE := cmd/packages/troupe.pgo
+PROFILE := cmd/dev/packages/troupe.pgo
 
 # Without Go, as under sudo, install takes what make optimized or else make build has left.
 BUILT ?= $(if $(wildcard bin/optimized/troupe)$(shell command -v go),bin/optimized/troupe,bin/troupe)
@@ -27,7 +27,7 @@ bin/optimized/troupe bin/optimized/troupe-sim: $(PROFILE)
 
 optimized: bin/optimized/troupe bin/optimized/troupe-sim ## build what install installs, with profile-guided optimization, in bin/optimized
 
-renew-profile: bin/troupe peers ## profile three brokers under several workloads for two minutes, and replace cmd/packages/troupe.pgo
+renew-profile: bin/troupe peers ## profile three brokers under several workloads for two minutes, and replace cmd/dev/packages/troupe.pgo
 	rm -rf bin/profiles
 	bin/peers kafka --tls --systems troupe --brokers 3 --rounds 1 --duration 1s --profile 10s --out bin/profiles \
 	  --workloads single-6,latency-6,write-1k,write-lz4,single-500,write-500,follow-3-48
@@ -72,7 +72,7 @@ uninstall:
 	rm -f "$(MANUAL)/troupe.1" "$(MANUAL)"/troupe-*.1
 	rm -rf "$(SOURCE)"
 
-CHART_TEST = TROUPE_PROGRAM="$(CURDIR)/bin/troupe" go test -count=1 -vet=off -timeout 30m ./cmd/packages/charttest
+CHART_TEST = TROUPE_PROGRAM="$(CURDIR)/bin/troupe" go test -count=1 -vet=off -timeout 30m ./cmd/dev/packages/charttest
 
 check-kubernetes: bin/troupe ## install, upgrade and scale the Helm chart in a Kubernetes control plane on loopback; needs root and .ci/install nightly
 	TROUPE_KUBERNETES=1 $(CHART_TEST) -v
@@ -80,7 +80,7 @@ check-kubernetes: bin/troupe ## install, upgrade and scale the Helm chart in a K
 # Checks this machine's packages with Debian's, rpm's and systemd's tools, installs them in a fresh Debian, and upgrades
 # the last release's packages to them under load. Also evaluates the alerts over two weeks of metrics.
 check-packages: check-deployment
-	TROUPE_PACKAGES=1 go test -count=1 -timeout 30m ./cmd/packages ./cmd/troupe/metrics
+	TROUPE_PACKAGES=1 go test -count=1 -timeout 30m ./cmd/dev/packages ./cmd/troupe/metrics
 
 # Lints and renders the Helm chart, and runs Prometheus on a cluster.
 check-deployment: bin/troupe

@@ -23,10 +23,10 @@ test-simulation:
 
 # What make test-long adds to make test: the tests that the short tier skips or reduces.
 test-remaining-packages:
-	@tests=$$(go run ./cmd/nightly/longtests $(PACKAGES)) && $(GO_TEST) -p 2 $$tests
+	@tests=$$(go run ./cmd/dev/nightly/longtests $(PACKAGES)) && $(GO_TEST) -p 2 $$tests
 
 test-remaining-simulation:
-	@tests=$$(go run ./cmd/nightly/longtests ./simulation) && $(GO_TEST) -timeout 2h $$tests
+	@tests=$$(go run ./cmd/dev/nightly/longtests ./simulation) && $(GO_TEST) -timeout 2h $$tests
 
 # The checks beyond make test, except packages and fuzzing. The tests run the fuzzers' seed inputs.
 rest: build tools test-long race
@@ -72,11 +72,11 @@ race-others: race-build
 	$(GO_RACE) -run 'TestJobs|TestWorker' ./cmd/troupe-sim
 
 released: released-programs ## test compatibility with the API, data and programs of every release; programs are built from git
-	$(GO_TEST) -p 2 -run 'Released|Surface' ./cmd/released/surface ./cmd/troupe ./cmd/troupe-sim
+	$(GO_TEST) -p 2 -run 'Released|Surface' ./cmd/dev/released/surface ./cmd/troupe ./cmd/troupe-sim
 
 # The part of make released that make test-long lacks. It is skipped if this clone lacks the releases' commits.
 released-programs:
-	TROUPE_RELEASED=1 go test -count=1 -vet=off -timeout 45m -v ./cmd/released
+	TROUPE_RELEASED=1 go test -count=1 -vet=off -timeout 45m -v ./cmd/dev/released
 
 FUZZ     ?= .
 FUZZTIME ?= $(if $(MINUTES),$(MINUTES)m,20s)

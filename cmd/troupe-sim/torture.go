@@ -11,7 +11,7 @@ import (
 	"syscall"
 	"time"
 
-	"troupe/cmd/released"
+	"troupe/cmd/dev/released"
 	"troupe/partitions/id"
 	"troupe/simulation/real"
 	"troupe/simulation/timeline"

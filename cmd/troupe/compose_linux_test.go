@@ -57,7 +57,7 @@ func TestComposeFile(t *testing.T) {
 		return
 	}
 	var compose struct{ Services map[string]*composeService }
-	text, err := os.ReadFile("../packages/system/compose.yaml")
+	text, err := os.ReadFile("../dev/packages/system/compose.yaml")
 	if err == nil {
 		err = yaml.Unmarshal(text, &compose)
 	}

@@ -32,7 +32,7 @@ func TestAvroAccessLogInABrowser(t *testing.T) {
 	kafka := freeAddress(t)
 	source := consoleBroker(t, "--kafka", kafka, "--registry", "127.0.0.1:0")
 	must(t, "", "topic", "create", "access", "--partitions", "3", "--broker", source.Gateway)
-	producer := exec.CommandContext(t.Context(), *confluentPython, "../interop/clients/python/access_log_avro.py",
+	producer := exec.CommandContext(t.Context(), *confluentPython, "../dev/interop/clients/python/access_log_avro.py",
 		kafka, "http://"+source.Registry, "access")
 	producer.Stdin = bytes.NewReader(log)
 	if output, err := producer.CombinedOutput(); err != nil {

@@ -17,7 +17,7 @@ import (
 	"time"
 )
 
-var oidcProvider = flag.String("oidc-provider", "", "path of the installed cmd/interop/clients/oidc/provider.mjs")
+var oidcProvider = flag.String("oidc-provider", "", "path of the installed cmd/dev/interop/clients/oidc/provider.mjs")
 
 // realProvider is a process of the npm package oidc-provider.
 type realProvider struct {

@@ -14,7 +14,7 @@ import (
 // The archive has a compacted topic, an aborted transaction and writes in the journal. Its listing
 // has what a consumer read.
 func TestDumpedValuesEqualConsumedRecords(t *testing.T) {
-	directory, archive := t.TempDir(), filepath.Join("..", "released", "directories", "features-one")
+	directory, archive := t.TempDir(), filepath.Join("..", "dev", "released", "directories", "features-one")
 	unpack(t, archive+".tar.gz", directory)
 	listing, err := os.ReadFile(archive + ".txt")
 	if err != nil {

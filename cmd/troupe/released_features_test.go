@@ -11,7 +11,7 @@ import (
 
 	"github.com/google/go-cmp/cmp"
 
-	"troupe/cmd/released/kafkaview"
+	"troupe/cmd/dev/released/kafkaview"
 	"troupe/partitions/catalog"
 	"troupe/simulation/testenv"
 )
@@ -25,7 +25,7 @@ func TestReleasedFeatures(t *testing.T) {
 	for name, count := range sizes {
 		t.Run(name, func(t *testing.T) {
 			t.Parallel()
-			directory, archives := t.TempDir(), filepath.Join("..", "released", "directories")
+			directory, archives := t.TempDir(), filepath.Join("..", "dev", "released", "directories")
 			unpack(t, filepath.Join(archives, name+".tar.gz"), directory)
 			if journals, _ := filepath.Glob(filepath.Join(directory, "1", "data", "journal-*")); len(journals) == 0 {
 				t.Fatal("the archive has no journal")
@@ -65,7 +65,7 @@ func TestReleasedBackupRestores(t *testing.T) {
 	testenv.Long(t)
 	t.Parallel()
 	directory := t.TempDir()
-	unpack(t, filepath.Join("..", "released", "directories", "features-one.tar.gz"), directory)
+	unpack(t, filepath.Join("..", "dev", "released", "directories", "features-one.tar.gz"), directory)
 	b := processAt(t, t.TempDir(), "127.0.0.1:0")
 	if b == nil {
 		t.FailNow()

@@ -15,8 +15,8 @@ import (
 	"github.com/google/go-cmp/cmp"
 	"github.com/twmb/franz-go/pkg/kmsg"
 
-	"troupe/cmd/released"
-	"troupe/cmd/released/kafkaview"
+	"troupe/cmd/dev/released"
+	"troupe/cmd/dev/released/kafkaview"
 	"troupe/cmd/troupe/internal/cli"
 	"troupe/cmd/troupe/internal/objectstore"
 	"troupe/cmd/troupe/internal/objectstore/s3test"
@@ -37,7 +37,7 @@ type archivedCluster struct {
 
 func unpackCluster(t *testing.T, name string) *archivedCluster {
 	c := &archivedCluster{t: t, name: name, directory: t.TempDir()}
-	unpack(t, filepath.Join("..", "released", "directories", name+".tar.gz"), c.directory)
+	unpack(t, filepath.Join("..", "dev", "released", "directories", name+".tar.gz"), c.directory)
 	return c
 }
 
@@ -84,7 +84,7 @@ func (c *archivedCluster) want(line, pattern string) {
 // wantListing compares the cluster with the archive's listing, once retention has run.
 func (c *archivedCluster) wantListing() {
 	c.t.Helper()
-	written, err := os.ReadFile(filepath.Join("..", "released", "directories", c.name+".txt"))
+	written, err := os.ReadFile(filepath.Join("..", "dev", "released", "directories", c.name+".txt"))
 	if err != nil {
 		c.t.Fatal(err)
 	}

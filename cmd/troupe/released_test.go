@@ -15,8 +15,8 @@ import (
 
 	"github.com/google/go-cmp/cmp"
 
-	"troupe/cmd/released"
-	"troupe/cmd/released/kafkaview"
+	"troupe/cmd/dev/released"
+	"troupe/cmd/dev/released/kafkaview"
 	"troupe/cmd/troupe/internal/cli"
 	"troupe/cmd/troupe/local"
 	"troupe/gateway/protocol"
@@ -34,8 +34,8 @@ func TestReleasedDirectories(t *testing.T) {
 		t.Run(name, func(t *testing.T) {
 			t.Parallel()
 			directory := t.TempDir()
-			unpack(t, filepath.Join("..", "released", "directories", name+".tar.gz"), directory)
-			written, err := os.ReadFile(filepath.Join("..", "released", "directories", name+".txt"))
+			unpack(t, filepath.Join("..", "dev", "released", "directories", name+".tar.gz"), directory)
+			written, err := os.ReadFile(filepath.Join("..", "dev", "released", "directories", name+".txt"))
 			if err != nil {
 				t.Fatal(err)
 			}
@@ -68,7 +68,7 @@ func TestReleasedDirectories(t *testing.T) {
 func TestReleasedUsers(t *testing.T) {
 	testenv.Long(t)
 	t.Parallel()
-	directory, archives := t.TempDir(), filepath.Join("..", "released", "directories")
+	directory, archives := t.TempDir(), filepath.Join("..", "dev", "released", "directories")
 	unpack(t, filepath.Join(archives, "users.tar.gz"), directory)
 	written, err := os.ReadFile(filepath.Join(archives, "users.txt"))
 	if err != nil {
@@ -112,7 +112,7 @@ func TestReleasedPolicies(t *testing.T) {
 	for name, count := range map[string]int{"policies-one": 1, "policies-three": 3} {
 		t.Run(name, func(t *testing.T) {
 			t.Parallel()
-			directory, archives := t.TempDir(), filepath.Join("..", "released", "directories")
+			directory, archives := t.TempDir(), filepath.Join("..", "dev", "released", "directories")
 			unpack(t, filepath.Join(archives, name+".tar.gz"), directory)
 			written, err := os.ReadFile(filepath.Join(archives, name+".txt"))
 			if err != nil {

@@ -23,7 +23,7 @@ import (
 // unitValues returns the space-separated values of a directive in the packaged systemd unit.
 func unitValues(t *testing.T, directive string) (values []string) {
 	t.Helper()
-	unit, err := os.ReadFile("../packages/system/troupe.service")
+	unit, err := os.ReadFile("../dev/packages/system/troupe.service")
 	if err != nil {
 		t.Fatal(err)
 	}

@@ -12,7 +12,7 @@ import (
 	"github.com/spf13/cobra"
 	"github.com/spf13/pflag"
 
-	"troupe/cmd/released/surface"
+	"troupe/cmd/dev/released/surface"
 	"troupe/cmd/troupe/internal/cli"
 	"troupe/cmd/troupe/internal/cli/view"
 	clustercmd "troupe/cmd/troupe/internal/command/cluster"

@@ -16,7 +16,7 @@ import (
 
 var (
 	capacityBinary = flag.String("capacity", "", "run TestCapacity with this broker binary")
-	capacityVolume = flag.String("volume", "", "the binary of cmd/volume; TestCapacity keeps logs beside it")
+	capacityVolume = flag.String("volume", "", "the binary of cmd/dev/volume; TestCapacity keeps logs beside it")
 )
 
 // The required figures.

@@ -10,7 +10,7 @@ import (
 	"testing"
 	"time"
 
-	"troupe/cmd/released"
+	"troupe/cmd/dev/released"
 	"troupe/simulation/testenv"
 )
 

@@ -82,7 +82,7 @@ func TestRecoveryCountsRelapses(t *testing.T) {
 	}
 }
 
-// timedProducer drives a client program of cmd/interop, whose doc.go describes the protocol.
+// timedProducer drives a client program of cmd/dev/interop, whose doc.go describes the protocol.
 type timedProducer struct {
 	name    string
 	now     func() time.Duration
@@ -98,7 +98,7 @@ func (c *benchCluster) produce(o offer) {
 	installed := filepath.Join(*benchBinaries, "interop")
 	jars := filepath.Join(installed, "java-4.4.0")
 	c.startProducer("librdkafka", o, filepath.Join(installed, "python/bin/python"), "-B",
-		"../../cmd/interop/clients/python/librdkafka_client.py")
+		"../../cmd/dev/interop/clients/python/librdkafka_client.py")
 	c.startProducer("Java", o, "java", "-XX:TieredStopAtLevel=1", "-XX:+UseSerialGC", "-XX:-UsePerfData", "-Xmx512m",
 		"-cp", jars+":"+jars+"/*", "Client")
 	if c.await(c.chronicle.now(), 2*settleTimeout, func() bool {

@@ -11,7 +11,7 @@ import (
 
 // Devices configures a run in which each broker has a real file system on an emulated device.
 type Devices struct {
-	Program    string // the path of cmd/volume's binary
+	Program    string // the path of cmd/dev/volume's binary
 	FileSystem string // xfs or ext4
 	Brokers    int    // 1 or 3
 	// Cuts is the number of power cuts. Among three brokers, they hit all and one in turn.

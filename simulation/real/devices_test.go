@@ -31,11 +31,11 @@ func TestSplitCoversEveryCombination(t *testing.T) {
 	}
 }
 
-// volumeBinary builds cmd/volume beside the broker's binary.
+// volumeBinary builds cmd/dev/volume beside the broker's binary.
 func volumeBinary(t *testing.T) string {
 	testenv.Long(t)
 	path := filepath.Join(filepath.Dir(brokerBinary(t)), "volume")
-	if output, err := exec.Command("go", "build", "-C", "../../cmd/volume", "-o", path).CombinedOutput(); err != nil {
+	if output, err := exec.Command("go", "build", "-C", "../../cmd/dev/volume", "-o", path).CombinedOutput(); err != nil {
 		t.Fatalf("%v\n%s", err, output)
 	}
 	return path

@@ -83,7 +83,7 @@ type shape struct {
 	hostDisk      bool      // brokers use the host's disk instead of a small tmpfs
 	gateways      []string  // of an existing cluster; empty if the run starts its own
 	devices       *Devices  // nil unless the brokers run on emulated devices
-	volumeFlags   []string  // additional flags of cmd/volume
+	volumeFlags   []string  // additional flags of cmd/dev/volume
 }
 
 // size returns the initial number of brokers, which is also the replication factor.

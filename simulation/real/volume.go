@@ -25,7 +25,7 @@ func (e *UnavailableError) Error() string { return e.Reason }
 // volumeTimeout limits a request to a volume.
 const volumeTimeout = 3 * time.Minute
 
-// volume is a process of cmd/volume: a real file system on an emulated device. That command
+// volume is a process of cmd/dev/volume: a real file system on an emulated device. That command
 // documents the requests. A volume is not safe for concurrent use.
 type volume struct {
 	path      string         // of the file system's root

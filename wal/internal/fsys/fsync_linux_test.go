@@ -15,7 +15,7 @@ import (
 	"troupe/simulation/testenv"
 )
 
-// startExt4 runs cmd/volume, and returns the root of its file system and a function that sends a request.
+// startExt4 runs cmd/dev/volume, and returns the root of its file system and a function that sends a request.
 func startExt4(t *testing.T, program string) (root string, do func(request string)) {
 	process := exec.Command(program, "-fs", "ext4", "-gb", "2", "-volatile", "-latency", "0", t.TempDir())
 	requests, err := process.StdinPipe()
@@ -63,7 +63,7 @@ func writeBack(t *testing.T, path string) {
 func TestSyncFailsAfterAFailedCommit(t *testing.T) {
 	testenv.Long(t)
 	program := filepath.Join(t.TempDir(), "volume")
-	if output, err := exec.Command("go", "build", "-C", "../../../cmd/volume", "-o", program).CombinedOutput(); err != nil {
+	if output, err := exec.Command("go", "build", "-C", "../../../cmd/dev/volume", "-o", program).CombinedOutput(); err != nil {
 		t.Fatalf("%v\n%s", err, output)
 	}
 	for name, sync := range map[string]func(f *os.File, tail Tail) error{

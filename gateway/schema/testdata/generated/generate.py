@@ -12,7 +12,7 @@ from pathlib import Path
 from google.protobuf import json_format
 from google.protobuf.descriptor_pb2 import FileDescriptorProto, FileDescriptorSet
 
-INTEROP = Path("../../../../cmd/interop/clients/serdes")
+INTEROP = Path("../../../../cmd/dev/interop/clients/serdes")
 
 
 def protoc(*args):

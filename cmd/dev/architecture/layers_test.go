@@ -1,0 +1,386 @@
+package architecture
+
+import "strings"
+
+// layer states what a folder and its subfolders may import. The longest matching folder applies.
+type layer struct {
+	folder string
+	// imports lists the other folders of this module that it may import.
+	imports []string
+	// libraries lists the third-party import paths, with their subpackages, that it may import.
+	libraries []string
+	// tests lists further folders and libraries that its tests may import.
+	tests []string
+	// banned are packages of the standard library (with everything below them) that it may not import.
+	banned []string
+	// exempt lists the files to which banned and the statement rules do not apply.
+	exempt []string
+	// A clockless layer reads no clock and sets no timer. A sequential one has no go or select
+	// statement.
+	clockless, sequential bool
+	// An ordered layer ranges over a map only with a comment that says why the order does not
+	// matter.
+	ordered bool
+	// The packages of a separate layer do not import each other.
+	separate bool
+}
+
+const (
+	raft       = "go.etcd.io/raft/v3"
+	protoactor = "github.com/asynkron/protoactor-go"
+)
+
+var brokerPackages = []string{
+	"partitions", "partitions/id", "partitions/batch", "partitions/catalog", "partitions/codec", "partitions/compaction", "partitions/excerpt", "partitions/groups", "partitions/queues", "partitions/schemas", "partitions/transactions", "partitions/sizing", "partitions/sorted", "partitions/tier", "wal", "membership", "actors",
+	"gateway", "gateway/access", "gateway/exchange", "gateway/kafka", "gateway/protocol", "gateway/client", "gateway/troupetest",
+}
+
+// commands has one package for each group of troupe's commands.
+const commands = "cmd/troupe/internal/command"
+
+var commandImports = []string{
+	"actors", "actors/remote", "cmd/troupe/accesslog", "cmd/troupe/backup", "cmd/troupe/bench",
+	"cmd/troupe/bench/experiment", "cmd/troupe/broker", "gateway/charset", "cmd/troupe/config",
+	"cmd/troupe/health", "cmd/troupe/internal/cli", "cmd/troupe/internal/clientconfig", "cmd/troupe/internal/clienttext",
+	"cmd/troupe/internal/delivery", "cmd/troupe/internal/migrate", "cmd/troupe/internal/mirror",
+	"cmd/troupe/internal/objectstore", "cmd/troupe/internal/offline", "cmd/troupe/internal/oidc",
+	"cmd/troupe/internal/position", "cmd/troupe/internal/quotatext", "cmd/troupe/internal/recordjson",
+	"cmd/troupe/internal/recordfilter", "cmd/troupe/internal/loss", "cmd/troupe/internal/accounts",
+	"cmd/troupe/internal/schedule", "cmd/troupe/internal/schemaclient", "cmd/troupe/internal/schemacopy",
+	"cmd/troupe/internal/tiercheck", "cmd/troupe/local", "cmd/troupe/login", "cmd/troupe/rules",
+	"cmd/troupe/terminal", "gateway/access", "gateway/certfile", "gateway/client", "gateway/protocol",
+	"gateway/schema", "partitions", "partitions/batch", "partitions/catalog", "partitions/groups", "partitions/id",
+	"partitions/queues", "partitions/schemas", "partitions/tier", "partitions/transactions", "wal",
+	"cmd/troupe/internal/partitioner", "cmd/troupe/internal/smallfile", "cmd/troupe/internal/hint",
+}
+
+var commandLibraries = []string{"github.com/spf13/cobra", "github.com/spf13/pflag", "github.com/dustin/go-humanize"}
+
+var layers = []layer{
+	{folder: "partitions", imports: []string{"partitions/id", "partitions/batch", "partitions/compaction", "partitions/queues", "partitions/tier"}, libraries: []string{raft, "google.golang.org/protobuf/proto", "google.golang.org/protobuf/runtime/protoiface"},
+		banned:    []string{"os", "net", "sync", "math/rand", "crypto/rand"},
+		clockless: true, sequential: true, ordered: true},
+	{folder: "partitions/id", banned: []string{"os", "net", "sync", "crypto/rand"},
+		clockless: true, sequential: true, ordered: true},
+	{folder: "partitions/batch", imports: []string{"partitions/id"},
+		libraries: []string{"github.com/twmb/franz-go/pkg/kmsg", "github.com/klauspost/compress", "github.com/pierrec/lz4/v4"},
+		banned:    []string{"os", "net", "math/rand", "crypto/rand"},
+		clockless: true, sequential: true, ordered: true},
+	{folder: "partitions/catalog", imports: []string{"partitions", "partitions/id", "partitions/batch", "partitions/queues", "partitions/sorted", "partitions/tier"},
+		banned:    []string{"os", "net", "sync", "math/rand", "crypto/rand"},
+		exempt:    []string{"partitions/catalog/rule_host.go"}, // it parses addresses, and connects to none
+		clockless: true, sequential: true, ordered: true},
+	{folder: "partitions/codec", imports: []string{"partitions/id"}, banned: []string{"os", "net", "sync", "math/rand", "crypto/rand"},
+		clockless: true, sequential: true, ordered: true},
+	{folder: "partitions/compaction", imports: []string{"partitions/id", "partitions/batch"},
+		banned:    []string{"os", "net", "sync", "math/rand", "crypto/rand"},
+		clockless: true, sequential: true, ordered: true},
+	{folder: "partitions/excerpt", imports: []string{"partitions/id", "partitions/batch", "partitions/queues"},
+		banned:    []string{"os", "net", "sync", "math/rand", "crypto/rand"},
+		clockless: true, sequential: true, ordered: true},
+	{folder: "partitions/groups", imports: []string{"partitions", "partitions/id", "partitions/batch", "partitions/catalog", "partitions/codec", "partitions/internal/proposals", "partitions/queues"},
+		tests:     []string{"partitions/sorted"},
+		banned:    []string{"os", "net", "sync", "math/rand", "crypto/rand"},
+		clockless: true, sequential: true, ordered: true},
+	{folder: "partitions/internal/proposals", imports: []string{"partitions", "partitions/batch"},
+		banned:    []string{"os", "net", "sync", "math/rand", "crypto/rand"},
+		clockless: true, sequential: true, ordered: true},
+	{folder: "partitions/queues", imports: []string{"partitions/id", "partitions/batch", "partitions/codec"},
+		banned:    []string{"os", "net", "sync", "math/rand", "crypto/rand"},
+		clockless: true, sequential: true, ordered: true},
+	{folder: "partitions/schemas", imports: []string{"partitions", "partitions/id", "partitions/batch", "partitions/catalog", "partitions/codec", "partitions/internal/proposals"},
+		banned:    []string{"os", "net", "sync", "math/rand", "crypto/rand"},
+		clockless: true, sequential: true, ordered: true},
+	{folder: "partitions/transactions", imports: []string{"partitions", "partitions/id", "partitions/batch", "partitions/catalog", "partitions/codec", "partitions/internal/proposals"},
+		banned:    []string{"os", "net", "sync", "math/rand", "crypto/rand"},
+		clockless: true, sequential: true, ordered: true},
+	{folder: "partitions/sizing", banned: []string{"os", "net", "runtime", "syscall"}, clockless: true, sequential: true},
+	{folder: "partitions/sorted", banned: []string{"os", "net", "sync", "math/rand", "crypto/rand"}, clockless: true, sequential: true, ordered: true},
+	{folder: "partitions/tier", imports: []string{"partitions/id", "partitions/batch", "partitions/compaction"},
+		banned:    []string{"os", "net", "sync", "math/rand", "crypto/rand"},
+		clockless: true, sequential: true, ordered: true},
+	{folder: "wal", imports: []string{"partitions", "partitions/id", "partitions/batch", "partitions/compaction", "partitions/queues", "partitions/tier"},
+		libraries: []string{"github.com/tidwall/wal", "golang.org/x/sys/unix"}, banned: []string{"net", "crypto/rand"},
+		clockless: true, sequential: true},
+	{folder: "membership", imports: []string{"partitions/id"}, libraries: []string{"github.com/hashicorp/serf", "github.com/hashicorp/memberlist", "github.com/hashicorp/go-msgpack", "github.com/cespare/xxhash/v2"}},
+	{folder: "actors",
+		imports:   []string{"actors/internal/capacity", "actors/internal/delta", "actors/internal/demotion", "actors/planner", "partitions", "partitions/id", "partitions/batch", "partitions/catalog", "partitions/codec", "partitions/compaction", "partitions/excerpt", "partitions/groups", "partitions/queues", "partitions/schemas", "partitions/transactions", "partitions/sizing", "partitions/sorted", "partitions/tier", "membership"},
+		tests:     []string{"wal"},
+		libraries: []string{protoactor, "github.com/orcaman/concurrent-map"}, banned: []string{"os", "net", "math/rand", "crypto/rand"},
+		exempt:    []string{"actors/world.go", "actors/internal/env/clock.go", "actors/internal/env/crew.go", "actors/internal/env/pool.go"},
+		clockless: true, sequential: true},
+	{folder: "actors/internal/capacity",
+		imports:   []string{"actors/planner", "partitions", "partitions/id", "partitions/catalog"},
+		banned:    []string{"os", "net", "sync", "math/rand", "crypto/rand"},
+		clockless: true, sequential: true, ordered: true},
+	{folder: "actors/internal/delta", banned: []string{"os", "net", "math/rand", "crypto/rand"},
+		clockless: true, sequential: true, ordered: true},
+	{folder: "actors/internal/demotion", imports: []string{"partitions", "partitions/id", "partitions/catalog"},
+		banned:    []string{"os", "net", "sync", "math/rand", "crypto/rand"},
+		clockless: true, sequential: true, ordered: true},
+	{folder: "actors/planner", imports: []string{"partitions", "partitions/id", "partitions/catalog", "membership"}, tests: []string{"partitions/groups"},
+		banned:    []string{"os", "net", "sync", "math/rand", "crypto/rand"},
+		clockless: true, sequential: true, ordered: true},
+	// It uses real sockets, clocks and goroutines, so the simulator replaces it. Only cmd connects
+	// it to actors.
+	{folder: "actors/remote", imports: []string{"partitions/id"},
+		libraries: []string{protoactor, "google.golang.org/grpc", "google.golang.org/protobuf"}},
+	{folder: "gateway", libraries: []string{"github.com/twmb/franz-go/pkg/kmsg", "golang.org/x/sys/unix"},
+		imports: []string{"gateway/aclrule", "partitions", "partitions/id", "partitions/batch", "partitions/catalog", "partitions/groups", "partitions/queues", "partitions/sizing", "partitions/transactions", "gateway/access", "gateway/protocol", "gateway/exchange", "gateway/internal/degraded", "gateway/internal/activity", "gateway/internal/extended", "gateway/internal/httpport", "gateway/internal/quota"}},
+	{folder: "gateway/internal/httpport", imports: []string{"gateway/access", "partitions", "partitions/catalog"}, banned: []string{"os"}},
+	{folder: "gateway/internal/degraded", imports: []string{"partitions", "partitions/id", "partitions/catalog"},
+		banned: []string{"os", "net"}, clockless: true, sequential: true},
+	{folder: "gateway/internal/activity", imports: []string{"gateway/protocol", "partitions/batch", "partitions/catalog", "partitions/id"},
+		banned: []string{"os", "net"}, clockless: true, sequential: true},
+	{folder: "gateway/internal/extended", imports: []string{"partitions/id"}, banned: []string{"os", "net"}},
+	{folder: "gateway/internal/quota", imports: []string{"partitions", "partitions/catalog"}, banned: []string{"os", "net"}, clockless: true, sequential: true},
+	// It parses addresses, in one file, and connects to none.
+	{folder: "gateway/access", imports: []string{"partitions", "partitions/id", "partitions/catalog", "partitions/schemas", "partitions/sizing", "partitions/sorted"}, libraries: []string{"github.com/xdg-go/scram", "github.com/go-jose/go-jose/v4"},
+		banned: []string{"os", "net"}, exempt: []string{"gateway/access/failures.go"}, clockless: true},
+	{folder: "gateway/aclrule", imports: []string{"gateway/protocol", "partitions/catalog"}, banned: []string{"os", "net"}, clockless: true},
+	{folder: "gateway/certfile", banned: []string{"net", "os/exec"}, clockless: true, sequential: true},
+	{folder: "gateway/exchange",
+		imports: []string{"partitions", "partitions/id", "partitions/batch", "partitions/catalog", "partitions/excerpt", "partitions/groups", "partitions/queues", "partitions/schemas", "partitions/transactions", "gateway/access", "gateway/internal/activity", "gateway/internal/extended", "gateway/internal/quota", "gateway/protocol", "gateway/schema/wire"},
+		banned:  []string{"os", "net"}, clockless: true},
+	{folder: "gateway/kafka",
+		imports:   []string{"partitions", "partitions/id", "partitions/batch", "partitions/catalog", "partitions/groups", "partitions/queues", "partitions/transactions", "gateway/access", "gateway/protocol", "gateway/exchange", "gateway/internal/degraded", "gateway/internal/extended", "gateway/internal/quota"},
+		libraries: []string{"github.com/twmb/franz-go/pkg/kmsg"}, tests: []string{"gateway/internal/activity", "gateway/troupetest", "github.com/go-jose/go-jose/v4"},
+		banned: []string{"os", "net"}, clockless: true, sequential: true},
+	{folder: "gateway/kafka/answers", tests: []string{"gateway/exchange", "gateway/protocol", "gateway/troupetest", "partitions/id", "partitions/batch", "github.com/twmb/franz-go"}},
+	// It reads no file and opens no connection. Only the loader of $ref uses net/url.
+	{folder: "gateway/schema", banned: []string{"os", "net", "math/rand", "crypto/rand"},
+		libraries: []string{"github.com/bufbuild/protocompile", "github.com/jhump/protoreflect/v2/protoprint",
+			"github.com/santhosh-tekuri/jsonschema/v6", "google.golang.org/protobuf"},
+		tests:  []string{"github.com/twmb/avro"},
+		exempt: []string{"gateway/schema/internal/jsonschema/parse.go"}, clockless: true, sequential: true},
+	{folder: "gateway/schema/wire", banned: []string{"os", "net"}, clockless: true, sequential: true},
+	{folder: "gateway/registry",
+		imports: []string{"gateway/access", "gateway/exchange", "gateway/internal/httpport", "gateway/schema", "partitions", "partitions/catalog", "partitions/id", "partitions/schemas", "partitions/sizing"},
+		tests:   []string{"gateway/client", "gateway/protocol", "gateway/troupetest", "github.com/twmb/franz-go"}, banned: []string{"os"}},
+	{folder: "gateway/protocol", imports: []string{"partitions/id", "partitions/batch"},
+		libraries: []string{"github.com/vmihailenco/msgpack/v5"}, banned: []string{"os", "net"}},
+	{folder: "gateway/client", imports: []string{"gateway/certfile", "gateway/protocol", "partitions/id", "partitions/batch"}, libraries: []string{"github.com/xdg-go/scram", "golang.org/x/oauth2"},
+		tests: []string{"gateway/troupetest", "cmd/troupe/accesslog"}},
+	{folder: "gateway/troupetest", imports: append([]string{"actors/remote", "gateway/registry"}, brokerPackages...), tests: []string{"simulation/leaks", "github.com/twmb/franz-go"}},
+	{folder: "simulation", imports: append([]string{"simulation/internal/hosting", "simulation/oracle", "simulation/timeline", "gateway/charset"}, brokerPackages...),
+		libraries: []string{protoactor + "/actor", protoactor + "/mailbox", "github.com/twmb/franz-go/pkg/kmsg"}, tests: []string{"simulation/leaks", "simulation/internal/appcheck"},
+		banned: []string{"net"}, exempt: []string{"simulation/memory.go"}, clockless: true, sequential: true},
+	// It only formats and compares text, for tests of what processes print.
+	{folder: "simulation/leaks", banned: []string{"os", "sync", "math/rand", "crypto/rand"}, clockless: true, sequential: true},
+	{folder: "simulation/internal/appcheck", imports: append([]string{"simulation/timeline"}, brokerPackages...),
+		libraries: []string{"github.com/cespare/xxhash/v2", "github.com/twmb/franz-go/pkg/kmsg"},
+		tests:     []string{"simulation", "simulation/internal/hosting", "simulation/simtest"},
+		banned:    []string{"os", "net", "sync", "math/rand", "crypto/rand"}, clockless: true, sequential: true, ordered: true},
+	{folder: "simulation/serve", tests: []string{"github.com/twmb/franz-go"},
+		imports: []string{"simulation", "simulation/internal/appcheck", "simulation/internal/hosting", "simulation/internal/stage", "simulation/timeline"}},
+	{folder: testEnv},
+	// Deprecated forwarders, which nothing may import.
+	{folder: "simulation/tier", imports: []string{testEnv}},
+	{folder: "cmd/troupe/charset", imports: []string{"gateway/charset"}},
+	{folder: "simulation/internal/overlay", banned: []string{"net"}, clockless: true, sequential: true},
+	// A separate module, which sees Troupe as an application does.
+	{folder: "simulation/examples", imports: []string{"gateway/client", "simulation/simtest", "simulation/simtest/simregistry"},
+		libraries: []string{"example.com/shop", "github.com/twmb/franz-go", "github.com/IBM/sarama", "github.com/rcrowley/go-metrics", "github.com/segmentio/kafka-go",
+			"github.com/ThreeDotsLabs", "github.com/google/uuid", "modernc.org/sqlite"}},
+	// It only formats events, and knows nothing of the simulator.
+	{folder: "simulation/timeline", banned: []string{"net", "math/rand", "crypto/rand"}, clockless: true, sequential: true, ordered: true},
+	{folder: "simulation/internal/hosting", imports: []string{"gateway/exchange", "gateway/protocol", "partitions/catalog", "partitions/id",
+		"partitions/schemas", "simulation/oracle", "simulation/timeline"},
+		banned: []string{"os", "net", "sync", "math/rand", "crypto/rand"}, clockless: true, sequential: true},
+	// These two run an application's goroutines and connections beside the sequential simulator.
+	{folder: "simulation/internal/stage",
+		imports: []string{"gateway/exchange", "gateway/protocol", "partitions", "partitions/catalog", "partitions/id", "partitions/schemas",
+			"simulation", "simulation/internal/appcheck", "simulation/internal/hosting", "simulation/timeline"}},
+	{folder: "simulation/simtest/simregistry", tests: []string{"github.com/twmb/franz-go"},
+		imports: []string{"gateway/access", "gateway/registry", "simulation/internal/stage", "simulation/simtest"}},
+	{folder: "simulation/simtest",
+		imports: []string{"gateway/charset", "partitions/catalog", "simulation", "simulation/internal/appcheck", "simulation/internal/hosting",
+			"simulation/internal/overlay", "simulation/internal/stage", "simulation/timeline"},
+		tests: []string{"gateway/client", "partitions/batch", "github.com/twmb/franz-go/pkg/kmsg"}},
+	{folder: "simulation/oracle", imports: []string{"partitions/id", "partitions/queues", "gateway/protocol"}, libraries: []string{"github.com/anishathalye/porcupine"},
+		banned: []string{"os", "net", "sync", "math/rand", "crypto/rand"}, clockless: true, sequential: true, ordered: true},
+	{folder: "simulation/real", imports: append([]string{"simulation", "simulation/leaks", "simulation/oracle", "simulation/seaweed", "simulation/timeline", "actors/remote"}, brokerPackages...),
+		libraries: []string{"github.com/twmb/franz-go", "golang.org/x/sys/unix"}, tests: []string{"cmd/dev/released"}},
+	{folder: "simulation/seaweed"},
+	{folder: "cmd/troupe", imports: append([]string{"cmd/internal/manual", commands}, commandImports...), libraries: commandLibraries,
+		tests: []string{"cmd/internal/browsertest", "cmd/troupe/internal/objectstore/s3test", "cmd/troupe/internal/oidctest", "cmd/dev/released", "cmd/dev/released/kafkaview", "gateway/troupetest", "simulation/leaks", "github.com/twmb/franz-go", "go.yaml.in/yaml/v3", "golang.org/x/sys/unix", "go.opentelemetry.io/proto/otlp", "google.golang.org/protobuf/proto"}},
+	{folder: commands, imports: commandImports, libraries: commandLibraries, tests: []string{"gateway/troupetest"}, separate: true},
+	{folder: "cmd/troupe/internal/cli", imports: commandImports, libraries: commandLibraries},
+	{folder: "cmd/troupe/internal/delivery", imports: []string{"gateway/client", "partitions/id"}, banned: []string{"os", "net"}},
+	{folder: "cmd/troupe/internal/offline", imports: append([]string{"cmd/troupe/broker", "cmd/troupe/terminal"}, brokerPackages...), banned: []string{"net"}},
+	{folder: "cmd/troupe/accesslog", banned: []string{"os", "net"}},
+	{folder: "cmd/troupe/backup", imports: []string{"gateway/aclrule", "cmd/troupe/internal/objectstore", "cmd/troupe/internal/schemaclient", "gateway/access", "partitions/catalog", "gateway/schema/wire", "gateway/client", "gateway/protocol", "partitions/batch", "partitions/id", "wal"},
+		tests: []string{"cmd/troupe/internal/objectstore/s3test", "gateway/troupetest", "github.com/twmb/franz-go"}},
+	{folder: "cmd/troupe/bench", imports: []string{"gateway/client", "gateway/protocol", "partitions/batch", "partitions/id"},
+		libraries: []string{"github.com/HdrHistogram/hdrhistogram-go", "github.com/dustin/go-humanize", "github.com/twmb/franz-go/pkg/kmsg", "golang.org/x/sys/unix"},
+		tests:     []string{"gateway/troupetest"}},
+	{folder: "cmd/troupe/bench/experiment", imports: []string{"cmd/troupe/bench", "cmd/troupe/local", "cmd/troupe/terminal", "gateway/client"},
+		libraries: []string{"github.com/dustin/go-humanize"}, tests: []string{"gateway/troupetest"}},
+	{folder: "cmd/troupe/broker",
+		imports: []string{"cmd/troupe/certificates", "gateway/charset", "cmd/troupe/config", "cmd/troupe/console", "cmd/troupe/health", "cmd/troupe/internal/certwatch", "cmd/troupe/internal/objectstore", "cmd/troupe/internal/oidc", "cmd/troupe/internal/rest", "cmd/troupe/internal/tierstore", "cmd/troupe/metrics", "cmd/troupe/terminal",
+			"actors", "actors/remote", "gateway", "gateway/access", "gateway/certfile", "gateway/client", "gateway/exchange", "gateway/kafka", "gateway/protocol", "gateway/registry", "membership", "partitions", "partitions/catalog", "partitions/id", "partitions/sizing", "partitions/tier", "partitions/transactions", "wal"},
+		libraries: []string{"github.com/KimMachineGun/automemlimit/memlimit", "go.opentelemetry.io/otel"}},
+	{folder: "cmd/troupe/certificates", imports: []string{"cmd/troupe/internal/certwatch", "actors/remote", "gateway/certfile"}},
+	{folder: "gateway/charset", banned: []string{"os", "net"}},
+	{folder: "cmd/troupe/config", imports: []string{"cmd/troupe/internal/smallfile", "gateway/charset", "cmd/troupe/internal/objectstore", "cmd/troupe/internal/yamltext", "gateway", "partitions/catalog", "partitions/sizing"},
+		libraries: []string{"go.yaml.in/yaml/v3", "github.com/dustin/go-humanize"}, banned: []string{"os/exec", "net/http"}},
+	{folder: "cmd/troupe/internal/hostcheck"},
+	{folder: "cmd/troupe/internal/origin", imports: []string{"partitions/id"},
+		tests: []string{"gateway/troupetest", "github.com/twmb/franz-go"}},
+	{folder: "cmd/troupe/internal/inprocess", imports: []string{"gateway", "gateway/exchange", "gateway/protocol"}},
+	{folder: "cmd/troupe/internal/rest",
+		imports: []string{"cmd/troupe/internal/hostcheck", "cmd/troupe/internal/inprocess", "cmd/troupe/internal/position",
+			"cmd/troupe/internal/recordjson", "cmd/troupe/internal/schemaclient", "gateway", "gateway/access", "gateway/charset",
+			"gateway/client", "gateway/exchange", "gateway/protocol", "gateway/schema", "partitions", "partitions/batch", "partitions/catalog",
+			"partitions/id", "partitions/queues", "cmd/troupe/internal/origin"},
+		tests: []string{"cmd/troupe/internal/oidc", "cmd/troupe/internal/oidctest", "gateway/troupetest", "partitions/groups"}},
+	{folder: "cmd/troupe/console",
+		imports: []string{"cmd/troupe/internal/hostcheck", "cmd/troupe/internal/inprocess", "cmd/troupe/health", "cmd/troupe/internal/hint", "cmd/troupe/internal/mirror", "cmd/troupe/internal/position", "cmd/troupe/internal/recordjson", "cmd/troupe/rules", "gateway", "gateway/access", "gateway/client", "gateway/exchange", "gateway/protocol", "partitions", "partitions/batch",
+			"partitions/catalog", "partitions/groups", "partitions/id", "partitions/schemas", "partitions/transactions",
+			"cmd/troupe/internal/partitioner",
+			"cmd/troupe/internal/jsontext", "cmd/troupe/internal/recordfilter", "cmd/troupe/internal/loss",
+			"cmd/troupe/internal/clienttext", "cmd/troupe/internal/accounts",
+			"cmd/troupe/internal/quotatext", "cmd/troupe/internal/schemaclient", "gateway/schema", "gateway/schema/wire", "cmd/troupe/internal/oidc"},
+		libraries: []string{"golang.org/x/oauth2"},
+		tests:     []string{"gateway/troupetest", "cmd/internal/browsertest", "cmd/troupe/internal/oidctest"}, banned: []string{"os"}},
+	{folder: "cmd/troupe/internal/clientconfig", imports: []string{"gateway/charset", "gateway/certfile", "gateway/client"}, banned: []string{"os/exec"},
+		libraries: []string{"github.com/twmb/franz-go", "github.com/pavlo-v-chernykh/keystore-go/v4", "github.com/youmark/pkcs8",
+			"golang.org/x/oauth2", "software.sslmate.com/src/go-pkcs12"}},
+	{folder: "cmd/troupe/internal/migrate/compare", imports: []string{"partitions/batch", "partitions/id"},
+		banned: []string{"os", "net"}, clockless: true, sequential: true},
+	{folder: "cmd/troupe/health", imports: []string{"cmd/troupe/terminal", "gateway/protocol", "partitions", "partitions/catalog", "partitions/id"},
+		banned: []string{"os", "net", "sync", "math/rand", "crypto/rand"}, clockless: true, sequential: true},
+	{folder: "cmd/troupe/internal/mirror", imports: []string{"gateway/protocol", "partitions/catalog", "partitions/id"},
+		libraries: []string{"github.com/dustin/go-humanize"}, banned: []string{"os", "net"}},
+	{folder: "cmd/troupe/internal/certwatch", imports: []string{"gateway/certfile"}},
+	{folder: "cmd/troupe/internal/smallfile"},
+	{folder: "cmd/troupe/internal/hint"},
+	{folder: "cmd/troupe/internal/objectstore", imports: []string{"cmd/troupe/internal/smallfile"},
+		libraries: []string{"github.com/minio/minio-go/v7"},
+		tests:     []string{"cmd/troupe/internal/objectstore/s3test"}, banned: []string{"os/exec"}},
+	{folder: "cmd/troupe/internal/objectstore/s3test", imports: []string{"cmd/troupe/internal/objectstore", "simulation/seaweed", testEnv},
+		libraries: []string{"github.com/minio/minio-go/v7"}},
+	{folder: "cmd/troupe/internal/tiercheck",
+		imports: []string{"cmd/troupe/internal/objectstore", "partitions/compaction", "partitions/id", "partitions/tier"},
+		tests:   []string{"cmd/troupe/internal/objectstore/s3test", "partitions/batch"}},
+	{folder: "cmd/troupe/internal/tierstore", imports: []string{"cmd/troupe/internal/objectstore", "partitions/tier"},
+		tests: []string{"cmd/troupe/internal/objectstore/s3test"}},
+	{folder: "cmd/troupe/internal/oidc", imports: []string{"gateway/access"}, tests: []string{"cmd/troupe/internal/oidctest"}, banned: []string{"os"}},
+	{folder: "cmd/troupe/internal/oidctest", libraries: []string{"github.com/go-jose/go-jose/v4"}},
+	{folder: "cmd/troupe/internal/partitioner", imports: []string{"partitions/batch"}, banned: []string{"os", "net"}},
+	{folder: "cmd/troupe/internal/loss", libraries: []string{"github.com/dustin/go-humanize"}, banned: []string{"os", "net"}, clockless: true,
+		imports: []string{"cmd/troupe/internal/clienttext", "gateway/protocol", "partitions", "partitions/catalog", "partitions/id"}},
+	{folder: "cmd/troupe/internal/position", imports: []string{"gateway/client", "gateway/protocol", "partitions/id"},
+		banned: []string{"os", "net"}, clockless: true},
+	{folder: "cmd/troupe/internal/clienttext", imports: []string{"gateway/protocol"},
+		libraries: []string{"github.com/dustin/go-humanize", "github.com/twmb/franz-go/pkg/kerr"}, banned: []string{"os", "net"}},
+	{folder: "cmd/troupe/internal/accounts", imports: []string{"gateway/client", "gateway/protocol", "partitions", "partitions/catalog"},
+		tests: []string{"gateway/troupetest"}, banned: []string{"os", "net"}},
+	{folder: "cmd/troupe/internal/quotatext", imports: []string{"partitions", "gateway/protocol", "partitions/catalog"},
+		libraries: []string{"github.com/dustin/go-humanize"}, banned: []string{"os", "net"}},
+	{folder: "cmd/troupe/internal/jsontext", banned: []string{"os", "net"}, clockless: true, sequential: true},
+	{folder: "cmd/troupe/internal/recordfilter", banned: []string{"os", "net"}, clockless: true, sequential: true,
+		imports: []string{"cmd/troupe/internal/jsontext", "cmd/troupe/internal/schemaclient", "partitions/batch"}},
+	{folder: "cmd/troupe/internal/recordjson", imports: []string{"cmd/troupe/terminal", "gateway/client", "gateway/schema"},
+		banned: []string{"os", "net"}},
+	{folder: "cmd/troupe/internal/schedule", libraries: []string{"github.com/prometheus/client_golang/prometheus"}, banned: []string{"os"}},
+	{folder: "cmd/troupe/internal/schemaclient", imports: []string{"gateway/client", "gateway/schema", "gateway/schema/wire"}},
+	{folder: "cmd/troupe/internal/schemacopy", imports: []string{"cmd/troupe/internal/clientconfig", "cmd/troupe/internal/schemaclient", "gateway/schema"},
+		tests: []string{"gateway/client", "gateway/troupetest"}, banned: []string{"os"}},
+	{folder: "cmd/troupe/internal/yamltext", libraries: []string{"go.yaml.in/yaml/v3"}, banned: []string{"os", "net"}},
+	{folder: "cmd/troupe/internal/standby", banned: []string{"os", "net"},
+		imports: []string{"cmd/troupe/internal/mirror", "gateway/client", "gateway/protocol", "partitions/catalog", "partitions/id"}},
+	{folder: "cmd/troupe/internal/migrate",
+		imports: []string{"gateway/aclrule", "cmd/troupe/internal/migrate/compare", "cmd/troupe/internal/quotatext", "cmd/troupe/internal/schemacopy", "cmd/troupe/internal/mirror", "gateway/client", "gateway/protocol",
+			"cmd/troupe/internal/standby", "partitions", "partitions/groups", "partitions/batch", "partitions/catalog", "partitions/id",
+			"cmd/troupe/internal/origin"},
+		libraries: []string{"github.com/twmb/franz-go", "github.com/prometheus/client_golang/prometheus"},
+		tests:     []string{"gateway/troupetest"}, banned: []string{"os"}},
+	{folder: "cmd/troupe/local", imports: []string{"cmd/troupe/config", "cmd/troupe/terminal", "gateway/client", "gateway/protocol"}},
+	{folder: "cmd/troupe/metrics",
+		imports:   []string{"actors", "gateway", "gateway/exchange", "gateway/kafka", "gateway/protocol", "membership", "partitions", "partitions/catalog", "partitions/groups", "partitions/queues", "partitions/transactions", "partitions/id"},
+		libraries: []string{"github.com/prometheus/client_golang/prometheus", "github.com/prometheus/client_model/go"},
+		tests:     []string{"gateway/troupetest", "partitions/batch", "simulation/real", "wal"}},
+	{folder: "cmd/troupe/login", imports: []string{"cmd/troupe/internal/smallfile", "partitions", "actors/remote", "gateway/charset", "cmd/troupe/internal/yamltext", "cmd/troupe/terminal", "gateway/certfile", "gateway/client"},
+		libraries: []string{"github.com/spf13/pflag", "go.yaml.in/yaml/v3", "golang.org/x/term"}, banned: []string{"os/exec", "net/http"},
+		exempt: []string{"cmd/troupe/login/token.go"}},
+	{folder: "cmd/troupe/rules", imports: []string{"gateway/protocol"}, banned: []string{"os", "net"}},
+	{folder: "cmd/troupe/terminal", imports: []string{"partitions/id"},
+		libraries: []string{"github.com/dustin/go-humanize", "github.com/spf13/cobra", "golang.org/x/sys/unix"}, banned: []string{"net"}},
+	{folder: "cmd/troupe-sim", imports: append([]string{"simulation", "simulation/serve", "simulation/oracle", "simulation/real", "cmd/dev/released",
+		"simulation/timeline", "simulation/seaweed", "cmd/internal/manual", "gateway/charset", "cmd/troupe/terminal",
+	}, brokerPackages...), libraries: []string{"github.com/spf13/cobra", "github.com/spf13/pflag"}},
+	{folder: "cmd/dev/packages", libraries: []string{"github.com/google/rpmpack", "golang.org/x/crypto/x509roots/fallback/bundle"}, tests: []string{"cmd/dev/released", "simulation/real"}},
+	{folder: "cmd/dev/packages/charttest", tests: []string{"cmd/dev/released", "github.com/twmb/franz-go", "go.yaml.in/yaml/v3"}},
+	// A separate module, so that the broker does not depend on its libraries.
+	{folder: "cmd/dev/peers", tests: []string{"gateway/troupetest"},
+		imports: []string{"cmd/dev/released", "cmd/troupe/accesslog", "cmd/troupe/bench", "gateway/client", "partitions/batch", "partitions/id", "simulation/real", "simulation/seaweed", testEnv},
+		libraries: []string{"github.com/nats-io/nats.go", "github.com/minio/minio-go/v7", "github.com/HdrHistogram/hdrhistogram-go", "github.com/twmb/franz-go",
+			"github.com/google/pprof/profile", "golang.org/x/sys/unix"}},
+	// Also a separate module. It reaches the brokers only through their binaries and Kafka's protocol.
+	{folder: "cmd/dev/interop", imports: []string{"simulation/seaweed", testEnv}, libraries: []string{"github.com/twmb/franz-go", "github.com/IBM/sarama", "github.com/segmentio/kafka-go", "golang.org/x/oauth2"}},
+	{folder: "cmd/dev/interop/clients/serdes", libraries: []string{"github.com/confluentinc/confluent-kafka-go/v2", "google.golang.org/protobuf"}},
+	{folder: "cmd/internal/launch"},
+	{folder: "cmd/internal/stats", banned: []string{"os", "net"}},
+	{folder: "cmd/internal/task", libraries: []string{"golang.org/x/sync"}, banned: []string{"os", "net"}},
+	{folder: "cmd/internal/manual", imports: []string{"cmd/troupe/terminal"}, libraries: []string{"github.com/spf13/cobra", "github.com/spf13/pflag"}},
+	{folder: "cmd/internal/browsertest", imports: []string{testEnv}},
+	{folder: "cmd/troupe-sim/internal/timelinetest", tests: []string{"cmd/internal/browsertest", "simulation/timeline"}},
+	{folder: "cmd/dev/released", tests: append([]string{"cmd/troupe/config", "simulation/seaweed"}, brokerPackages...), banned: []string{"net"}},
+	{folder: "cmd/dev/released/directories", imports: []string{"cmd/dev/released", "cmd/dev/released/kafkaview", "simulation/seaweed"},
+		libraries: []string{"github.com/twmb/franz-go"}, banned: []string{"net"}},
+	{folder: "cmd/dev/released/kafkaview", libraries: []string{"github.com/twmb/franz-go"}},
+	{folder: "cmd/dev/volume", libraries: []string{"github.com/hanwen/go-fuse/v2", "golang.org/x/sys/unix"}},
+	{folder: "cmd/dev/nightly", imports: []string{testEnv}, banned: []string{"net"}},
+	{folder: "cmd/dev/architecture", banned: []string{"net"}},
+}
+
+// testEnv is the folder that every test may import.
+const testEnv = "simulation/testenv"
+
+// plumbing may be imported by every package under cmd.
+var plumbing = []string{"cmd/internal/launch", "cmd/internal/stats", "cmd/internal/task"}
+
+// testLibraries may be imported by every test.
+var testLibraries = []string{"github.com/google/go-cmp", "github.com/cockroachdb/datadriven"}
+
+// topLevel lists what the repository's root may hold.
+var topLevel = []string{
+	".ci", ".gitignore", "Makefile", "README.md", "go.mod", "go.sum",
+	"actors", "cmd", "docs", "gateway", "membership", "partitions", "simulation", "wal",
+}
+
+// ignoredAtRoot lists what tools create at the root, and git ignores.
+var ignoredAtRoot = []string{".git", "bin", "troupe-data"}
+
+// vagueWords say nothing about what a file or package holds.
+var vagueWords = []string{
+	"util", "utils", "common", "helper", "helpers", "manager", "types", "impl", "misc", "v2", "new", "old", "fix", "stuff",
+}
+
+// layerOf returns the layer of a folder, or nil.
+func layerOf(folder string) *layer {
+	var best *layer
+	for i := range layers {
+		r := &layers[i]
+		if within(folder, r.folder) && (best == nil || len(r.folder) > len(best.folder)) {
+			best = r
+		}
+	}
+	return best
+}
+
+// within reports whether path is parent or is below it.
+func within(path, parent string) bool {
+	return path == parent || strings.HasPrefix(path, parent+"/")
+}
+
+// anyWithin reports whether path is within one of parents.
+func anyWithin(path string, parents []string) bool {
+	for _, parent := range parents {
+		if within(path, parent) {
+			return true
+		}
+	}
+	return false
+}

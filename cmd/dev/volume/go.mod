@@ -1,0 +1,11 @@
+module troupe/cmd/dev/volume
+
+go 1.27.0
+
+require (
+	github.com/hanwen/go-fuse/v2 v2.12.1
+	golang.org/x/sys v0.51.0
+	troupe v0.0.0
+)
+
+replace troupe => ../../..
