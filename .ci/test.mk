@@ -43,7 +43,7 @@ check-code:
 # simulation/testenv selects. Most tests of actors and wal use one goroutine, so only those in files that start goroutines
 # or use a journal run. Of the two commands, selected tests cover most of a broker, the commands with goroutines, and the
 # simulator's worker processes.
-CONCURRENT := actors/remote membership cmd/internal/task $(addprefix cmd/troupe/,backup bench/... broker certificates console health internal/rest local terminal)
+CONCURRENT := actors/remote membership $(addprefix cmd/troupe/,backup bench/... broker certificates local terminal)
 RACE_FILES  = $$(grep -lE 'go func|\.Go\(|"sync|NewPool|RealClock|\.Commit\(' $(addsuffix /*_test.go,actors wal actors/internal/* wal/internal/*))
 RACE_TESTS := KillsUnderLoad Crashes NodeOperations Monitoring SecretRotates CertificatesAreReplacedUnderLoad \
   BackupAndRestoreWithUsers ServeDrains SpansReachTheCollector InstallCluster ProduceConsume ProduceInterrupted \

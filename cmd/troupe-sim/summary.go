@@ -6,7 +6,7 @@ import (
 	"strings"
 	"time"
 
-	"troupe/cmd/troupe/terminal"
+	"troupe/gateway/tools/display"
 	"troupe/simulation"
 )
 
@@ -56,7 +56,7 @@ func (p printer) report(r *simulation.Report, scenario *simulation.Scenario, too
 	p.replay(r.Replay())
 }
 
-func plural(n int, thing string) string { return terminal.Plural(int64(n), thing) }
+func plural(n int, thing string) string { return display.Plural(int64(n), thing) }
 
 // counted appends a count with its noun, unless it is 0.
 func counted(items []string, n int, thing string) []string {

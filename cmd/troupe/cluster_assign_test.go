@@ -7,9 +7,9 @@ import (
 	"strings"
 	"testing"
 
-	"troupe/cmd/troupe/health"
 	"troupe/cmd/troupe/internal/cli"
 	"troupe/cmd/troupe/internal/cli/view"
+	"troupe/gateway/tools/health"
 )
 
 // TestClusterPartitionsAndAssign lists a broker's partitions, assigns one to its current broker,

@@ -10,9 +10,9 @@ import (
 	"strings"
 	"testing"
 
-	"troupe/cmd/internal/browsertest"
 	"troupe/cmd/troupe/accesslog"
 	"troupe/cmd/troupe/local"
+	"troupe/simulation/browsertest"
 	"troupe/simulation/testenv"
 )
 

@@ -8,7 +8,7 @@ import (
 	"testing"
 	"time"
 
-	"troupe/cmd/internal/browsertest"
+	"troupe/simulation/browsertest"
 	"troupe/simulation/testenv"
 )
 

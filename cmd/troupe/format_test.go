@@ -7,9 +7,9 @@ import (
 
 	"github.com/google/go-cmp/cmp"
 
-	"troupe/cmd/troupe/internal/recordjson"
-	"troupe/cmd/troupe/terminal"
 	"troupe/gateway/client"
+	"troupe/gateway/tools/display"
+	"troupe/gateway/tools/recordjson"
 )
 
 // TestJSONLosesNothing checks that different byte strings that are not valid UTF-8 stay distinct in
@@ -23,7 +23,7 @@ func TestJSONLosesNothing(t *testing.T) {
 		t.Error(diff)
 	}
 	directory := t.TempDir() + "/z\xfc"
-	if shown := must(t, "", "config", "show", "--data", directory, "--output", "json"); strings.Count(shown, `"value_base64": "`+terminal.CodedText(directory)) != 1 ||
+	if shown := must(t, "", "config", "show", "--data", directory, "--output", "json"); strings.Count(shown, `"value_base64": "`+display.CodedText(directory)) != 1 ||
 		strings.Count(shown, "_base64") != 1 {
 		t.Error(shown)
 	}

@@ -9,10 +9,10 @@ import (
 	"strings"
 	"testing"
 
-	"troupe/cmd/troupe/health"
 	"troupe/cmd/troupe/internal/cli"
 	"troupe/cmd/troupe/local"
 	"troupe/cmd/troupe/terminal"
+	"troupe/gateway/tools/health"
 )
 
 // serving runs `troupe serve` in this process on free ports until the test ends, and returns what it logged when ready.

@@ -9,9 +9,9 @@ import (
 	"testing"
 	"time"
 
-	"troupe/cmd/internal/task"
 	"troupe/cmd/troupe/internal/cli"
 	"troupe/gateway/client"
+	"troupe/gateway/tools/task"
 	"troupe/simulation/testenv"
 )
 

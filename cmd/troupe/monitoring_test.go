@@ -11,10 +11,10 @@ import (
 	"strings"
 	"testing"
 
-	"troupe/cmd/troupe/health"
 	"troupe/cmd/troupe/internal/cli/view"
 	"troupe/gateway/client"
 	"troupe/gateway/protocol"
+	"troupe/gateway/tools/health"
 	"troupe/partitions/groups"
 	"troupe/partitions/id"
 	"troupe/simulation/testenv"

@@ -6,7 +6,7 @@ import (
 	"testing"
 
 	"troupe/cmd/troupe/internal/cli"
-	"troupe/cmd/troupe/internal/oidctest"
+	"troupe/gateway/tools/oidctest"
 	"troupe/simulation/testenv"
 )
 

@@ -22,9 +22,9 @@ import (
 	"github.com/twmb/franz-go/pkg/sasl/oauth"
 
 	"troupe/cmd/troupe/internal/cli"
-	"troupe/cmd/troupe/internal/oidctest"
 	"troupe/cmd/troupe/local"
 	"troupe/gateway/client"
+	"troupe/gateway/tools/oidctest"
 	"troupe/simulation/testenv"
 )
 

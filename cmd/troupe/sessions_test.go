@@ -18,9 +18,9 @@ import (
 
 	"github.com/twmb/franz-go/pkg/kmsg"
 
-	"troupe/cmd/internal/task"
 	"troupe/cmd/troupe/internal/cli"
 	"troupe/gateway/client"
+	"troupe/gateway/tools/task"
 	"troupe/simulation/testenv"
 )
 

@@ -8,9 +8,9 @@ import (
 	"strings"
 	"testing"
 
-	"troupe/cmd/troupe/health"
 	"troupe/cmd/troupe/internal/cli"
 	"troupe/gateway/protocol"
+	"troupe/gateway/tools/health"
 	"troupe/simulation/testenv"
 )
 

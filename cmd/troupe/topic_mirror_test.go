@@ -5,9 +5,9 @@ import (
 	"testing"
 
 	"troupe/cmd/troupe/internal/cli"
-	"troupe/cmd/troupe/internal/mirror"
 	"troupe/gateway/client"
 	"troupe/gateway/protocol"
+	"troupe/gateway/tools/mirror"
 	"troupe/gateway/troupetest"
 	"troupe/simulation/testenv"
 )

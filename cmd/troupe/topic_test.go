@@ -6,10 +6,10 @@ import (
 	"testing"
 	"time"
 
-	"troupe/cmd/troupe/health"
 	"troupe/cmd/troupe/internal/cli"
 	topiccmd "troupe/cmd/troupe/internal/command/topic"
 	"troupe/gateway/client"
+	"troupe/gateway/tools/health"
 	"troupe/partitions/id"
 )
 

@@ -12,8 +12,8 @@ import (
 	"troupe/cmd/troupe/internal/cli"
 	"troupe/cmd/troupe/internal/cli/view"
 	recordscmd "troupe/cmd/troupe/internal/command/records"
-	"troupe/cmd/troupe/internal/position"
 	"troupe/gateway/client"
+	"troupe/gateway/tools/position"
 	"troupe/partitions/catalog"
 	"troupe/simulation/testenv"
 )

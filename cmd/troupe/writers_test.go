@@ -11,8 +11,8 @@ import (
 	democmd "troupe/cmd/troupe/internal/command/demo"
 	recordscmd "troupe/cmd/troupe/internal/command/records"
 	"troupe/cmd/troupe/internal/delivery"
-	"troupe/cmd/troupe/internal/position"
 	"troupe/gateway/client"
+	"troupe/gateway/tools/position"
 )
 
 const (

@@ -54,9 +54,9 @@ var confined = []struct {
 		"simulation/disaster_checker.go",
 		// The text is only shortened or reworded for display. No decision depends on it.
 		"actors/node.go", "actors/request.go", "actors/internal/tiering/problem.go", "cmd/troupe/broker/joining.go",
-		"cmd/troupe/broker/links.go", "cmd/troupe/console/produce.go", "cmd/troupe/internal/cli/errors.go",
+		"cmd/troupe/broker/links.go", "gateway/console/produce.go", "cmd/troupe/internal/cli/errors.go",
 		"cmd/troupe/internal/cli/notices.go", "cmd/troupe/internal/command/migrate/migrate.go",
-		"cmd/troupe/internal/command/queue/settings.go", "cmd/troupe/internal/rest/failure.go", "cmd/troupe-sim/serve.go",
+		"cmd/troupe/internal/command/queue/settings.go", "gateway/rest/failure.go", "cmd/troupe-sim/serve.go",
 		"cmd/troupe-sim/summary.go",
 		"gateway/kafka/codes.go", "gateway/registry/compatibility.go", "gateway/schema/internal/protobuf/codec.go",
 		"partitions/errors.go",

@@ -11,7 +11,7 @@ import (
 	"syscall"
 	"time"
 
-	"troupe/cmd/internal/task"
+	"troupe/gateway/tools/task"
 
 	"github.com/twmb/franz-go/pkg/kadm"
 )

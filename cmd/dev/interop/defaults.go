@@ -10,7 +10,7 @@ import (
 	"github.com/twmb/franz-go/pkg/kadm"
 	"github.com/twmb/franz-go/pkg/kerr"
 
-	"troupe/cmd/internal/task"
+	"troupe/gateway/tools/task"
 )
 
 // isolation is how long one broker runs without the others. It is long enough for every producer to

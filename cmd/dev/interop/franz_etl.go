@@ -9,7 +9,7 @@ import (
 	"strings"
 	"time"
 
-	"troupe/cmd/internal/task"
+	"troupe/gateway/tools/task"
 )
 
 // etlSubtests is the number of subtests of TestTxnEtl: one for each kind of group.

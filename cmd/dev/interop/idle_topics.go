@@ -16,7 +16,7 @@ import (
 	"github.com/twmb/franz-go/pkg/kgo"
 
 	"troupe/cmd/internal/launch"
-	"troupe/cmd/internal/task"
+	"troupe/gateway/tools/task"
 )
 
 // idleTopic has one partition, so that a response without records has nothing else in it.

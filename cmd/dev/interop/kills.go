@@ -6,7 +6,7 @@ import (
 	"syscall"
 	"time"
 
-	"troupe/cmd/internal/task"
+	"troupe/gateway/tools/task"
 )
 
 // killInterval is how long the cluster stays healthy between two kills.

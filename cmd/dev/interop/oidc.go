@@ -11,7 +11,7 @@ import (
 	"strings"
 	"time"
 
-	"troupe/cmd/internal/task"
+	"troupe/gateway/tools/task"
 )
 
 const (

@@ -8,7 +8,7 @@ import (
 	"strconv"
 	"syscall"
 
-	"troupe/cmd/internal/task"
+	"troupe/gateway/tools/task"
 
 	"github.com/twmb/franz-go/pkg/kgo"
 )

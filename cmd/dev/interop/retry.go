@@ -5,7 +5,7 @@ import (
 	"fmt"
 	"time"
 
-	"troupe/cmd/internal/task"
+	"troupe/gateway/tools/task"
 )
 
 const (

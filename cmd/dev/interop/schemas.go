@@ -13,7 +13,7 @@ import (
 	"syscall"
 	"time"
 
-	"troupe/cmd/internal/task"
+	"troupe/gateway/tools/task"
 
 	"github.com/twmb/franz-go/pkg/kgo"
 )

@@ -10,7 +10,7 @@ import (
 	"time"
 
 	"troupe/cmd/internal/launch"
-	"troupe/cmd/internal/task"
+	"troupe/gateway/tools/task"
 )
 
 // The steady load is 10 records of 100 bytes per second and client.

@@ -9,7 +9,7 @@ import (
 	"syscall"
 	"time"
 
-	"troupe/cmd/internal/task"
+	"troupe/gateway/tools/task"
 )
 
 const smokeTest = "org.apache.kafka.streams.tests.StreamsSmokeTest"

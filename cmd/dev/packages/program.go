@@ -64,7 +64,7 @@ var notInlined = []string{
 	"go.opentelemetry.io/...", "go.yaml.in/...", "golang.org/x/text/...", "google.golang.org/protobuf/types/...",
 	"troupe/actors/planner", "troupe/gateway/registry/...", "troupe/membership",
 	"troupe/partitions/catalog", "troupe/partitions/schemas", "troupe/wal/internal/offline",
-	"troupe/cmd/troupe/backup/...", "troupe/cmd/troupe/broker", "troupe/cmd/troupe/console",
+	"troupe/cmd/troupe/backup/...", "troupe/cmd/troupe/broker", "troupe/gateway/console",
 	"troupe/cmd/troupe/internal/command/...", "troupe/cmd/troupe/internal/migrate/...",
 	"troupe/cmd/troupe/internal/objectstore",
 	"troupe/cmd/troupe-sim", "troupe/simulation", "troupe/simulation/oracle", "troupe/simulation/real",

@@ -9,8 +9,8 @@ import (
 	"strconv"
 	"time"
 
-	"troupe/cmd/internal/task"
 	"troupe/gateway/protocol"
+	"troupe/gateway/tools/task"
 	"troupe/partitions/batch"
 	"troupe/partitions/id"
 )

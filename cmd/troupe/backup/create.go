@@ -13,9 +13,9 @@ import (
 	"sync"
 	"time"
 
-	"troupe/cmd/internal/task"
 	"troupe/gateway/client"
 	"troupe/gateway/protocol"
+	"troupe/gateway/tools/task"
 	"troupe/partitions/id"
 )
 

@@ -12,8 +12,8 @@ import (
 
 	"github.com/google/go-cmp/cmp"
 
-	"troupe/cmd/internal/task"
 	"troupe/gateway/client"
+	"troupe/gateway/tools/task"
 	"troupe/gateway/troupetest"
 	"troupe/partitions/id"
 )

@@ -11,8 +11,8 @@ import (
 	"sync"
 	"time"
 
-	"troupe/cmd/internal/task"
 	"troupe/cmd/troupe/internal/objectstore"
+	"troupe/gateway/tools/task"
 )
 
 // A bucket has no locks that end with their process, so a writer takes a lease. To acquire, renew or

@@ -8,9 +8,9 @@ import (
 	"strings"
 	"time"
 
-	"troupe/cmd/internal/task"
 	"troupe/gateway/client"
 	"troupe/gateway/protocol"
+	"troupe/gateway/tools/task"
 	"troupe/partitions/id"
 )
 

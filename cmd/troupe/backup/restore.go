@@ -10,9 +10,9 @@ import (
 	"strconv"
 	"strings"
 
-	"troupe/cmd/internal/task"
 	"troupe/gateway/client"
 	"troupe/gateway/protocol"
+	"troupe/gateway/tools/task"
 	"troupe/partitions/batch"
 	"troupe/partitions/catalog"
 )

@@ -8,9 +8,9 @@ import (
 	"slices"
 	"strings"
 
-	"troupe/cmd/internal/task"
 	"troupe/gateway/aclrule"
 	"troupe/gateway/protocol"
+	"troupe/gateway/tools/task"
 	"troupe/partitions/catalog"
 	"troupe/partitions/id"
 )

@@ -9,8 +9,8 @@ import (
 	"sync"
 	"time"
 
-	"troupe/cmd/internal/task"
 	"troupe/gateway/client"
+	"troupe/gateway/tools/task"
 	"troupe/partitions/id"
 )
 

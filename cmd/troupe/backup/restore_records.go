@@ -5,8 +5,8 @@ import (
 	"cmp"
 	"context"
 
-	"troupe/cmd/internal/task"
 	"troupe/gateway/protocol"
+	"troupe/gateway/tools/task"
 	"troupe/partitions/batch"
 	"troupe/partitions/id"
 )

@@ -7,8 +7,8 @@ import (
 	"slices"
 	"strings"
 
-	"troupe/cmd/troupe/internal/schemaclient"
 	"troupe/gateway/protocol"
+	"troupe/gateway/tools/schemaclient"
 	"troupe/partitions/batch"
 )
 

@@ -5,8 +5,8 @@ import (
 	"slices"
 	"sync"
 
-	"troupe/cmd/troupe/internal/schemaclient"
 	"troupe/gateway/schema/wire"
+	"troupe/gateway/tools/schemaclient"
 	"troupe/partitions/batch"
 )
 

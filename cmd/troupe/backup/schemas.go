@@ -12,8 +12,8 @@ import (
 	"slices"
 	"strings"
 
-	"troupe/cmd/troupe/internal/schemaclient"
 	"troupe/gateway/protocol"
+	"troupe/gateway/tools/schemaclient"
 )
 
 // subjectResource is the ACL.Resource of a subject of the schema registry.

@@ -15,10 +15,10 @@ import (
 
 	"github.com/google/go-cmp/cmp"
 
-	"troupe/cmd/troupe/internal/schemaclient"
 	"troupe/gateway/client"
 	"troupe/gateway/protocol"
 	"troupe/gateway/schema/wire"
+	"troupe/gateway/tools/schemaclient"
 	"troupe/gateway/troupetest"
 	"troupe/simulation/testenv"
 )

@@ -10,7 +10,7 @@ import (
 	"strings"
 	"sync"
 
-	"troupe/cmd/internal/task"
+	"troupe/gateway/tools/task"
 	"troupe/partitions/batch"
 )
 

@@ -9,8 +9,8 @@ import (
 
 	"github.com/HdrHistogram/hdrhistogram-go"
 
-	"troupe/cmd/internal/task"
 	"troupe/gateway/client"
+	"troupe/gateway/tools/task"
 )
 
 // generator sends one client's share of a run. One goroutine calls send, and the client's

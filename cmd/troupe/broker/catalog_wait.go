@@ -4,7 +4,7 @@ import (
 	"context"
 	"time"
 
-	"troupe/cmd/internal/task"
+	"troupe/gateway/tools/task"
 	"troupe/partitions/catalog"
 	"troupe/partitions/id"
 )

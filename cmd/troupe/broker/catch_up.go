@@ -9,7 +9,7 @@ import (
 	"time"
 
 	"troupe/actors"
-	"troupe/cmd/troupe/terminal"
+	"troupe/gateway/tools/display"
 	"troupe/partitions"
 	"troupe/partitions/catalog"
 	"troupe/partitions/id"
@@ -52,7 +52,7 @@ const (
 // whether findTime has passed.
 func (c *catchUp) waitReason(ctx context.Context, found bool) string {
 	if left, of := c.node.Opening(); left > 0 {
-		return fmt.Sprintf("still opening %d of %s on this broker", left, terminal.Plural(int64(of), "partition")) + doNotStop
+		return fmt.Sprintf("still opening %d of %s on this broker", left, display.Plural(int64(of), "partition")) + doNotStop
 	}
 	router, view := c.node.Router(), c.node.Cluster().Nodes
 	absent := func(n id.Node) bool { return found && !c.strict && !isAlive(view, n) }
@@ -177,7 +177,7 @@ func (c *catchUp) unsynced(ctx context.Context, absent func(id.Node) bool) strin
 		}
 	}
 	reason := func(list []id.Partition, what string) string {
-		return fmt.Sprintf("%s %s, including %s", terminal.Plural(int64(len(list)), "partition"), what,
+		return fmt.Sprintf("%s %s, including %s", display.Plural(int64(len(list)), "partition"), what,
 			state.Name(list[0])) + doNotStop
 	}
 	if c.offline = ""; len(offline) > 0 {

@@ -10,11 +10,11 @@ import (
 	"time"
 
 	"troupe/actors/remote"
-	"troupe/cmd/troupe/console"
-	"troupe/cmd/troupe/internal/oidc"
 	"troupe/cmd/troupe/terminal"
 	"troupe/gateway"
 	"troupe/gateway/access"
+	"troupe/gateway/console"
+	"troupe/gateway/tools/oidc"
 	"troupe/partitions/catalog"
 )
 

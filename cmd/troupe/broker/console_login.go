@@ -6,8 +6,8 @@ import (
 	"os"
 	"strings"
 
-	"troupe/cmd/troupe/console"
 	"troupe/cmd/troupe/terminal"
+	"troupe/gateway/console"
 )
 
 // maxClientSecretBytes guards against a path that names the wrong file.

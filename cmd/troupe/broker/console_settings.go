@@ -2,7 +2,7 @@ package broker
 
 import (
 	"troupe/cmd/troupe/config"
-	"troupe/cmd/troupe/console"
+	"troupe/gateway/console"
 )
 
 // consoleSettings returns the settings for the console's broker page, without secrets.

@@ -15,14 +15,14 @@ import (
 
 	"troupe/actors"
 	"troupe/cmd/troupe/config"
-	"troupe/cmd/troupe/console"
-	"troupe/cmd/troupe/health"
 	"troupe/cmd/troupe/metrics"
 	"troupe/cmd/troupe/terminal"
 	"troupe/gateway"
 	"troupe/gateway/access"
+	"troupe/gateway/console"
 	"troupe/gateway/exchange"
 	"troupe/gateway/registry"
+	"troupe/gateway/tools/health"
 	"troupe/membership"
 )
 

@@ -8,8 +8,8 @@ import (
 	"strings"
 	"testing"
 
-	"troupe/cmd/troupe/console"
 	"troupe/cmd/troupe/metrics"
+	"troupe/gateway/console"
 )
 
 // TestNotReady checks readiness before the data is open, and during shutdown.

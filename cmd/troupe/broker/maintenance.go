@@ -10,7 +10,7 @@ import (
 	"os"
 	"time"
 
-	"troupe/cmd/troupe/terminal"
+	"troupe/gateway/tools/display"
 )
 
 const maintenancePoll = 250 * time.Millisecond
@@ -66,7 +66,7 @@ func maintenanceProbes(reason string) http.Handler {
 	routes.HandleFunc("/", func(w http.ResponseWriter, _ *http.Request) {
 		w.Header().Set("Content-Type", "application/json")
 		w.WriteHeader(http.StatusServiceUnavailable)
-		_ = terminal.WriteJSON(w, readiness{Reasons: []string{reason}, Problems: []string{}}) // the client may be gone
+		_ = display.WriteJSON(w, readiness{Reasons: []string{reason}, Problems: []string{}}) // the client may be gone
 	})
 	return routes
 }

@@ -15,7 +15,7 @@ import (
 
 	"github.com/KimMachineGun/automemlimit/memlimit"
 
-	"troupe/cmd/troupe/terminal"
+	"troupe/gateway/tools/display"
 )
 
 // Go holds on to the memory that a busy broker needed: an idle process collects garbage only every
@@ -52,7 +52,7 @@ func limitMemory(allowed func() (uint64, error)) (description string) {
 	}
 	limit := heapShare(cgroupLimit)
 	debug.SetMemoryLimit(limit)
-	return fmt.Sprintf("%s (the cgroup limit is %s)", terminal.BytesText(limit), terminal.BytesText(int64(cgroupLimit)))
+	return fmt.Sprintf("%s (the cgroup limit is %s)", display.BytesText(limit), display.BytesText(int64(cgroupLimit)))
 }
 
 // memoryLimited returns Go's memory limit in bytes. ok is false if there is none.

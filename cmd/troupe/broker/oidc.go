@@ -10,10 +10,10 @@ import (
 	"path/filepath"
 
 	"troupe/cmd/troupe/config"
-	"troupe/cmd/troupe/internal/oidc"
 	"troupe/cmd/troupe/terminal"
 	"troupe/gateway/certfile"
 	"troupe/gateway/client"
+	"troupe/gateway/tools/oidc"
 )
 
 // providerKeysName is the file in the data directory with the provider's last public keys. It is safe

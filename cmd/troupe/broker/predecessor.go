@@ -4,7 +4,7 @@ import (
 	"fmt"
 	"log/slog"
 
-	"troupe/cmd/troupe/terminal"
+	"troupe/gateway/tools/display"
 	"troupe/partitions"
 	"troupe/partitions/catalog"
 	"troupe/partitions/id"
@@ -73,7 +73,7 @@ func (m *newMember) waits(state *catalog.State, view []partitions.NodeView) (why
 		why = fmt.Sprintf("this broker joined with an empty data directory and is waiting for broker %v, which is "+
 			"down and has %s; check that the right disk is mounted here and restart that broker, or run "+
 			"`troupe cluster decommission %v` if its data is lost",
-			n, terminal.Plural(replicas, "replica"), n)
+			n, display.Plural(replicas, "replica"), n)
 	}
 	return why + doNotStop, false
 }

@@ -4,8 +4,8 @@ import (
 	"regexp"
 
 	"troupe/actors"
-	"troupe/cmd/troupe/terminal"
 	"troupe/gateway/access"
+	"troupe/gateway/tools/display"
 )
 
 // partitionName matches what catalog.State.Name returns, as a whole word.
@@ -28,6 +28,6 @@ func publicProblems(node *actors.Node) []string {
 	if len(problems) == 0 || node.Router().Catalog().Cluster == 0 {
 		return problems
 	}
-	return []string{"this broker has " + terminal.Plural(int64(len(problems)), "problem") +
+	return []string{"this broker has " + display.Plural(int64(len(problems)), "problem") +
 		": see its log, or log in and run `troupe cluster status`"}
 }

@@ -8,8 +8,8 @@ import (
 	"strings"
 
 	"troupe/actors"
-	"troupe/cmd/troupe/health"
 	"troupe/gateway"
+	"troupe/gateway/tools/health"
 	"troupe/partitions"
 	"troupe/partitions/catalog"
 )

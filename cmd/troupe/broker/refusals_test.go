@@ -7,7 +7,7 @@ import (
 	"time"
 
 	"troupe/actors/remote"
-	"troupe/cmd/troupe/health"
+	"troupe/gateway/tools/health"
 	"troupe/membership"
 	"troupe/partitions/catalog"
 	"troupe/partitions/id"

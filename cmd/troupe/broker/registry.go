@@ -10,7 +10,7 @@ import (
 	"syscall"
 
 	"troupe/actors"
-	"troupe/cmd/troupe/console"
+	"troupe/gateway/console"
 	"troupe/gateway/registry"
 	"troupe/partitions/catalog"
 	"troupe/partitions/id"

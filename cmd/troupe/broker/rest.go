@@ -7,7 +7,7 @@ import (
 	"fmt"
 	"net/http"
 
-	"troupe/cmd/troupe/internal/rest"
+	"troupe/gateway/rest"
 )
 
 // listenREST opens the REST port if the operator has chosen one.

@@ -16,11 +16,11 @@ import (
 
 	"troupe/actors"
 	"troupe/cmd/troupe/config"
-	"troupe/cmd/troupe/console"
 	"troupe/cmd/troupe/internal/certwatch"
 	"troupe/cmd/troupe/internal/tierstore"
 	"troupe/cmd/troupe/terminal"
 	"troupe/gateway"
+	"troupe/gateway/console"
 	"troupe/gateway/registry"
 	"troupe/membership"
 	"troupe/partitions/catalog"

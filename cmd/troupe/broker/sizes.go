@@ -3,7 +3,7 @@ package broker
 import (
 	"github.com/KimMachineGun/automemlimit/memlimit"
 
-	"troupe/cmd/troupe/terminal"
+	"troupe/gateway/tools/display"
 	"troupe/partitions/sizing"
 )
 
@@ -18,7 +18,7 @@ func Machine() sizing.Machine {
 
 // logSizes logs the resources that the broker has found, and the sizes in effect.
 func (b *service) logSizes() {
-	m, s, bytes := b.machine, b.sizes, terminal.BytesText
+	m, s, bytes := b.machine, b.sizes, display.BytesText
 	b.log.Info("sized for this machine", "cores", m.Cores, "memory", bytes(m.MemoryBytes), "open_files", m.Files,
 		"connections", b.config.Gateway.Limits.Connections, "parked_fetches", s.ParkedFetches,
 		"client_memory", bytes(s.ClientBytes), "decompressions", s.Decompressions, "reads", s.Reads,

@@ -10,7 +10,7 @@ import (
 	"time"
 
 	"troupe/actors"
-	"troupe/cmd/internal/task"
+	"troupe/gateway/tools/task"
 	"troupe/partitions"
 	"troupe/partitions/catalog"
 	"troupe/partitions/id"

@@ -15,10 +15,10 @@ import (
 	"time"
 
 	"troupe/cmd/internal/launch"
-	"troupe/cmd/internal/task"
 	"troupe/cmd/troupe/terminal"
 	"troupe/gateway/client"
 	"troupe/gateway/protocol"
+	"troupe/gateway/tools/task"
 )
 
 // Cluster is a cluster of broker processes on this machine.

@@ -4,8 +4,11 @@ import (
 	"fmt"
 	"io"
 	"math"
+	"os"
 
 	"github.com/spf13/cobra"
+
+	"troupe/gateway/tools/display"
 )
 
 // Session holds a command's standard streams and output options.
@@ -18,11 +21,11 @@ type Session struct {
 }
 
 // JSON prints a value as JSON.
-func (s *Session) JSON(v any) error { return WriteJSON(s.Out, v) }
+func (s *Session) JSON(v any) error { return display.WriteJSON(s.Out, v) }
 
 // Table prints aligned rows under a header.
 func (s *Session) Table(titles []string, rows [][]string) error {
-	return WriteTable(s.Out, titles, rows)
+	return display.WriteTable(s.Out, titles, rows)
 }
 
 // maxRows is where lists are truncated on a terminal. Files and pipes get every row.
@@ -40,4 +43,14 @@ func (s *Session) Rows() int {
 		return maxRows
 	}
 	return math.MaxInt
+}
+
+// IsTerminal reports whether w is a character device, such as a terminal.
+func IsTerminal(w io.Writer) bool {
+	f, ok := w.(interface{ Stat() (os.FileInfo, error) })
+	if !ok {
+		return false
+	}
+	info, err := f.Stat()
+	return err == nil && info.Mode()&os.ModeCharDevice != 0
 }

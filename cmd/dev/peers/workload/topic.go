@@ -13,7 +13,7 @@ import (
 	"github.com/twmb/franz-go/pkg/kgo"
 	"github.com/twmb/franz-go/pkg/kmsg"
 
-	"troupe/cmd/internal/task"
+	"troupe/gateway/tools/task"
 )
 
 // adminTime limits each administrative operation, including the wait for leaders.

@@ -16,7 +16,7 @@ import (
 	"time"
 
 	"troupe/cmd/internal/launch"
-	"troupe/cmd/internal/task"
+	"troupe/gateway/tools/task"
 	"troupe/simulation/seaweed"
 )
 

@@ -10,7 +10,7 @@ import (
 	"testing"
 	"time"
 
-	"troupe/cmd/internal/browsertest"
+	"troupe/simulation/browsertest"
 	"troupe/simulation/timeline"
 )
 

@@ -8,8 +8,8 @@ import (
 
 	"troupe/cmd/troupe/bench"
 	"troupe/cmd/troupe/local"
-	"troupe/cmd/troupe/terminal"
 	"troupe/gateway/client"
+	"troupe/gateway/tools/display"
 )
 
 // Broker is a broker process on a temporary directory, with a topic to measure.
@@ -94,7 +94,7 @@ func (b *Broker) write(ctx context.Context, load bench.Load) error {
 func allWritten(result *bench.Result) error {
 	if result.Errors > 0 {
 		return fmt.Errorf("%s could not be produced; first error: %s",
-			terminal.Plural(result.Errors, "record"), result.FirstError)
+			display.Plural(result.Errors, "record"), result.FirstError)
 	}
 	return nil
 }

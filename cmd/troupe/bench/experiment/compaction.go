@@ -7,10 +7,10 @@ import (
 	"path/filepath"
 	"time"
 
-	"troupe/cmd/internal/task"
 	"troupe/cmd/troupe/bench"
 	"troupe/cmd/troupe/local"
 	"troupe/gateway/client"
+	"troupe/gateway/tools/task"
 )
 
 // Compaction holds the parameters of `troupe bench compact`.

@@ -9,8 +9,8 @@ import (
 	"strings"
 	"time"
 
-	"troupe/cmd/internal/task"
 	"troupe/cmd/troupe/bench"
+	"troupe/gateway/tools/task"
 )
 
 // AtRest leaves the broker idle for rest, and then observes it for over. It returns the final

@@ -9,7 +9,7 @@ import (
 	"time"
 
 	"troupe/cmd/troupe/bench"
-	"troupe/cmd/troupe/terminal"
+	"troupe/gateway/tools/display"
 )
 
 // NeighbourFigures hold the produce latency of a small topic while a large one keeps the broker
@@ -35,7 +35,7 @@ type Interference struct {
 func (f *NeighbourFigures) Write(w io.Writer) {
 	fmt.Fprintf(w,
 		"  write latency of a small topic at %g writes/s, on a broker that also has a large topic with %s\n",
-		f.Rate, terminal.Plural(int64(f.Partitions), "partition"))
+		f.Rate, display.Plural(int64(f.Partitions), "partition"))
 	t := tabwriter.NewWriter(w, 0, 0, 2, ' ', tabwriter.AlignRight)
 	fmt.Fprintf(t, "  large topic\tduration s\twrites\tp50 ms\tp99 ms\tmax ms\tfailed\tp99 before\tp99 ratio\t\n")
 	for _, e := range f.Beside {
@@ -81,7 +81,7 @@ func measureNeighbours(ctx context.Context, m *Many) (_ Figures, err error) {
 			return nil, fmt.Errorf("while partitions were being %s: %w", event.name, err)
 		}
 		one.Event = event.name
-		m.Tell("%s %s in %.1f s", terminal.Plural(int64(f.Partitions), "partition"), event.name, one.Seconds)
+		m.Tell("%s %s in %.1f s", display.Plural(int64(f.Partitions), "partition"), event.name, one.Seconds)
 		f.Beside = append(f.Beside, one)
 	}
 	return f, nil

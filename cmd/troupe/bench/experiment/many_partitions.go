@@ -11,7 +11,7 @@ import (
 
 	"troupe/cmd/internal/stats"
 	"troupe/cmd/troupe/bench"
-	"troupe/cmd/troupe/terminal"
+	"troupe/gateway/tools/display"
 )
 
 // PartitionFigures compare one client's throughput to many and to few partitions, as medians of all
@@ -30,7 +30,7 @@ func (f *PartitionFigures) Write(w io.Writer) {
 	fmt.Fprintf(w, "  max throughput (%d-byte records): %s records/s with %s, versus %s records/s with %d partitions; "+
 		"ratio %.2f\n",
 		f.RecordBytes, humanize.Comma(int64(f.PerSecond)),
-		terminal.Plural(int64(f.Partitions), "partition"), humanize.Comma(int64(f.FewSecond)), f.Few, f.Ratio)
+		display.Plural(int64(f.Partitions), "partition"), humanize.Comma(int64(f.FewSecond)), f.Few, f.Ratio)
 }
 
 // fewPartitions is the baseline. It is enough to keep all CPUs and the disk busy.

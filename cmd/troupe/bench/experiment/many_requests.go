@@ -10,7 +10,7 @@ import (
 
 	"troupe/cmd/internal/stats"
 	"troupe/cmd/troupe/bench"
-	"troupe/cmd/troupe/terminal"
+	"troupe/gateway/tools/display"
 )
 
 // RequestFigures hold the results for clients with one request in flight, as medians of all rounds.
@@ -34,8 +34,8 @@ type RequestCost struct {
 // Write prints the figures as text.
 func (f *RequestFigures) Write(w io.Writer) {
 	fmt.Fprintf(w, "  %s, each with one request in flight, producing %d-byte records to %s\n",
-		terminal.Plural(int64(f.Clients), "connection"), f.RecordBytes,
-		terminal.Plural(int64(f.Partitions), "partition"))
+		display.Plural(int64(f.Clients), "connection"), f.RecordBytes,
+		display.Plural(int64(f.Partitions), "partition"))
 	t := tabwriter.NewWriter(w, 0, 0, 2, ' ', tabwriter.AlignRight)
 	fmt.Fprintf(t, "  \trequests/s\tp50 ms\tp99 ms\tbroker CPU µs/request\t\n")
 	for _, r := range []struct {

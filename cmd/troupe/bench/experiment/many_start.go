@@ -7,7 +7,7 @@ import (
 	"io"
 	"time"
 
-	"troupe/cmd/troupe/terminal"
+	"troupe/gateway/tools/display"
 )
 
 // StartFigures hold the time until many partitions accept writes, and their idle cost. Times count
@@ -32,14 +32,14 @@ type ReadyTimes struct {
 // Write prints the figures as text.
 func (f *StartFigures) Write(w io.Writer) {
 	fmt.Fprintf(w, "  %s created: all had a leader after %.1f s, and all had accepted a record after %.1f s\n",
-		terminal.Plural(int64(f.Partitions), "partition"), f.Created.Led,
+		display.Plural(int64(f.Partitions), "partition"), f.Created.Led,
 		f.Created.Written)
 	fmt.Fprintf(w,
 		"  restart after kill -9: first record accepted after %.2f s, all partitions had a leader after %.1f s, "+
 			"all had accepted a record after %.1f s\n",
 		f.First, f.Restarted.Led, f.Restarted.Written)
 	fmt.Fprintf(w, "  idle for %.0f s: %s of memory, %.1f %% of a CPU core, %s\n",
-		f.Rest, terminal.BytesText(f.Resident), 100*f.Core, terminal.Plural(int64(f.Files), "open file"))
+		f.Rest, display.BytesText(f.Resident), 100*f.Core, display.Plural(int64(f.Files), "open file"))
 }
 
 func measureStart(ctx context.Context, m *Many) (_ Figures, err error) {
@@ -82,7 +82,7 @@ func (m *Many) readyTimes(ctx context.Context, b *Broker, begin func(context.Con
 		return times, err
 	}
 	times.Led = time.Since(began).Seconds()
-	m.Tell("%s had a leader after %.1f s", terminal.Plural(int64(b.Partitions), "partition"), times.Led)
+	m.Tell("%s had a leader after %.1f s", display.Plural(int64(b.Partitions), "partition"), times.Led)
 	err = b.writeEach(ctx)
 	times.Written = time.Since(began).Seconds()
 	return times, err

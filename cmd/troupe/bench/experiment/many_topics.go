@@ -8,9 +8,9 @@ import (
 	"sync"
 	"time"
 
-	"troupe/cmd/internal/task"
-	"troupe/cmd/troupe/terminal"
 	"troupe/gateway/client"
+	"troupe/gateway/tools/display"
+	"troupe/gateway/tools/task"
 )
 
 // TopicFigures hold the rate at which single-partition topics are created.
@@ -30,7 +30,7 @@ func (f *TopicFigures) Write(w io.Writer) {
 	fmt.Fprintf(w,
 		"  created %s (one partition each) on %s in %.1f s, using %d concurrent requests\n  all topics had a leader "+
 			"after %.1f s; the slowest request took %.0f ms\n",
-		terminal.Plural(int64(f.Topics), "topic"), terminal.Plural(int64(f.Brokers), "broker"), f.Created, topicCreators, f.Led, f.Slowest)
+		display.Plural(int64(f.Topics), "topic"), display.Plural(int64(f.Brokers), "broker"), f.Created, topicCreators, f.Led, f.Slowest)
 	fmt.Fprintf(w,
 		"  topics created per second: %.0[2]f for the first %[1]d topics, %.0[3]f for the last %[1]d topics, ratio "+
 			"%.2[4]f\n",
@@ -56,7 +56,7 @@ func measureTopics(ctx context.Context, m *Many) (_ Figures, err error) {
 	began := time.Now()
 	created, slowest, err := b.createTopics(ctx, f.Topics)
 	if err != nil {
-		return nil, fmt.Errorf("after %s: %w", terminal.Plural(int64(len(created)), "topic"), err)
+		return nil, fmt.Errorf("after %s: %w", display.Plural(int64(len(created)), "topic"), err)
 	}
 	f.Created, f.Slowest = created[len(created)-1].Seconds(), float64(slowest)/float64(time.Millisecond)
 	if err := b.awaitLeaders(ctx, int64(f.Topics)); err != nil {

@@ -11,8 +11,8 @@ import (
 	"sync/atomic"
 	"time"
 
-	"troupe/cmd/internal/task"
 	"troupe/gateway/client"
+	"troupe/gateway/tools/task"
 )
 
 // QuotaLoad describes a benchmark of client quotas.

@@ -6,9 +6,9 @@ import (
 	"sync"
 	"time"
 
-	"troupe/cmd/internal/task"
 	"troupe/cmd/troupe/local"
 	"troupe/gateway/client"
+	"troupe/gateway/tools/task"
 )
 
 // StopAndStart stops the broker gracefully and restarts it. It returns the time from the start

@@ -15,8 +15,8 @@ import (
 	"strings"
 	"time"
 
-	"troupe/cmd/internal/task"
 	"troupe/cmd/troupe/bench"
+	"troupe/gateway/tools/task"
 )
 
 // SchemaLoad describes a benchmark of the schema registry.

@@ -11,9 +11,9 @@ import (
 
 	"github.com/dustin/go-humanize"
 
-	"troupe/cmd/internal/task"
-	"troupe/cmd/troupe/terminal"
 	"troupe/gateway/client"
+	"troupe/gateway/tools/display"
+	"troupe/gateway/tools/task"
 )
 
 // createTopic creates the measured topic. It may return before the partitions accept writes.
@@ -48,7 +48,7 @@ func (b *Broker) awaitLeaders(ctx context.Context, partitions int64) error {
 	})
 	if errors.Is(err, context.DeadlineExceeded) || ctx.Err() != nil {
 		return fmt.Errorf("only %s of %s had a leader before the timeout (--patience)",
-			humanize.Comma(max(has-leaderless, 0)), terminal.Plural(partitions, "partition"))
+			humanize.Comma(max(has-leaderless, 0)), display.Plural(partitions, "partition"))
 	}
 	return err
 }
@@ -96,7 +96,7 @@ func (b *Broker) deleteTopic(ctx context.Context, others int) error {
 		}
 		if task.Sleep(ctx, polls.next(time.Now(), int64(left-others))) != nil {
 			return fmt.Errorf("%s of the deleted topic remained on disk after the timeout (--patience)",
-				terminal.Plural(int64(left-others), "replica"))
+				display.Plural(int64(left-others), "replica"))
 		}
 	}
 }

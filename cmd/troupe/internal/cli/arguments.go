@@ -14,8 +14,8 @@ import (
 	"github.com/spf13/pflag"
 
 	"troupe/cmd/troupe/config"
-	"troupe/cmd/troupe/internal/position"
 	"troupe/cmd/troupe/terminal"
+	"troupe/gateway/tools/position"
 	"troupe/partitions/catalog"
 	"troupe/partitions/id"
 )

@@ -12,10 +12,10 @@ import (
 	"strings"
 	"syscall"
 
-	"troupe/cmd/troupe/internal/schemaclient"
 	"troupe/cmd/troupe/terminal"
 	"troupe/gateway/client"
 	"troupe/gateway/protocol"
+	"troupe/gateway/tools/schemaclient"
 	"troupe/partitions"
 	"troupe/partitions/catalog"
 )

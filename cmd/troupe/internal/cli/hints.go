@@ -7,7 +7,7 @@ import (
 
 	"github.com/spf13/pflag"
 
-	"troupe/cmd/troupe/internal/hint"
+	"troupe/gateway/tools/hint"
 )
 
 // RememberConnection records the global flags that select the cluster and the login, so that printed

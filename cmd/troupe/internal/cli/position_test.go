@@ -5,7 +5,7 @@ import (
 	"testing"
 	"time"
 
-	"troupe/cmd/troupe/internal/position"
+	"troupe/gateway/tools/position"
 )
 
 // TestParsePosition parses the common ways to write a time.

@@ -9,6 +9,7 @@ import (
 	"github.com/dustin/go-humanize"
 
 	"troupe/cmd/troupe/terminal"
+	"troupe/gateway/tools/display"
 )
 
 // Progress counts records and displays the totals: on a terminal by rewriting one line, and
@@ -83,8 +84,8 @@ func (p *Progress) sentence(d time.Duration) string {
 // RateText formats totals with their duration and throughput.
 func RateText(records, bytes int64, d time.Duration) string {
 	seconds := max(d.Seconds(), 1e-9)
-	return fmt.Sprintf("%s, %s in %s: %s/s, %s/s", terminal.Plural(records, "record"), terminal.BytesText(bytes), DurationText(d),
-		humanize.Comma(int64(float64(records)/seconds)), terminal.BytesText(int64(float64(bytes)/seconds)))
+	return fmt.Sprintf("%s, %s in %s: %s/s, %s/s", display.Plural(records, "record"), display.BytesText(bytes), DurationText(d),
+		humanize.Comma(int64(float64(records)/seconds)), display.BytesText(int64(float64(bytes)/seconds)))
 }
 
 // DurationText formats a duration with at most three significant digits.

@@ -9,8 +9,8 @@ import (
 	"github.com/twmb/franz-go/pkg/kerr"
 	"github.com/twmb/franz-go/pkg/kmsg"
 
-	"troupe/cmd/troupe/internal/mirror"
 	"troupe/gateway/protocol"
+	"troupe/gateway/tools/mirror"
 	"troupe/partitions"
 	"troupe/partitions/catalog"
 	"troupe/partitions/id"

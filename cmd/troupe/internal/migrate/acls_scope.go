@@ -6,10 +6,10 @@ import (
 	"slices"
 	"strings"
 
-	"troupe/cmd/troupe/internal/mirror"
 	"troupe/gateway/aclrule"
 	"troupe/gateway/client"
 	"troupe/gateway/protocol"
+	"troupe/gateway/tools/mirror"
 	"troupe/partitions/catalog"
 	"troupe/partitions/id"
 )

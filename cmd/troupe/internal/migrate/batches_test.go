@@ -15,7 +15,7 @@ import (
 
 	"github.com/twmb/franz-go/pkg/kmsg"
 
-	"troupe/cmd/internal/task"
+	"troupe/gateway/tools/task"
 	"troupe/partitions/batch"
 	"troupe/partitions/id"
 )

@@ -8,12 +8,12 @@ import (
 	"slices"
 	"time"
 
-	"troupe/cmd/internal/task"
-	"troupe/cmd/troupe/internal/mirror"
 	"troupe/cmd/troupe/internal/schemacopy"
 	"troupe/cmd/troupe/internal/standby"
 	"troupe/gateway/client"
 	"troupe/gateway/protocol"
+	"troupe/gateway/tools/mirror"
+	"troupe/gateway/tools/task"
 	"troupe/partitions/catalog"
 )
 

@@ -9,9 +9,9 @@ import (
 	"slices"
 	"time"
 
-	"troupe/cmd/internal/task"
 	"troupe/gateway/client"
 	"troupe/gateway/protocol"
+	"troupe/gateway/tools/task"
 	"troupe/partitions/id"
 )
 

@@ -5,9 +5,9 @@ import (
 	"fmt"
 	"slices"
 
-	"troupe/cmd/troupe/internal/mirror"
 	"troupe/cmd/troupe/internal/schemacopy"
 	"troupe/gateway/client"
+	"troupe/gateway/tools/mirror"
 )
 
 // This file has the steps of a cut-over that concern state other than records. m selects exactly the

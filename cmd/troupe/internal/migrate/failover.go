@@ -7,11 +7,11 @@ import (
 	"slices"
 	"time"
 
-	"troupe/cmd/internal/task"
-	"troupe/cmd/troupe/internal/mirror"
 	"troupe/cmd/troupe/internal/schemacopy"
 	"troupe/gateway/client"
 	"troupe/gateway/protocol"
+	"troupe/gateway/tools/mirror"
+	"troupe/gateway/tools/task"
 	"troupe/partitions/catalog"
 	"troupe/partitions/id"
 )

@@ -5,8 +5,8 @@ import (
 	"slices"
 	"time"
 
-	"troupe/cmd/internal/task"
 	"troupe/gateway/protocol"
+	"troupe/gateway/tools/task"
 )
 
 // startsInterval is how often groupStarts are read. They change only with a group's subscriptions.

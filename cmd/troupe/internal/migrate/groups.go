@@ -9,10 +9,10 @@ import (
 	"sync"
 	"time"
 
-	"troupe/cmd/internal/task"
-	"troupe/cmd/troupe/internal/mirror"
 	"troupe/gateway/client"
 	"troupe/gateway/protocol"
+	"troupe/gateway/tools/mirror"
+	"troupe/gateway/tools/task"
 	"troupe/partitions/catalog"
 	"troupe/partitions/id"
 )

@@ -4,9 +4,9 @@ import (
 	"context"
 	"time"
 
-	"troupe/cmd/troupe/internal/mirror"
 	"troupe/gateway/client"
 	"troupe/gateway/protocol"
+	"troupe/gateway/tools/mirror"
 	"troupe/partitions/id"
 )
 

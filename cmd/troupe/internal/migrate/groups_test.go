@@ -7,7 +7,7 @@ import (
 	"github.com/twmb/franz-go/pkg/kfake"
 	"github.com/twmb/franz-go/pkg/kgo"
 
-	"troupe/cmd/troupe/internal/mirror"
+	"troupe/gateway/tools/mirror"
 	"troupe/gateway/troupetest"
 	"troupe/partitions/catalog"
 	"troupe/partitions/id"

@@ -5,8 +5,8 @@ import (
 	"slices"
 	"sync"
 
-	"troupe/cmd/troupe/internal/mirror"
 	"troupe/gateway/client"
+	"troupe/gateway/tools/mirror"
 )
 
 // neverCopied lists what stays behind in every migration.

@@ -9,10 +9,10 @@ import (
 
 	"github.com/twmb/franz-go/pkg/kmsg"
 
-	"troupe/cmd/internal/task"
 	"troupe/cmd/troupe/internal/schemacopy"
 	"troupe/gateway/client"
 	"troupe/gateway/protocol"
+	"troupe/gateway/tools/task"
 	"troupe/partitions/catalog"
 )
 

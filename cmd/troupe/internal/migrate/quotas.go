@@ -11,8 +11,8 @@ import (
 	"github.com/twmb/franz-go/pkg/kerr"
 	"github.com/twmb/franz-go/pkg/kmsg"
 
-	"troupe/cmd/troupe/internal/quotatext"
 	"troupe/gateway/protocol"
+	"troupe/gateway/tools/quotatext"
 	"troupe/partitions/catalog"
 )
 

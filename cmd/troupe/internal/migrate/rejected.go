@@ -8,8 +8,8 @@ import (
 	"slices"
 
 	"troupe/cmd/troupe/internal/migrate/compare"
-	"troupe/cmd/troupe/internal/mirror"
 	"troupe/gateway/protocol"
+	"troupe/gateway/tools/mirror"
 	"troupe/partitions/batch"
 	"troupe/partitions/id"
 )

@@ -4,8 +4,8 @@ import (
 	"context"
 	"errors"
 
-	"troupe/cmd/troupe/internal/mirror"
 	"troupe/gateway/client"
+	"troupe/gateway/tools/mirror"
 )
 
 // markReplaced stores an error for the mirrors whose name now belongs to another topic of the source, so that status and

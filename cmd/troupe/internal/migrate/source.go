@@ -11,7 +11,7 @@ import (
 	"github.com/twmb/franz-go/pkg/kgo"
 	"github.com/twmb/franz-go/pkg/kmsg"
 
-	"troupe/cmd/troupe/internal/origin"
+	"troupe/gateway/tools/origin"
 )
 
 // maxResponseBytes limits a response of the source. It leaves room for the largest batch that the

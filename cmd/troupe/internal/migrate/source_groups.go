@@ -11,7 +11,7 @@ import (
 	"github.com/twmb/franz-go/pkg/kerr"
 	"github.com/twmb/franz-go/pkg/kmsg"
 
-	"troupe/cmd/troupe/internal/mirror"
+	"troupe/gateway/tools/mirror"
 	"troupe/partitions/id"
 )
 

@@ -8,11 +8,11 @@ import (
 	"sync"
 	"time"
 
-	"troupe/cmd/internal/task"
-	"troupe/cmd/troupe/internal/mirror"
 	"troupe/cmd/troupe/internal/schemacopy"
 	"troupe/gateway/client"
 	"troupe/gateway/protocol"
+	"troupe/gateway/tools/mirror"
+	"troupe/gateway/tools/task"
 	"troupe/partitions/id"
 )
 

@@ -10,12 +10,12 @@ import (
 
 	"github.com/twmb/franz-go/pkg/kerr"
 
-	"troupe/cmd/internal/task"
 	"troupe/cmd/troupe/internal/migrate/compare"
-	"troupe/cmd/troupe/internal/mirror"
 	"troupe/cmd/troupe/internal/schemacopy"
 	"troupe/gateway/client"
 	"troupe/gateway/protocol"
+	"troupe/gateway/tools/mirror"
+	"troupe/gateway/tools/task"
 	"troupe/partitions/catalog"
 	"troupe/partitions/id"
 )

@@ -8,7 +8,7 @@ import (
 	"strings"
 	"sync/atomic"
 
-	"troupe/cmd/internal/task"
+	"troupe/gateway/tools/task"
 
 	"github.com/minio/minio-go/v7"
 	"github.com/minio/minio-go/v7/pkg/credentials"

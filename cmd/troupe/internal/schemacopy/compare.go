@@ -8,7 +8,7 @@ import (
 	"slices"
 	"strings"
 
-	"troupe/cmd/troupe/internal/schemaclient"
+	"troupe/gateway/tools/schemaclient"
 )
 
 // The states of a copy.

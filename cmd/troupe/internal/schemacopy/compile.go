@@ -3,8 +3,8 @@ package schemacopy
 import (
 	"context"
 
-	"troupe/cmd/troupe/internal/schemaclient"
 	"troupe/gateway/schema"
+	"troupe/gateway/tools/schemaclient"
 )
 
 // Plan is Compare, and also warns of each version that Troupe can store and serve, but not compile.

@@ -10,9 +10,9 @@ import (
 	"slices"
 	"sync"
 
-	"troupe/cmd/internal/task"
 	"troupe/cmd/troupe/internal/clientconfig"
-	"troupe/cmd/troupe/internal/schemaclient"
+	"troupe/gateway/tools/schemaclient"
+	"troupe/gateway/tools/task"
 )
 
 // Copier copies one registry. It is not safe for concurrent use.

@@ -7,7 +7,7 @@ import (
 	"math"
 	"slices"
 
-	"troupe/cmd/troupe/internal/schemaclient"
+	"troupe/gateway/tools/schemaclient"
 )
 
 const (

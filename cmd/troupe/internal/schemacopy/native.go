@@ -7,7 +7,7 @@ import (
 	"maps"
 	"slices"
 
-	"troupe/cmd/troupe/internal/schemaclient"
+	"troupe/gateway/tools/schemaclient"
 )
 
 // NewNative returns a copier between the registries of two Troupe clusters. It reads the source as a

@@ -12,8 +12,8 @@ import (
 	"strings"
 	"sync"
 
-	"troupe/cmd/internal/task"
-	"troupe/cmd/troupe/internal/schemaclient"
+	"troupe/gateway/tools/schemaclient"
+	"troupe/gateway/tools/task"
 )
 
 // workers is the number of concurrent requests to either registry.

@@ -10,8 +10,8 @@ import (
 	"sync/atomic"
 	"time"
 
-	"troupe/cmd/internal/task"
 	"troupe/cmd/troupe/internal/clientconfig"
+	"troupe/gateway/tools/task"
 )
 
 const (

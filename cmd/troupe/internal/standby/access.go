@@ -6,9 +6,9 @@ import (
 	"slices"
 	"strings"
 
-	"troupe/cmd/troupe/internal/mirror"
 	"troupe/gateway/client"
 	"troupe/gateway/protocol"
+	"troupe/gateway/tools/mirror"
 )
 
 // Logins describes how the command has logged in to the clusters.

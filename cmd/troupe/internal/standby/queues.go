@@ -8,9 +8,9 @@ import (
 	"maps"
 	"slices"
 
-	"troupe/cmd/troupe/internal/mirror"
 	"troupe/gateway/client"
 	"troupe/gateway/protocol"
+	"troupe/gateway/tools/mirror"
 	"troupe/partitions/catalog"
 	"troupe/partitions/id"
 )

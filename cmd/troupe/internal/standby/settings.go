@@ -6,8 +6,8 @@ import (
 	"slices"
 	"strings"
 
-	"troupe/cmd/troupe/internal/mirror"
 	"troupe/gateway/client"
+	"troupe/gateway/tools/mirror"
 	"troupe/partitions/catalog"
 )
 

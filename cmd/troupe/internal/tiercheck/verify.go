@@ -11,8 +11,8 @@ import (
 	"slices"
 	"sync"
 
-	"troupe/cmd/internal/task"
 	"troupe/cmd/troupe/internal/objectstore"
+	"troupe/gateway/tools/task"
 	"troupe/partitions/compaction"
 	"troupe/partitions/id"
 	"troupe/partitions/tier"

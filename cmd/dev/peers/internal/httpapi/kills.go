@@ -16,8 +16,8 @@ import (
 	"time"
 
 	"troupe/cmd/dev/peers/internal/rig"
-	"troupe/cmd/internal/task"
 	"troupe/gateway/client"
+	"troupe/gateway/tools/task"
 )
 
 const (

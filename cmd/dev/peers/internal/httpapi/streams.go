@@ -22,7 +22,7 @@ import (
 	"troupe/cmd/dev/peers/internal/rig"
 	"troupe/cmd/internal/launch"
 	"troupe/cmd/internal/stats"
-	"troupe/cmd/internal/task"
+	"troupe/gateway/tools/task"
 )
 
 //go:embed durable_streams.mjs

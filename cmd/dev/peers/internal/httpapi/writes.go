@@ -21,8 +21,8 @@ import (
 
 	"troupe/cmd/dev/peers/internal/rig"
 	"troupe/cmd/internal/stats"
-	"troupe/cmd/internal/task"
 	"troupe/cmd/troupe/bench"
+	"troupe/gateway/tools/task"
 )
 
 const (

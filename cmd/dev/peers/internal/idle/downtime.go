@@ -8,7 +8,7 @@ import (
 
 	"github.com/twmb/franz-go/pkg/kgo"
 
-	"troupe/cmd/internal/task"
+	"troupe/gateway/tools/task"
 )
 
 // maxDowntime is how long a row waits for writes after a fault.

@@ -12,7 +12,7 @@ import (
 	"github.com/twmb/franz-go/pkg/kgo"
 
 	"troupe/cmd/dev/peers/internal/rig"
-	"troupe/cmd/internal/task"
+	"troupe/gateway/tools/task"
 )
 
 // scaleRate is the records per second that the row scale writes.

@@ -8,7 +8,7 @@ import (
 	"sync"
 	"time"
 
-	"troupe/cmd/internal/task"
+	"troupe/gateway/tools/task"
 )
 
 // runCase runs a mix on a new broker, kills the broker, and runs the mix again on its data.

@@ -6,8 +6,8 @@ import (
 	"strconv"
 	"time"
 
-	"troupe/cmd/internal/task"
 	"troupe/gateway/client"
+	"troupe/gateway/tools/task"
 )
 
 // A dataset is a topic with the records and queues that a load needs. The zero value needs nothing.

@@ -7,7 +7,7 @@ import (
 	"sync"
 	"time"
 
-	"troupe/cmd/internal/task"
+	"troupe/gateway/tools/task"
 )
 
 // retryPause is the wait after a retriable error. It equals the usual Retry-After.

@@ -12,8 +12,8 @@ import (
 	"time"
 
 	"troupe/cmd/dev/peers/internal/rig"
-	"troupe/cmd/internal/task"
 	"troupe/cmd/troupe/bench"
+	"troupe/gateway/tools/task"
 )
 
 // smallFlags are the flags of `peers small`.

@@ -13,8 +13,8 @@ import (
 	"github.com/nats-io/nats.go/jetstream"
 
 	"troupe/cmd/dev/peers/internal/rig"
-	"troupe/cmd/internal/task"
 	"troupe/cmd/troupe/bench"
+	"troupe/gateway/tools/task"
 )
 
 // smallNats is JetStream, with a stream for each partition.

@@ -15,8 +15,8 @@ import (
 
 	"troupe/cmd/dev/peers/internal/rig"
 	"troupe/cmd/internal/launch"
-	"troupe/cmd/internal/task"
 	"troupe/cmd/troupe/accesslog"
+	"troupe/gateway/tools/task"
 )
 
 // rehearsal is a migration from Kafka to three Troupe brokers. Both sides have TLS, SCRAM

@@ -5,8 +5,8 @@ import (
 	"time"
 
 	"troupe/cmd/internal/launch"
-	"troupe/cmd/internal/task"
 	"troupe/cmd/troupe/bench"
+	"troupe/gateway/tools/task"
 )
 
 // Label describes a system in results.

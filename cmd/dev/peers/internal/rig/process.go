@@ -14,7 +14,7 @@ import (
 	"time"
 
 	"troupe/cmd/internal/launch"
-	"troupe/cmd/internal/task"
+	"troupe/gateway/tools/task"
 )
 
 // Server is a broker process.

@@ -17,7 +17,7 @@ import (
 
 	"troupe/cmd/dev/peers/internal/rig"
 	"troupe/cmd/internal/launch"
-	"troupe/cmd/internal/task"
+	"troupe/gateway/tools/task"
 )
 
 var (

@@ -8,7 +8,7 @@ import (
 	"sync"
 	"time"
 
-	"troupe/cmd/internal/task"
+	"troupe/gateway/tools/task"
 )
 
 // stallTimeout is how long await waits without a delivery. It exceeds both systems' locks of 30 s.

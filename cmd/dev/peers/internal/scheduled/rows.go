@@ -7,7 +7,7 @@ import (
 	"time"
 
 	"troupe/cmd/dev/peers/internal/rig"
-	"troupe/cmd/internal/task"
+	"troupe/gateway/tools/task"
 )
 
 // jobInterval is the time between the jobs of the row waiting.

@@ -19,7 +19,7 @@ import (
 
 	"troupe/cmd/dev/peers/internal/rig"
 	"troupe/cmd/dev/peers/workload"
-	"troupe/cmd/internal/task"
+	"troupe/gateway/tools/task"
 )
 
 const (

@@ -13,7 +13,7 @@ import (
 
 	"troupe/cmd/dev/peers/internal/rig"
 	"troupe/cmd/dev/peers/workload"
-	"troupe/cmd/internal/task"
+	"troupe/gateway/tools/task"
 )
 
 const (

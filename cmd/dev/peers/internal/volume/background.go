@@ -14,9 +14,9 @@ import (
 
 	"troupe/cmd/dev/peers/internal/rig"
 	"troupe/cmd/dev/peers/workload"
-	"troupe/cmd/internal/task"
 	"troupe/cmd/troupe/bench"
 	"troupe/gateway/client"
+	"troupe/gateway/tools/task"
 	"troupe/partitions/id"
 	"troupe/simulation/seaweed"
 )

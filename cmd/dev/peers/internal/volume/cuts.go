@@ -11,7 +11,7 @@ import (
 
 	"github.com/twmb/franz-go/pkg/kgo"
 
-	"troupe/cmd/internal/task"
+	"troupe/gateway/tools/task"
 )
 
 // cutTime limits the load before a power cut and the recovery after it, together.

@@ -10,7 +10,7 @@ import (
 	"github.com/twmb/franz-go/pkg/kgo"
 
 	"troupe/cmd/dev/peers/workload"
-	"troupe/cmd/internal/task"
+	"troupe/gateway/tools/task"
 )
 
 // pollInterval is the resolution of the times that clients measure by retrying.

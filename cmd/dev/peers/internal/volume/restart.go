@@ -9,7 +9,7 @@ import (
 	"github.com/twmb/franz-go/pkg/kgo"
 
 	"troupe/cmd/dev/peers/workload"
-	"troupe/cmd/internal/task"
+	"troupe/gateway/tools/task"
 )
 
 // restart measures a start after a clean stop, and another with ten times the data.

@@ -9,8 +9,8 @@ import (
 	"troupe/cmd/dev/peers/internal/rig"
 	"troupe/cmd/dev/peers/workload"
 	"troupe/cmd/internal/launch"
-	"troupe/cmd/internal/task"
 	"troupe/cmd/troupe/bench"
+	"troupe/gateway/tools/task"
 )
 
 const (

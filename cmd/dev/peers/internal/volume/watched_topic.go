@@ -14,7 +14,7 @@ import (
 	"github.com/twmb/franz-go/pkg/kgo"
 
 	"troupe/cmd/dev/peers/workload"
-	"troupe/cmd/internal/task"
+	"troupe/gateway/tools/task"
 )
 
 // watchedTopic is a topic with retention, whose clients keep a history of each partition.

@@ -2,9 +2,9 @@ package view
 
 import (
 	"troupe/cmd/troupe/internal/cli"
-	"troupe/cmd/troupe/internal/clienttext"
-	"troupe/cmd/troupe/terminal"
 	"troupe/gateway/protocol"
+	"troupe/gateway/tools/clienttext"
+	"troupe/gateway/tools/display"
 )
 
 // JSONClient is a client as --output json describes it.
@@ -72,7 +72,7 @@ func ClientsTable(s *cli.Session, list *protocol.ListClientsResponse, topic stri
 		err = s.Printf("no clients found in the last %s\n", clienttext.History(list))
 	} else {
 		titles := []string{"CLIENT ID", "USER", "ADDRESS", "SOFTWARE", "CONNECTIONS", "WRITES", "READS", "LAST ERROR"}
-		err = terminal.WriteList(s.Out, titles, rows, s.Rows(), "client")
+		err = display.WriteList(s.Out, titles, rows, s.Rows(), "client")
 	}
 	for _, line := range clienttext.Caveats(list) {
 		if err == nil {

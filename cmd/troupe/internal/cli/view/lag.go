@@ -10,9 +10,9 @@ import (
 	"github.com/dustin/go-humanize"
 
 	"troupe/cmd/troupe/internal/cli"
-	"troupe/cmd/troupe/terminal"
 	"troupe/gateway/client"
 	"troupe/gateway/protocol"
+	"troupe/gateway/tools/display"
 	"troupe/partitions/id"
 )
 
@@ -51,19 +51,19 @@ func (l JSONLag) Notes() string {
 	var notes strings.Builder
 	if l.Uncommitted > 0 {
 		fmt.Fprintf(&notes, "no committed offset for %s; without a committed offset, all records count as lag\n",
-			terminal.Plural(int64(l.Uncommitted), "partition"))
+			display.Plural(int64(l.Uncommitted), "partition"))
 	}
 	if l.Unknown > 0 {
 		fmt.Fprintf(&notes, "the total excludes %s whose leader did not respond; run `troupe cluster status`\n",
-			terminal.Plural(int64(l.Unknown), "partition"))
+			display.Plural(int64(l.Unknown), "partition"))
 	}
 	if l.HiddenTopics > 0 {
 		fmt.Fprintf(&notes, "the total excludes %s that you have no permission to describe\n",
-			terminal.Plural(int64(l.HiddenTopics), "topic"))
+			display.Plural(int64(l.HiddenTopics), "topic"))
 	}
 	if l.Held > 0 {
 		fmt.Fprintf(&notes, "the total excludes %s that open transactions hold back; run `troupe transaction list --open`\n",
-			terminal.Plural(l.Held, "offset"))
+			display.Plural(l.Held, "offset"))
 	}
 	return notes.String()
 }

@@ -9,8 +9,8 @@ import (
 	"strings"
 
 	"troupe/cmd/troupe/internal/cli"
-	"troupe/cmd/troupe/internal/clienttext"
 	"troupe/gateway/protocol"
+	"troupe/gateway/tools/clienttext"
 	"troupe/partitions/id"
 )
 

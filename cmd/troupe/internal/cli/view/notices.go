@@ -9,10 +9,10 @@ import (
 	"time"
 
 	"troupe/cmd/troupe/internal/cli"
-	"troupe/cmd/troupe/internal/mirror"
-	"troupe/cmd/troupe/terminal"
 	"troupe/gateway/client"
 	"troupe/gateway/protocol"
+	"troupe/gateway/tools/display"
+	"troupe/gateway/tools/mirror"
 	"troupe/partitions/catalog"
 	"troupe/partitions/transactions"
 )
@@ -91,10 +91,10 @@ type JSONTransaction struct {
 func JSONTransactionOf(t *protocol.Transaction, now time.Time) JSONTransaction {
 	j := JSONTransaction{
 		ID: t.ID, State: t.State, Cause: t.Cause, Producer: int64(t.Producer), Epoch: t.Epoch, Number: t.Number,
-		Timeout: t.TimeoutMillis, Updated: terminal.TimeText(t.Updated), Coordinator: terminal.NodeText(t.Coordinator),
+		Timeout: t.TimeoutMillis, Updated: display.TimeText(t.Updated), Coordinator: display.NodeText(t.Coordinator),
 	}
 	if t.Started != protocol.NoTimestamp {
-		j.Started = new(terminal.TimeText(t.Started))
+		j.Started = new(display.TimeText(t.Started))
 	}
 	if slices.Contains(OpenStates, t.State) {
 		j.Open = new(ageOf(t.Started, now).Milliseconds())

@@ -3,8 +3,8 @@ package view
 import (
 	"time"
 
-	"troupe/cmd/troupe/terminal"
 	"troupe/gateway/protocol"
+	"troupe/gateway/tools/display"
 	"troupe/partitions/catalog"
 )
 
@@ -64,7 +64,7 @@ type JSONMember struct {
 // JSONPartitionOf converts a partition for output.
 func JSONPartitionOf(p *protocol.DescribedPartition) JSONPartition {
 	j := JSONPartition{
-		Partition: p.Partition, Leader: terminal.NodeText(p.Leader), Replicas: []string{}, Role: p.Role, Ready: p.Ready, Term: uint64(p.Term),
+		Partition: p.Partition, Leader: display.NodeText(p.Leader), Replicas: []string{}, Role: p.Role, Ready: p.Ready, Term: uint64(p.Term),
 		LogStart: int64(p.LogStart), HighWatermark: int64(p.HighWatermark), Bytes: p.Bytes, Problem: p.Problem,
 		Assigned: int64(p.Assigned), Settled: p.Settled, Members: []JSONMember{}, Compaction: jsonCompactionOf(p.Compaction),
 		Tier: jsonTierOf(p.Tier), jsonPartitionTransactions: jsonPartitionTransactionsOf(p), CutOff: p.CutOff,
@@ -111,7 +111,7 @@ func jsonCompactionOf(c *protocol.CompactionState) *jsonCompaction {
 		LastMillis: c.LastMillis, Waiting: c.Waiting,
 	}
 	if c.LastPass != protocol.NoTimestamp {
-		at := terminal.TimeText(c.LastPass)
+		at := display.TimeText(c.LastPass)
 		j.LastPass = &at
 	}
 	return j
@@ -161,7 +161,7 @@ func jsonPartitionTransactionsOf(p *protocol.DescribedPartition) jsonPartitionTr
 		t := &p.Transactions.Oldest
 		j.OpenTransactions, j.Oldest = p.Transactions.Open, &jsonOpenTransaction{
 			ID: t.ID, Producer: int64(t.Producer), Epoch: t.Epoch, Number: t.Number,
-			Started: terminal.TimeText(t.Started), Open: ageOf(t.Started, time.Now()).Milliseconds(),
+			Started: display.TimeText(t.Started), Open: ageOf(t.Started, time.Now()).Milliseconds(),
 		}
 	}
 	return j

@@ -10,12 +10,12 @@ import (
 	"sync"
 	"time"
 
-	"troupe/cmd/internal/task"
 	"troupe/cmd/troupe/internal/cli"
-	"troupe/cmd/troupe/internal/loss"
-	"troupe/cmd/troupe/terminal"
 	"troupe/gateway/client"
 	"troupe/gateway/protocol"
+	"troupe/gateway/tools/display"
+	"troupe/gateway/tools/loss"
+	"troupe/gateway/tools/task"
 	"troupe/partitions"
 	"troupe/partitions/catalog"
 )
@@ -52,7 +52,7 @@ func (g ExpiringGroups) text() (text string) {
 	}
 	if len(names) > 0 {
 		text = fmt.Sprintf("this deletes the committed offsets of %s: %s\n",
-			terminal.Plural(int64(len(names)), "idle group"), FirstNames(names, previewGroups))
+			display.Plural(int64(len(names)), "idle group"), FirstNames(names, previewGroups))
 	}
 	if g.Incomplete {
 		text += "this may delete the committed offsets of idle groups that could not be checked\n"
@@ -128,7 +128,7 @@ func (p *Preview) text() string {
 		}
 	}
 	if n := len(p.Losses) - previewItems; n > 0 {
-		fmt.Fprintf(&b, "and about %s in %s\n", terminal.Plural(others, "record"), terminal.Plural(int64(n), "more topic"))
+		fmt.Fprintf(&b, "and about %s in %s\n", display.Plural(others, "record"), display.Plural(int64(n), "more topic"))
 	}
 	return b.String() + p.Groups.text()
 }
@@ -185,7 +185,7 @@ func scheduledIn(ctx context.Context, broker *client.Client, q client.QueueInfo,
 	if err != nil {
 		return " (scheduled)"
 	}
-	return " (" + terminal.Plural(CountQueue(described.Partitions, topic).Scheduled, "scheduled record") + ")"
+	return " (" + display.Plural(CountQueue(described.Partitions, topic).Scheduled, "scheduled record") + ")"
 }
 
 // LossCounter returns a counter that looks up offsets through broker.

@@ -13,8 +13,8 @@ import (
 	"github.com/dustin/go-humanize"
 
 	"troupe/cmd/troupe/internal/cli"
-	"troupe/cmd/troupe/terminal"
 	"troupe/gateway/client"
+	"troupe/gateway/tools/display"
 	"troupe/partitions/id"
 )
 
@@ -118,7 +118,7 @@ func (c QueueCounts) ScheduleCells() []string {
 	case c.NextDue == 0:
 		return []string{c.cell(c.Scheduled), "-"}
 	}
-	return []string{c.cell(c.Scheduled), terminal.TimeText(c.NextDue)}
+	return []string{c.cell(c.Scheduled), display.TimeText(c.NextDue)}
 }
 
 // Cells returns a value for each of QueueCountTitles.
@@ -269,5 +269,5 @@ func QueueTable(s *cli.Session, queues []QueueRow) error {
 		rows = append(rows, slices.Concat([]string{Printable(q.Queue), Printable(strings.Join(q.Topics, ","))}, counts, []string{q.State}))
 	}
 	titles := slices.Concat([]string{"QUEUE", "TOPICS"}, QueueCountTitles, scheduleTitles, []string{"STATE"})
-	return terminal.WriteList(s.Out, titles, rows, s.Rows(), "queue")
+	return display.WriteList(s.Out, titles, rows, s.Rows(), "queue")
 }

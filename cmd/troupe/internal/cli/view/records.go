@@ -7,9 +7,9 @@ import (
 	"strings"
 
 	"troupe/cmd/troupe/internal/cli"
-	"troupe/cmd/troupe/internal/recordjson"
 	"troupe/cmd/troupe/terminal"
 	"troupe/gateway/client"
+	"troupe/gateway/tools/recordjson"
 )
 
 // Format appends a record to dst as specified by --format.

@@ -4,8 +4,8 @@ import (
 	"fmt"
 	"strings"
 
-	"troupe/cmd/troupe/terminal"
 	"troupe/gateway/protocol"
+	"troupe/gateway/tools/display"
 )
 
 // Warnings of a repair that discards records of transactions, or of their coordinator.
@@ -46,7 +46,7 @@ func RecoveriesOf(topic *protocol.DescribeTopicResponse) (lines []string) {
 		for k := range p.Recoveries {
 			r := &p.Recoveries[k]
 			lines = append(lines, fmt.Sprintf("%s/%d lost its quorum. At %s, it was %s", topic.Topic, p.Partition,
-				terminal.TimeText(r.At), RecoveryText(r)))
+				display.TimeText(r.At), RecoveryText(r)))
 		}
 	}
 	return lines
@@ -71,7 +71,7 @@ type jsonAbandoned struct {
 // JSONRecoveryOf converts a recovery for output.
 func JSONRecoveryOf(r *protocol.Recovery) JSONRecovery {
 	j := JSONRecovery{
-		At: terminal.TimeText(r.At), Node: r.Node.String(), Survivor: uint64(r.Survivor), Heir: uint64(r.Heir),
+		At: display.TimeText(r.At), Node: r.Node.String(), Survivor: uint64(r.Survivor), Heir: uint64(r.Heir),
 		Assigned: int64(r.Assigned), GivenUp: []jsonAbandoned{},
 	}
 	for i, replica := range r.GivenUp {

@@ -12,8 +12,8 @@ import (
 	"github.com/spf13/cobra"
 
 	"troupe/cmd/troupe/internal/cli"
-	"troupe/cmd/troupe/internal/schemaclient"
 	"troupe/gateway/client"
+	"troupe/gateway/tools/schemaclient"
 	"troupe/partitions/id"
 )
 

@@ -15,6 +15,7 @@ import (
 	"troupe/cmd/troupe/internal/cli"
 	"troupe/cmd/troupe/terminal"
 	"troupe/gateway/protocol"
+	"troupe/gateway/tools/display"
 )
 
 // backupRequestTimeout is how long a backup or restore retries a request, for example during a failover.
@@ -88,9 +89,9 @@ func summarizeBackup(m *backup.Manifest) Summary {
 
 // groupsAndQueues counts both for a summary. It mentions queues only if there are any.
 func groupsAndQueues(groups, queues int) string {
-	text := terminal.Plural(int64(groups), "group")
+	text := display.Plural(int64(groups), "group")
 	if queues > 0 {
-		text += ", " + terminal.Plural(int64(queues), "queue")
+		text += ", " + display.Plural(int64(queues), "queue")
 	}
 	return text
 }
@@ -100,7 +101,7 @@ func andAny(n int, thing string) string {
 	if n == 0 {
 		return ""
 	}
-	return ", " + terminal.Plural(int64(n), thing)
+	return ", " + display.Plural(int64(n), thing)
 }
 
 // showBackup prints a backup's contents, and the work that the command did. It returns an
@@ -116,9 +117,9 @@ func showBackup(s *cli.Session, m *backup.Manifest, directory, verb, work string
 		return cmp.Or(s.JSON(fields), b.err())
 	}
 	fmt.Fprintf(s.Out, "%s backup %d of cluster %s, taken at %s: %s, %s, %s, %s, %s\n%s %v\ndirectory: %s\n",
-		verb, b.Number, b.Cluster, b.Started.Format(time.RFC3339), terminal.Plural(int64(b.Topics), "topic"),
-		terminal.BytesText(b.Bytes), groupsAndQueues(b.Groups, b.Queues), terminal.Plural(int64(b.Users), "user"),
-		terminal.Plural(int64(b.ACLs), "ACL")+andAny(b.Quotas, "quota")+andAny(b.SchemaVersions, "schema version"), work, done, directory)
+		verb, b.Number, b.Cluster, b.Started.Format(time.RFC3339), display.Plural(int64(b.Topics), "topic"),
+		display.BytesText(b.Bytes), groupsAndQueues(b.Groups, b.Queues), display.Plural(int64(b.Users), "user"),
+		display.Plural(int64(b.ACLs), "ACL")+andAny(b.Quotas, "quota")+andAny(b.SchemaVersions, "schema version"), work, done, directory)
 	if pruned != nil {
 		fmt.Fprintln(s.Out, prunedText(*pruned))
 	}
@@ -126,8 +127,8 @@ func showBackup(s *cli.Session, m *backup.Manifest, directory, verb, work string
 }
 
 func prunedText(p backup.Pruned) string {
-	return fmt.Sprintf("deleted %s and %s, %s", terminal.Plural(int64(p.Backups), "backup"),
-		terminal.Plural(p.Files, "segment file"), terminal.BytesText(p.Bytes))
+	return fmt.Sprintf("deleted %s and %s, %s", display.Plural(int64(p.Backups), "backup"),
+		display.Plural(p.Files, "segment file"), display.BytesText(p.Bytes))
 }
 
 func backupVerifyCommand(s *cli.Session) *cobra.Command {
@@ -187,7 +188,7 @@ func backupListCommand(s *cli.Session) *cobra.Command {
 				}
 				b := summarizeBackup(m)
 				all, rows = append(all, b), append(rows, []string{strconv.Itoa(b.Number), b.Started.Format(time.RFC3339),
-					strconv.Itoa(b.Topics), humanize.Comma(b.Records), terminal.BytesText(b.Bytes), strconv.Itoa(b.Groups),
+					strconv.Itoa(b.Topics), humanize.Comma(b.Records), display.BytesText(b.Bytes), strconv.Itoa(b.Groups),
 					b.status()})
 			}
 			if s.Output == "json" {

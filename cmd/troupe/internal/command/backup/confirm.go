@@ -9,9 +9,9 @@ import (
 	"troupe/cmd/troupe/backup"
 	"troupe/cmd/troupe/internal/cli"
 	"troupe/cmd/troupe/internal/cli/view"
-	"troupe/cmd/troupe/internal/loss"
 	"troupe/gateway/client"
 	"troupe/gateway/protocol"
+	"troupe/gateway/tools/loss"
 )
 
 func restoreConfirmCommand(s *cli.Session) *cobra.Command {

@@ -12,6 +12,7 @@ import (
 	"troupe/cmd/troupe/internal/cli"
 	"troupe/cmd/troupe/internal/schedule"
 	"troupe/cmd/troupe/terminal"
+	"troupe/gateway/tools/display"
 )
 
 // minBackupInterval is the lowest value of --every.
@@ -123,8 +124,8 @@ func (b *scheduledBackup) report(o schedule.Outcome, took, wait time.Duration) {
 		return
 	}
 	line := fmt.Sprintf("%s created backup %d in %s: %s, %s; copied %s, %s", stamp, e.Backup.Number, cli.DurationText(took),
-		terminal.Plural(int64(e.Backup.Topics), "topic"), terminal.BytesText(e.Backup.Bytes),
-		terminal.Plural(r.copied.Records, "record"), terminal.BytesText(r.copied.Bytes))
+		display.Plural(int64(e.Backup.Topics), "topic"), display.BytesText(e.Backup.Bytes),
+		display.Plural(r.copied.Records, "record"), display.BytesText(r.copied.Bytes))
 	if r.pruned != nil && *r.pruned != (backup.Pruned{}) {
 		line += "; " + prunedText(*r.pruned)
 	}

@@ -10,6 +10,7 @@ import (
 	"troupe/cmd/troupe/internal/cli"
 	"troupe/cmd/troupe/terminal"
 	"troupe/gateway/client"
+	"troupe/gateway/tools/display"
 )
 
 const restoreHelp = `Restore a backup into a running cluster. Records keep their offsets and timestamps. DIR is a directory or
@@ -122,20 +123,20 @@ func showRestore(s *cli.Session, m *backup.Manifest, r *backup.Restored, written
 		return s.JSON(map[string]any{"backup": summarizeBackup(m), "dry_run": dryRun, "restored": r, "written": written})
 	}
 	if o.SchemasOnly {
-		fmt.Fprintf(s.Out, "%s %s from backup %d\n", verb, terminal.Plural(int64(r.SchemaVersions), "schema version"),
+		fmt.Fprintf(s.Out, "%s %s from backup %d\n", verb, display.Plural(int64(r.SchemaVersions), "schema version"),
 			m.Number)
 		return nil
 	}
 	if len(r.Finished) > 0 {
-		fmt.Fprintf(s.Out, "already restored from backup %d: %s\n", m.Number, terminal.Plural(int64(len(r.Finished)), "topic"))
+		fmt.Fprintf(s.Out, "already restored from backup %d: %s\n", m.Number, display.Plural(int64(len(r.Finished)), "topic"))
 		if len(r.Topics)+r.Users+r.ACLs+r.Quotas+r.SchemaVersions == 0 {
 			return nil
 		}
 	}
 	fmt.Fprintf(s.Out, "%s backup %d of cluster %s, taken at %s: %s, %s, %s, %s\n", verb, m.Number, m.Cluster,
-		m.Started.Format(time.RFC3339), terminal.Plural(int64(len(r.Topics)), "topic"),
-		groupsAndQueues(r.Groups, r.Queues), terminal.Plural(int64(r.Users), "user"),
-		terminal.Plural(int64(r.ACLs), "ACL")+andAny(r.Quotas, "quota")+andAny(r.SchemaVersions, "schema version"))
+		m.Started.Format(time.RFC3339), display.Plural(int64(len(r.Topics)), "topic"),
+		groupsAndQueues(r.Groups, r.Queues), display.Plural(int64(r.Users), "user"),
+		display.Plural(int64(r.ACLs), "ACL")+andAny(r.Quotas, "quota")+andAny(r.SchemaVersions, "schema version"))
 	if o.As != "" {
 		fmt.Fprintf(s.Out, "%s topic %s as %s\n", verb, o.Topics[0], o.As)
 	}

@@ -14,6 +14,7 @@ import (
 	"troupe/cmd/troupe/bench/experiment"
 	"troupe/cmd/troupe/internal/cli"
 	"troupe/cmd/troupe/terminal"
+	"troupe/gateway/tools/display"
 )
 
 func benchBackupCommand(s *cli.Session) *cobra.Command {
@@ -99,12 +100,12 @@ func showBackupResults(s *cli.Session, r BackupResults) error {
 	var rows [][]string
 	for i, b := range r.Backup {
 		c := r.Consume[i]
-		rows = append(rows, []string{fmt.Sprint(i + 1), terminal.BytesText(int64(rate(c))) + "/s",
-			terminal.BytesText(int64(rate(b))) + "/s", fmt.Sprintf("%.2f", rate(b)/rate(c)), terminal.BytesText(b.PeakBytes)})
+		rows = append(rows, []string{fmt.Sprint(i + 1), display.BytesText(int64(rate(c))) + "/s",
+			display.BytesText(int64(rate(b))) + "/s", fmt.Sprintf("%.2f", rate(b)/rate(c)), display.BytesText(b.PeakBytes)})
 	}
 	err := s.Table([]string{"ROUND", "CONSUME", "BACKUP", "BACKUP/CONSUME", "BACKUP MEMORY"}, rows)
 	fmt.Fprintf(s.Out, "\nwrite throughput of the backup disk (one file, with fsync): %s/s\n",
-		terminal.BytesText(int64(rate(r.Disk))))
+		display.BytesText(int64(rate(r.Disk))))
 	fmt.Fprintf(s.Out, "after %s more records were produced, the next backup copied %s records in %.2f s\n",
 		humanize.Comma(r.Added), humanize.Comma(r.Incremental.Records), r.Incremental.Seconds)
 	return err

@@ -15,6 +15,7 @@ import (
 	"troupe/cmd/troupe/config"
 	"troupe/cmd/troupe/internal/cli"
 	"troupe/cmd/troupe/terminal"
+	"troupe/gateway/tools/display"
 	"troupe/partitions/batch"
 )
 
@@ -218,7 +219,7 @@ func parseSize(flag, text string, limit int64) (int64, error) {
 	n, err := config.ParseBytes(text)
 	if err != nil || n > uint64(limit) {
 		return 0, terminal.Usagef("invalid value %q for %s: must be a size up to %s, such as 100, 64KiB or 1MiB",
-			text, flag, terminal.BytesText(limit))
+			text, flag, display.BytesText(limit))
 	}
 	return int64(n), nil
 }
@@ -250,7 +251,7 @@ func runLoad(ctx context.Context, s *cli.Session, flags *benchFlags,
 	err = measure(ctx, r, func(one *bench.Result) {
 		r.Results = append(r.Results, one)
 		if terminal.IsTerminal(s.Problems) {
-			fmt.Fprintf(s.Problems, "%s at %s: %s records/s\n", one.Kind, terminal.Plural(int64(one.Partitions), "partition"),
+			fmt.Fprintf(s.Problems, "%s at %s: %s records/s\n", one.Kind, display.Plural(int64(one.Partitions), "partition"),
 				humanize.Comma(int64(one.Achieved)))
 		}
 	})

@@ -15,6 +15,7 @@ import (
 	"troupe/cmd/troupe/bench/experiment"
 	"troupe/cmd/troupe/internal/cli"
 	"troupe/cmd/troupe/terminal"
+	"troupe/gateway/tools/display"
 )
 
 var benchCompactParts = []string{"rest", "producer", "idle"}
@@ -112,21 +113,21 @@ func benchCompact(ctx context.Context, s *cli.Session, measured *experiment.Comp
 }
 
 func writeAtRest(out io.Writer, r experiment.AtRest) {
-	fmt.Fprintf(out, "size at rest: %s one-record batches with %s\n", humanize.Comma(r.Log.Records), terminal.Plural(r.Log.Keys, "key"))
+	fmt.Fprintf(out, "size at rest: %s one-record batches with %s\n", humanize.Comma(r.Log.Records), display.Plural(r.Log.Keys, "key"))
 	fmt.Fprintf(out, "  first replica: %s on disk; read %s in %.1f ms\n",
-		terminal.BytesText(r.Bytes), terminal.Plural(r.Restore.Records, "record"), 1000*r.Restore.Seconds)
+		display.BytesText(r.Bytes), display.Plural(r.Restore.Records, "record"), 1000*r.Restore.Seconds)
 	fmt.Fprintf(out, "  new replica: %s on disk; read %s in %.1f ms; in sync after %.1f s\n",
-		terminal.BytesText(r.NewReplicaBytes), terminal.Plural(r.NewReplicaRestore.Records, "record"),
+		display.BytesText(r.NewReplicaBytes), display.Plural(r.NewReplicaRestore.Records, "record"),
 		1000*r.NewReplicaRestore.Seconds, r.CatchUpSeconds)
 }
 
 func writePass(out io.Writer, part string, r experiment.Pass) {
-	fmt.Fprintf(out, "%s: %s with %s\n", part, terminal.Plural(r.Log.Records, "record"), terminal.Plural(r.Log.Keys, "key"))
+	fmt.Fprintf(out, "%s: %s with %s\n", part, display.Plural(r.Log.Records, "record"), display.Plural(r.Log.Keys, "key"))
 	fmt.Fprintf(out, "  compacted from %s to %s in %.1f s, using %.1f s of CPU; then read %s in %.1f s\n",
-		terminal.BytesText(r.BytesBefore), terminal.BytesText(r.BytesAfter), r.Seconds, r.CPUSeconds,
-		terminal.Plural(r.Restore.Records, "record"), r.Restore.Seconds)
-	fmt.Fprintf(out, "  extra memory: %s (%s before, %s at the peak)\n", terminal.BytesText(r.PeakResidentBytes-r.ResidentBytes),
-		terminal.BytesText(r.ResidentBytes), terminal.BytesText(r.PeakResidentBytes))
+		display.BytesText(r.BytesBefore), display.BytesText(r.BytesAfter), r.Seconds, r.CPUSeconds,
+		display.Plural(r.Restore.Records, "record"), r.Restore.Seconds)
+	fmt.Fprintf(out, "  extra memory: %s (%s before, %s at the peak)\n", display.BytesText(r.PeakResidentBytes-r.ResidentBytes),
+		display.BytesText(r.ResidentBytes), display.BytesText(r.PeakResidentBytes))
 	if r.During != nil {
 		fmt.Fprintf(out, "  produce latency: p99 %.1f ms before, %.1f ms during, %.1f ms after "+
 			"(p99 during compaction is %.2f times the lower of the other two)\n",

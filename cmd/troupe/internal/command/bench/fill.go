@@ -9,6 +9,7 @@ import (
 	"troupe/cmd/troupe/bench/experiment"
 	"troupe/cmd/troupe/internal/cli"
 	"troupe/cmd/troupe/terminal"
+	"troupe/gateway/tools/display"
 )
 
 // fillFlags holds the flags of benchmarks that fill their own broker before measuring it.
@@ -45,7 +46,7 @@ func fill(ctx context.Context, s *cli.Session, flags fillFlags) (*experiment.Bro
 	if err != nil {
 		return nil, err
 	}
-	s.Statusf("writing %s to %s in %s", terminal.BytesText(bytes), terminal.Plural(int64(flags.partitions), "partition"), own.Temporary)
+	s.Statusf("writing %s to %s in %s", display.BytesText(bytes), display.Plural(int64(flags.partitions), "partition"), own.Temporary)
 	if err := own.Fill(ctx, bytes); err != nil {
 		return nil, errors.Join(err, own.Remove())
 	}

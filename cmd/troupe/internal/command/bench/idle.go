@@ -11,6 +11,7 @@ import (
 	"troupe/cmd/troupe/bench/experiment"
 	"troupe/cmd/troupe/internal/cli"
 	"troupe/cmd/troupe/terminal"
+	"troupe/gateway/tools/display"
 )
 
 func benchIdleCommand(s *cli.Session) *cobra.Command {
@@ -55,5 +56,5 @@ func benchIdle(ctx context.Context, s *cli.Session, flags fillFlags, rest, over 
 		"resident_bytes": after.Bytes, "core_share": share},
 		"the broker holds %s (%d bytes each) in %s\nafter idling for %v, it used %s of memory and "+
 			"%.1f %% of a CPU core (measured over %v)\n",
-		terminal.Plural(own.Written, "record"), experiment.RecordBytes, terminal.Plural(int64(own.Partitions), "partition"), rest, terminal.BytesText(after.Bytes), 100*share, over)
+		display.Plural(own.Written, "record"), experiment.RecordBytes, display.Plural(int64(own.Partitions), "partition"), rest, display.BytesText(after.Bytes), 100*share, over)
 }

@@ -14,6 +14,7 @@ import (
 	"troupe/cmd/troupe/bench/experiment"
 	"troupe/cmd/troupe/internal/cli"
 	"troupe/cmd/troupe/terminal"
+	"troupe/gateway/tools/display"
 )
 
 // protocolsFlags holds the flags of bench protocols.
@@ -69,7 +70,7 @@ func benchProtocols(ctx context.Context, s *cli.Session, flags protocolsFlags) (
 	defer func() { err = errors.Join(err, own.Remove()) }()
 	var costs []experiment.ProtocolCost
 	for _, records := range flags.records {
-		s.Statusf("measuring requests with %s (%d bytes per record)", terminal.Plural(int64(records), "record"), size)
+		s.Statusf("measuring requests with %s (%d bytes per record)", display.Plural(int64(records), "record"), size)
 		some, err := own.CompareProtocols(ctx, flags.measured, records)
 		if err != nil {
 			return err

@@ -11,6 +11,7 @@ import (
 	"troupe/cmd/troupe/bench/experiment"
 	"troupe/cmd/troupe/internal/cli"
 	"troupe/cmd/troupe/terminal"
+	"troupe/gateway/tools/display"
 )
 
 const (
@@ -67,10 +68,10 @@ func benchQuotas(ctx context.Context, s *cli.Session, in string, load experiment
 	for _, p := range phases {
 		quota, share := "none", "-"
 		if p.Limited {
-			quota, share = terminal.BytesText(load.Quota)+"/s", fmt.Sprintf("%.0f %%", 100*p.BytesPerSecond/float64(load.Quota))
+			quota, share = display.BytesText(load.Quota)+"/s", fmt.Sprintf("%.0f %%", 100*p.BytesPerSecond/float64(load.Quota))
 		}
 		rows = append(rows, []string{
-			p.Tenant, quota, terminal.BytesText(int64(p.BytesPerSecond)) + "/s", share, fmt.Sprint(p.Errors), fmt.Sprint(p.Rebalances),
+			p.Tenant, quota, display.BytesText(int64(p.BytesPerSecond)) + "/s", share, fmt.Sprint(p.Errors), fmt.Sprint(p.Rebalances),
 			fmt.Sprintf("%.2f ms", p.P50Millis), fmt.Sprintf("%.2f ms", p.P99Millis),
 		})
 		err = errors.Join(err, p.Check(load.Quota))

@@ -11,6 +11,7 @@ import (
 	"troupe/cmd/troupe/bench/experiment"
 	"troupe/cmd/troupe/internal/cli"
 	"troupe/cmd/troupe/terminal"
+	"troupe/gateway/tools/display"
 )
 
 func benchOpenCommand(s *cli.Session) *cobra.Command {
@@ -65,8 +66,8 @@ func benchOpen(ctx context.Context, s *cli.Session, flags fillFlags, rounds int)
 			"after_stop_ms": inMillis(stops), "after_kill_ms": inMillis(kills)})
 	}
 	fmt.Fprintf(s.Out, "startup time with %s (%d bytes each) in %s\n",
-		terminal.Plural(own.Written, "record"), experiment.RecordBytes,
-		terminal.Plural(int64(own.Partitions), "partition"))
+		display.Plural(own.Written, "record"), experiment.RecordBytes,
+		display.Plural(int64(own.Partitions), "partition"))
 	return errors.Join(printWaits(s, "after a graceful stop", stops), printWaits(s, "after a kill (SIGKILL)", kills))
 }
 
@@ -123,7 +124,7 @@ func benchLookup(ctx context.Context, s *cli.Session, flags fillFlags, rounds in
 		})
 	}
 	fmt.Fprintf(s.Out, "lookup by time after a restart, with %s (%d bytes each) in %s\n",
-		terminal.Plural(own.Written, "record"), experiment.RecordBytes, terminal.Plural(int64(own.Partitions), "partition"))
+		display.Plural(own.Written, "record"), experiment.RecordBytes, display.Plural(int64(own.Partitions), "partition"))
 	for i, l := range lookups {
 		after := "graceful stop"
 		if l.Killed {
@@ -139,5 +140,5 @@ func bytesReadText(n int64) string {
 	if n < 0 {
 		return "an unknown amount"
 	}
-	return terminal.BytesText(n)
+	return display.BytesText(n)
 }

@@ -11,6 +11,7 @@ import (
 	"troupe/cmd/troupe/bench/experiment"
 	"troupe/cmd/troupe/internal/cli"
 	"troupe/cmd/troupe/terminal"
+	"troupe/gateway/tools/display"
 )
 
 // maxSchemaConnections is below the number of requests that the registry lets wait.
@@ -62,14 +63,14 @@ func benchSchemas(ctx context.Context, s *cli.Session, in string, load experimen
 	if s.Output == "json" {
 		return s.JSON(r)
 	}
-	fmt.Fprintf(s.Out, "%s of %d bytes on one broker, with %s\n", terminal.Plural(int64(r.Schemas), "schema"),
-		r.SchemaBytes, terminal.Plural(int64(r.Connections), "connection"))
+	fmt.Fprintf(s.Out, "%s of %d bytes on one broker, with %s\n", display.Plural(int64(r.Schemas), "schema"),
+		r.SchemaBytes, display.Plural(int64(r.Connections), "connection"))
 	fmt.Fprintf(s.Out, "registrations:    %.0f/s\n", r.RegistrationsPerSecond)
 	fmt.Fprintf(s.Out, "uncached lookups: %.0f/s\n", r.ColdPerSecond)
 	fmt.Fprintf(s.Out, "cached lookups:   %.0f/s, p50 %.2f ms, p99 %.2f ms\n", r.LookupsPerSecond, r.P50Millis, r.P99Millis)
 	if r.ResidentAfter > 0 {
-		fmt.Fprintf(s.Out, "resident memory:  %s before, %s after\n", terminal.BytesText(r.ResidentBefore),
-			terminal.BytesText(r.ResidentAfter))
+		fmt.Fprintf(s.Out, "resident memory:  %s before, %s after\n", display.BytesText(r.ResidentBefore),
+			display.BytesText(r.ResidentAfter))
 	}
 	return nil
 }

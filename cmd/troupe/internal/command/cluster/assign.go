@@ -12,6 +12,7 @@ import (
 	"troupe/cmd/troupe/terminal"
 	"troupe/gateway/client"
 	"troupe/gateway/protocol"
+	"troupe/gateway/tools/display"
 	"troupe/partitions/catalog"
 	"troupe/partitions/id"
 )
@@ -110,11 +111,11 @@ func assign(ctx context.Context, s *cli.Session, broker *client.Client, topic st
 	}
 	if settled {
 		return s.Printf("reassignment of %s/%d to %s is complete\n",
-			topic, number, terminal.Plural(int64(len(assigned.Replicas)), "broker"))
+			topic, number, display.Plural(int64(len(assigned.Replicas)), "broker"))
 	}
 	return s.Printf(
 		"assigned %s/%d to %s (assignment version %d); run `troupe cluster partitions %s` to check progress\n",
-		topic, number, terminal.Plural(int64(len(assigned.Replicas)), "broker"), assigned.Assigned, topic)
+		topic, number, display.Plural(int64(len(assigned.Replicas)), "broker"), assigned.Assigned, topic)
 }
 
 // noteReplicas warns if a partition will not keep the given number of replicas, because its topic's
@@ -126,12 +127,12 @@ func noteReplicas(ctx context.Context, s *cli.Session, broker *client.Client, cl
 	}
 	if described.SettingsHidden {
 		fmt.Fprintf(s.Problems, "Cannot check whether %s/%d will keep %s (%s).\n",
-			topic, number, terminal.Plural(int64(given), "replica"), view.SettingsHiddenText(topic))
+			topic, number, display.Plural(int64(given), "replica"), view.SettingsHiddenText(topic))
 	} else if want := keptReplicas(described, cluster, given); want != given {
 		fmt.Fprintf(s.Hints(s.Problems), "Topic %s is configured for %s per partition, but you assigned %s to "+
 			"%s/%d. The cluster will soon restore the configured number. To change the replication factor, "+
 			"run `troupe topic alter %s --set replicas=%d`.\n",
-			topic, terminal.Plural(int64(want), "replica"), terminal.Plural(int64(given), "replica"), topic, number, topic, given)
+			topic, display.Plural(int64(want), "replica"), display.Plural(int64(given), "replica"), topic, number, topic, given)
 	}
 	return nil
 }

@@ -6,10 +6,10 @@ import (
 	"strings"
 	"testing"
 
-	"troupe/cmd/troupe/health"
 	"troupe/cmd/troupe/internal/cli"
 	"troupe/cmd/troupe/terminal"
 	"troupe/gateway/protocol"
+	"troupe/gateway/tools/health"
 )
 
 // TestUnhealthy checks how a cluster's problems are reported to users and to scripts.

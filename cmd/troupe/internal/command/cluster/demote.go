@@ -11,12 +11,13 @@ import (
 
 	"github.com/spf13/cobra"
 
-	"troupe/cmd/troupe/health"
 	"troupe/cmd/troupe/internal/cli"
 	"troupe/cmd/troupe/internal/cli/view"
 	"troupe/cmd/troupe/terminal"
 	"troupe/gateway/client"
 	"troupe/gateway/protocol"
+	"troupe/gateway/tools/display"
+	"troupe/gateway/tools/health"
 	"troupe/partitions"
 	"troupe/partitions/catalog"
 	"troupe/partitions/groups"
@@ -186,7 +187,7 @@ func printHandover(s *cli.Session, h handover) error {
 	}
 	leads := "leads no partitions"
 	if n := int64(len(h.Leads)) + h.Unlisted; n > 0 {
-		leads = "still leads " + terminal.Plural(n, "partition")
+		leads = "still leads " + display.Plural(n, "partition")
 	}
 	if h.Unlisted > 0 {
 		leads += fmt.Sprintf(" (%d not listed: moving right now, or in topics that you may not describe)", h.Unlisted)
@@ -198,7 +199,7 @@ func printHandover(s *cli.Session, h handover) error {
 	for _, p := range h.Leads {
 		rows = append(rows, []string{p.Topic, strconv.Itoa(int(p.Partition)), p.Reason})
 	}
-	return terminal.WriteList(s.Out, []string{"TOPIC", "PARTITION", "REASON"}, rows, s.Rows(), "partition")
+	return display.WriteList(s.Out, []string{"TOPIC", "PARTITION", "REASON"}, rows, s.Rows(), "partition")
 }
 
 func clusterPromoteCommand(s *cli.Session) *cobra.Command {

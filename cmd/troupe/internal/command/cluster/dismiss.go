@@ -9,10 +9,10 @@ import (
 
 	"troupe/cmd/troupe/internal/cli"
 	"troupe/cmd/troupe/internal/cli/view"
-	"troupe/cmd/troupe/internal/loss"
-	"troupe/cmd/troupe/terminal"
 	"troupe/gateway/client"
 	"troupe/gateway/protocol"
+	"troupe/gateway/tools/display"
+	"troupe/gateway/tools/loss"
 	"troupe/partitions/id"
 )
 
@@ -41,7 +41,7 @@ func awaitDeleted(ctx context.Context, out io.Writer,
 		}
 		left := deletedOn(plan, node)
 		if left > 0 && left != deletedOn(last, node) {
-			fmt.Fprintf(out, "%s of deleted topics left on broker %v\n", terminal.Plural(left, "replica"), node)
+			fmt.Fprintf(out, "%s of deleted topics left on broker %v\n", display.Plural(left, "replica"), node)
 		}
 		// A small move can finish before any of its bytes are reported.
 		finished := len(plan.Moving)+len(plan.Next) < len(last.Moving)+len(last.Next)

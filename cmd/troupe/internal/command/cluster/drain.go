@@ -9,12 +9,13 @@ import (
 
 	"github.com/spf13/cobra"
 
-	"troupe/cmd/troupe/health"
 	"troupe/cmd/troupe/internal/cli"
 	"troupe/cmd/troupe/internal/cli/view"
 	"troupe/cmd/troupe/terminal"
 	"troupe/gateway/client"
 	"troupe/gateway/protocol"
+	"troupe/gateway/tools/display"
+	"troupe/gateway/tools/health"
 	"troupe/partitions/catalog"
 	"troupe/partitions/id"
 )
@@ -102,12 +103,12 @@ func awaitEmpty(ctx context.Context, s *cli.Session, broker *client.Client, node
 		case left == 0:
 			return true, nil
 		case left != last:
-			fmt.Fprintf(s.Problems, "%s left on broker %v\n", terminal.Plural(left, "replica"), node)
+			fmt.Fprintf(s.Problems, "%s left on broker %v\n", display.Plural(left, "replica"), node)
 			last = left
 		}
 		if watch.stalled(left) {
 			fmt.Fprintf(s.Problems, "%s remaining on broker %v: %s\n",
-				terminal.Plural(left, "replica"), node, drainStallReason(cluster, node))
+				display.Plural(left, "replica"), node, drainStallReason(cluster, node))
 		}
 		return false, nil
 	})

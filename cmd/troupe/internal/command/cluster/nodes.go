@@ -6,11 +6,11 @@ import (
 
 	"github.com/spf13/cobra"
 
-	"troupe/cmd/troupe/health"
 	"troupe/cmd/troupe/internal/cli"
-	"troupe/cmd/troupe/terminal"
 	"troupe/gateway/client"
 	"troupe/gateway/protocol"
+	"troupe/gateway/tools/display"
+	"troupe/gateway/tools/health"
 )
 
 func clusterNodesCommand(s *cli.Session) *cobra.Command {
@@ -63,7 +63,7 @@ func showNodes(s *cli.Session, cluster *protocol.DescribeClusterResponse) error 
 		}
 		reserve := "-"
 		if n.Disk != nil {
-			reserve = terminal.BytesText(n.Disk.Reserve)
+			reserve = display.BytesText(n.Disk.Reserve)
 		}
 		rows = append(rows, []string{n.Node, number, cmp.Or(n.Peer, "-"), cmp.Or(n.Gateway, "-"), cmp.Or(n.Kafka, "-"), cmp.Or(n.Rack, "-"), cmp.Or(n.State, "-"), n.Status(), n.Heard(),
 			n.Disk.String(), reserve, n.UnderReplicatedText(), fmt.Sprint(n.Replicas), fmt.Sprint(n.Leaders), cmp.Or(n.Version, "-")})

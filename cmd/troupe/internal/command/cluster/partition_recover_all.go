@@ -8,12 +8,12 @@ import (
 	"strings"
 	"time"
 
-	"troupe/cmd/internal/task"
 	"troupe/cmd/troupe/internal/cli"
 	"troupe/cmd/troupe/internal/cli/view"
-	"troupe/cmd/troupe/terminal"
 	"troupe/gateway/client"
 	"troupe/gateway/protocol"
+	"troupe/gateway/tools/display"
+	"troupe/gateway/tools/task"
 	"troupe/partitions/groups"
 	"troupe/partitions/schemas"
 	"troupe/partitions/transactions"
@@ -157,7 +157,7 @@ func printRecovered(s *cli.Session, offline []*plannedRecovery, flags recoverFla
 		}
 		results = append(results, r)
 	}
-	count := terminal.Plural(int64(len(offline)-left), "partition")
+	count := display.Plural(int64(len(offline)-left), "partition")
 	switch {
 	case len(offline) == 0:
 		text.WriteString("no partition is offline; nothing to recover\n")
@@ -175,7 +175,7 @@ func printRecovered(s *cli.Session, offline []*plannedRecovery, flags recoverFla
 		_, err = fmt.Fprint(s.Hints(s.Out), text.String())
 	}
 	if err == nil && left > 0 {
-		err = fmt.Errorf("%d of %s skipped or not recovered", left, terminal.Plural(int64(len(offline)), "offline partition"))
+		err = fmt.Errorf("%d of %s skipped or not recovered", left, display.Plural(int64(len(offline)), "offline partition"))
 	}
 	return err
 }

@@ -12,13 +12,14 @@ import (
 
 	"github.com/spf13/cobra"
 
-	"troupe/cmd/internal/task"
-	"troupe/cmd/troupe/health"
 	"troupe/cmd/troupe/internal/cli"
 	"troupe/cmd/troupe/internal/cli/view"
 	"troupe/cmd/troupe/terminal"
 	"troupe/gateway/client"
 	"troupe/gateway/protocol"
+	"troupe/gateway/tools/display"
+	"troupe/gateway/tools/health"
+	"troupe/gateway/tools/task"
 	"troupe/partitions/catalog"
 	"troupe/partitions/id"
 )
@@ -170,22 +171,22 @@ func clusterPartitions(s *cli.Session, out, notes io.Writer, topics []*protocol.
 				continue
 			}
 			all = append(all, listed{t.Topic, view.JSONPartitionOf(p)})
-			rows = append(rows, []string{t.Topic, strconv.Itoa(int(p.Partition)), terminal.NodeText(p.Leader), view.ReplicasText(p, short, d),
+			rows = append(rows, []string{t.Topic, strconv.Itoa(int(p.Partition)), display.NodeText(p.Leader), view.ReplicasText(p, short, d),
 				strconv.FormatInt(int64(p.Assigned), 10), view.PartitionState(p, d)})
 		}
 	}
 	switch {
 	case s.Output == "json":
-		return terminal.WriteJSON(out, all)
+		return display.WriteJSON(out, all)
 	case len(rows) == 0:
 		_, err := fmt.Fprintf(notes, "No unsettled partitions (%s checked).\n",
-			terminal.Plural(int64(total), "partition"))
+			display.Plural(int64(total), "partition"))
 		return err
 	}
 	shown := rows[:min(len(rows), s.Rows())]
-	if err := terminal.WriteTable(out, []string{"TOPIC", "PARTITION", "LEADER", "REPLICAS", "VERSION",
+	if err := display.WriteTable(out, []string{"TOPIC", "PARTITION", "LEADER", "REPLICAS", "VERSION",
 		"STATE"}, shown); err != nil {
 		return err
 	}
-	return terminal.WriteRest(out, len(rows)+left, len(shown), "partition")
+	return display.WriteRest(out, len(rows)+left, len(shown), "partition")
 }

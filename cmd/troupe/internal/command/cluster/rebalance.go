@@ -11,11 +11,12 @@ import (
 
 	"github.com/spf13/cobra"
 
-	"troupe/cmd/troupe/health"
 	"troupe/cmd/troupe/internal/cli"
 	"troupe/cmd/troupe/terminal"
 	"troupe/gateway/client"
 	"troupe/gateway/protocol"
+	"troupe/gateway/tools/display"
+	"troupe/gateway/tools/health"
 	"troupe/partitions/catalog"
 	"troupe/partitions/id"
 )
@@ -128,7 +129,7 @@ func showPlan(s *cli.Session, plan *protocol.PlanMovesResponse, cluster *protoco
 	for _, m := range all {
 		size := "-"
 		if m.Bytes > 0 {
-			size = terminal.BytesText(m.Bytes)
+			size = display.BytesText(m.Bytes)
 		}
 		rows = append(rows, []string{
 			m.Topic, fmt.Sprint(m.Partition), m.State, shortened(m.From, short), shortened(m.To, short), size, m.Why,
@@ -149,7 +150,7 @@ func printEmptyPlan(s *cli.Session, cluster *protocol.DescribeClusterResponse) e
 		if n.State == catalog.Draining.String() && n.Replicas > 0 {
 			kept = true
 			fmt.Fprintf(s.Problems, "No reassignment is in progress, but draining broker %v still has %s: %s\n",
-				n.Node, terminal.Plural(n.Replicas, "replica"), drainStallReason(cluster, n.Node))
+				n.Node, display.Plural(n.Replicas, "replica"), drainStallReason(cluster, n.Node))
 		}
 	}
 	if kept {
@@ -207,7 +208,7 @@ func (r *Rebalancing) run(ctx context.Context) error {
 			return true, nil
 		}
 		if line := fmt.Sprintf("reassigning %s, %d more pending",
-			terminal.Plural(int64(max(len(plan.Moving), len(r.Started))), "partition"), left); line != lastLine {
+			display.Plural(int64(max(len(plan.Moving), len(r.Started))), "partition"), left); line != lastLine {
 			fmt.Fprintln(r.Problems, line)
 			lastLine = line
 		}
@@ -275,10 +276,10 @@ func (r *Rebalancing) summary() error {
 	}
 	if len(r.Started) > 0 {
 		_, err := fmt.Fprintf(r.Hints(r.Out), "started %s; run `troupe cluster rebalance --dry-run` to check progress\n",
-			terminal.Plural(int64(r.moved), "reassignment"))
+			display.Plural(int64(r.moved), "reassignment"))
 		return err
 	}
 	_, err := fmt.Fprintf(r.Out, "rebalance complete: no reassignments remain; this command started %s\n",
-		terminal.Plural(int64(r.moved), "reassignment"))
+		display.Plural(int64(r.moved), "reassignment"))
 	return err
 }

@@ -13,6 +13,7 @@ import (
 	"troupe/cmd/troupe/internal/cli"
 	"troupe/cmd/troupe/internal/offline"
 	"troupe/cmd/troupe/terminal"
+	"troupe/gateway/tools/display"
 	"troupe/partitions"
 	"troupe/partitions/catalog"
 	"troupe/partitions/id"
@@ -113,7 +114,7 @@ func printOfflineCatalog(s *cli.Session, c *offline.Catalog) error {
 		return s.JSON(c.WithDamage(map[string]any{
 			"node": c.Identity.Node.String(), "cluster": c.Identity.Cluster.String(), "epoch": c.Identity.Epoch.String(),
 			"replica": uint64(c.Replica), "last_index": uint64(c.Status.Last), "last_term": uint64(c.Status.LastTerm),
-			"committed_index": uint64(c.Status.Applied), "newest": terminal.TimeText(c.Clock), "topics": topics, "partitions": count,
+			"committed_index": uint64(c.Status.Applied), "newest": display.TimeText(c.Clock), "topics": topics, "partitions": count,
 			"voters": nodesText(c.Status.Voters), "brokers": len(c.State.Nodes), "recovered": false,
 		}))
 	}
@@ -124,8 +125,8 @@ func printOfflineCatalog(s *cli.Session, c *offline.Catalog) error {
   last entry: index %d, term %d; last write at %s; entries up to %d are known to be committed
   %s, %s, %s
   voters: %s
-`, c.Identity.Node, c.Identity.Cluster, c.Identity.Epoch, c.Replica, c.Status.Last, c.Status.LastTerm, terminal.TimeText(c.Clock), c.Status.Applied,
-		terminal.Plural(int64(topics), "topic"), terminal.Plural(int64(count), "partition"), terminal.Plural(int64(len(c.State.Nodes)), "broker"),
+`, c.Identity.Node, c.Identity.Cluster, c.Identity.Epoch, c.Replica, c.Status.Last, c.Status.LastTerm, display.TimeText(c.Clock), c.Status.Applied,
+		display.Plural(int64(topics), "topic"), display.Plural(int64(count), "partition"), display.Plural(int64(len(c.State.Nodes)), "broker"),
 		strings.Join(nodesText(c.Status.Voters), ", "))
 	return err
 }

@@ -7,14 +7,14 @@ import (
 	"slices"
 	"time"
 
-	"troupe/cmd/internal/task"
-	"troupe/cmd/troupe/health"
 	"troupe/cmd/troupe/internal/cli"
 	"troupe/cmd/troupe/internal/cli/view"
-	"troupe/cmd/troupe/internal/oidc"
-	"troupe/cmd/troupe/terminal"
 	"troupe/gateway/client"
 	"troupe/gateway/protocol"
+	"troupe/gateway/tools/display"
+	"troupe/gateway/tools/health"
+	"troupe/gateway/tools/oidc"
+	"troupe/gateway/tools/task"
 	"troupe/partitions"
 	"troupe/partitions/groups"
 	"troupe/partitions/schemas"
@@ -59,7 +59,7 @@ func (g *restartGate) check(ctx context.Context, out io.Writer, wanted int) erro
 		case err != nil:
 			return err
 		case n > 0:
-			problems = append(problems, terminal.Plural(int64(n), "partition")+" under-replicated or being reassigned; "+
+			problems = append(problems, display.Plural(int64(n), "partition")+" under-replicated or being reassigned; "+
 				"run `troupe cluster partitions --unsettled` for details")
 		}
 		if cluster, err = describeForRestart(ctx, broker); err != nil {

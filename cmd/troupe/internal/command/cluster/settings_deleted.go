@@ -7,8 +7,8 @@ import (
 	"slices"
 	"time"
 
-	"troupe/cmd/troupe/internal/loss"
 	"troupe/gateway/client"
+	"troupe/gateway/tools/loss"
 	"troupe/partitions/catalog"
 )
 

@@ -7,12 +7,13 @@ import (
 
 	"github.com/spf13/cobra"
 
-	"troupe/cmd/troupe/health"
 	"troupe/cmd/troupe/internal/cli"
 	"troupe/cmd/troupe/internal/cli/view"
 	"troupe/cmd/troupe/terminal"
 	"troupe/gateway/client"
 	"troupe/gateway/protocol"
+	"troupe/gateway/tools/display"
+	"troupe/gateway/tools/health"
 )
 
 // clusterStatus prints a cluster's status, and returns an error if it has problems.
@@ -23,12 +24,12 @@ func clusterStatus(s *cli.Session, out io.Writer, cluster *protocol.DescribeClus
 	h.Problems, h.Healthy = append(h.Problems, more...), h.Healthy && len(more) == 0
 	var err error
 	if s.Output == "json" {
-		err = terminal.WriteJSON(out, h)
+		err = display.WriteJSON(out, h)
 	} else {
 		err = h.Print(s.Hints(out), s.Rows())
 	}
 	if err == nil && !h.Healthy {
-		text := "the cluster is not healthy: " + terminal.Plural(int64(len(h.Problems)), "problem")
+		text := "the cluster is not healthy: " + display.Plural(int64(len(h.Problems)), "problem")
 		if cause := h.Cause(); cause != "" {
 			text = cause + ": " + text
 		}

@@ -12,6 +12,7 @@ import (
 	"troupe/cmd/troupe/terminal"
 	"troupe/gateway/client"
 	"troupe/gateway/protocol"
+	"troupe/gateway/tools/display"
 	"troupe/partitions/id"
 )
 
@@ -137,7 +138,7 @@ func describePartition(ctx context.Context, broker *client.Client, topic string,
 	}
 	if int(number) >= len(described.Partitions) {
 		return nil, terminal.Usagef("topic %s has %s, numbered from 0: partition %d does not exist",
-			topic, terminal.Plural(int64(len(described.Partitions)), "partition"), number)
+			topic, display.Plural(int64(len(described.Partitions)), "partition"), number)
 	}
 	return &described.Partitions[number], nil
 }

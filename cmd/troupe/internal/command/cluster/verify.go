@@ -8,12 +8,13 @@ import (
 
 	"github.com/spf13/cobra"
 
-	"troupe/cmd/internal/task"
 	"troupe/cmd/troupe/config"
 	"troupe/cmd/troupe/internal/cli"
 	"troupe/cmd/troupe/terminal"
 	"troupe/gateway/client"
 	"troupe/gateway/protocol"
+	"troupe/gateway/tools/display"
+	"troupe/gateway/tools/task"
 	"troupe/partitions"
 	"troupe/partitions/id"
 )
@@ -282,5 +283,5 @@ func showVerified(s *cli.Session, all []verified, summary string) error {
 
 // differingError gives only the number of partitions, since the table lists them.
 func differingError(bad, all int) error {
-	return cli.Exitf(cli.ExitUnhealthy, "%d of %s differ or could not be compared", bad, terminal.Plural(int64(all), "partition"))
+	return cli.Exitf(cli.ExitUnhealthy, "%d of %s differ or could not be compared", bad, display.Plural(int64(all), "partition"))
 }

@@ -17,13 +17,13 @@ import (
 	"github.com/spf13/cobra"
 
 	"troupe/cmd/troupe/accesslog"
-	"troupe/cmd/troupe/health"
 	"troupe/cmd/troupe/internal/cli"
 	"troupe/cmd/troupe/local"
 	"troupe/cmd/troupe/login"
 	"troupe/cmd/troupe/terminal"
 	"troupe/gateway/client"
 	"troupe/gateway/protocol"
+	"troupe/gateway/tools/health"
 	"troupe/partitions/id"
 )
 

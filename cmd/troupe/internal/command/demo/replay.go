@@ -11,12 +11,13 @@ import (
 
 	"github.com/dustin/go-humanize"
 
-	"troupe/cmd/internal/task"
 	"troupe/cmd/troupe/internal/cli"
 	"troupe/cmd/troupe/internal/delivery"
 	"troupe/cmd/troupe/local"
 	"troupe/cmd/troupe/terminal"
 	"troupe/gateway/client"
+	"troupe/gateway/tools/display"
+	"troupe/gateway/tools/task"
 	"troupe/partitions/id"
 )
 
@@ -337,7 +338,7 @@ func (r *replay) killBroker(victim *local.Broker, led []int32) *brokerKill {
 	r.mu.Unlock()
 	close(r.killed)
 	r.view.println(factLine("kill -9", "process %d (leader of %s) during pass %d; %s records acknowledged, %s in flight",
-		victim.PID(), terminal.Plural(int64(len(led)), "partition"), f.first/len(r.demo.lines)+1,
+		victim.PID(), display.Plural(int64(len(led)), "partition"), f.first/len(r.demo.lines)+1,
 		humanize.Comma(int64(acknowledged)), humanize.Comma(int64(inFlight))))
 	return f
 }

@@ -17,6 +17,7 @@ import (
 	"troupe/cmd/troupe/terminal"
 	"troupe/gateway/client"
 	"troupe/gateway/protocol"
+	"troupe/gateway/tools/display"
 )
 
 // replayView displays a running replay: as a table that is redrawn on a terminal, and as periodic
@@ -160,7 +161,7 @@ func (v *replayView) table() {
 		rows = append(rows, []string{b.name, b.gateway, b.led, b.state})
 	}
 	// Writing to a buffer cannot fail.
-	_ = terminal.WriteTable(&text, []string{"BROKER", "ADDRESS", "LEADERS", "STATE"}, rows)
+	_ = display.WriteTable(&text, []string{"BROKER", "ADDRESS", "LEADERS", "STATE"}, rows)
 	if v.topic != nil {
 		rows = nil
 		short := v.replay.demo.short
@@ -176,7 +177,7 @@ func (v *replayView) table() {
 			}
 			rows = append(rows, []string{strconv.Itoa(int(p.Partition)), leader, strconv.FormatUint(uint64(p.Term), 10), view.ReplicasText(p, short, nil), records})
 		}
-		_ = terminal.WriteTable(&text, []string{"PARTITION", "LEADER", "TERM", "REPLICAS", "RECORDS"}, rows)
+		_ = display.WriteTable(&text, []string{"PARTITION", "LEADER", "TERM", "REPLICAS", "RECORDS"}, rows)
 	}
 	v.mu.Lock()
 	defer v.mu.Unlock()

@@ -11,9 +11,9 @@ import (
 
 	"troupe/cmd/troupe/internal/cli"
 	"troupe/cmd/troupe/internal/cli/view"
-	"troupe/cmd/troupe/terminal"
 	"troupe/gateway/client"
 	"troupe/gateway/protocol"
+	"troupe/gateway/tools/display"
 )
 
 func groupDeleteCommand(s *cli.Session) *cobra.Command {
@@ -100,7 +100,7 @@ func deleteGroupOffsets(ctx context.Context, s *cli.Session, broker *client.Clie
 		}))
 	}
 	if count > 0 {
-		fmt.Fprintf(s.Out, "deleted %s of group %s in %s\n", terminal.Plural(count, "offset"), view.Printable(group),
+		fmt.Fprintf(s.Out, "deleted %s of group %s in %s\n", display.Plural(count, "offset"), view.Printable(group),
 			view.TopicsText(slices.Collect(maps.Keys(deleted))))
 	}
 	printUndo(s, group, old)

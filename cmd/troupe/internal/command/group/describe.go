@@ -12,9 +12,9 @@ import (
 
 	"troupe/cmd/troupe/internal/cli"
 	"troupe/cmd/troupe/internal/cli/view"
-	"troupe/cmd/troupe/terminal"
 	"troupe/gateway/client"
 	"troupe/gateway/protocol"
+	"troupe/gateway/tools/display"
 	"troupe/partitions/id"
 )
 
@@ -108,7 +108,7 @@ func describeGroup(ctx context.Context, s *cli.Session, broker *client.Client, g
 			view.LagText(r.Unread), behind, view.Printable(r.Member)})
 	}
 	fmt.Fprintf(s.Hints(s.Out), "group %s is %s, with %s; total lag is %s%s\n%s", view.Printable(group), described.State,
-		terminal.Plural(int64(len(described.Members)), "member"), total.Bound(), terminal.Plural(lag.Lag, "record"),
+		display.Plural(int64(len(described.Members)), "member"), total.Bound(), display.Plural(lag.Lag, "record"),
 		total.Notes())
 	if app != nil {
 		if err := app.print(s); err != nil {

@@ -7,9 +7,9 @@ import (
 
 	"troupe/cmd/troupe/internal/cli"
 	"troupe/cmd/troupe/internal/cli/view"
-	"troupe/cmd/troupe/terminal"
 	"troupe/gateway/client"
 	"troupe/gateway/protocol"
+	"troupe/gateway/tools/display"
 )
 
 // checkUnused returns an error if members would make the broker reject a change of the group's offsets.
@@ -28,7 +28,7 @@ func checkMembers(group string, g *protocol.DescribeGroupResponse, topics []stri
 	members := g.Members
 	if len(topics) == 0 && len(members) > 0 {
 		return explainGroupInUse(protocol.NewError(protocol.CodeGroupInUse, "group %q has %s; stop its consumers first",
-			group, terminal.Plural(int64(len(members)), "member")))
+			group, display.Plural(int64(len(members)), "member")))
 	}
 	for _, topic := range topics {
 		assigned := func(p protocol.GroupPartitions) bool { return p.Topic == topic }

@@ -14,10 +14,11 @@ import (
 
 	"troupe/cmd/troupe/internal/cli"
 	"troupe/cmd/troupe/internal/cli/view"
-	"troupe/cmd/troupe/internal/position"
 	"troupe/cmd/troupe/terminal"
 	"troupe/gateway/client"
 	"troupe/gateway/protocol"
+	"troupe/gateway/tools/display"
+	"troupe/gateway/tools/position"
 	"troupe/partitions/id"
 )
 
@@ -195,7 +196,7 @@ func printReset(s *cli.Session, group string, rows []view.ResetRow, old position
 	if dryRun {
 		done = "would reset"
 	}
-	fmt.Fprintf(s.Out, "%s group %s in %s\n\n", done, view.Printable(group), terminal.Plural(int64(len(rows)), "partition"))
+	fmt.Fprintf(s.Out, "%s group %s in %s\n\n", done, view.Printable(group), display.Plural(int64(len(rows)), "partition"))
 	table := [][]string{}
 	for _, r := range rows {
 		table = append(table, []string{r.Topic, strconv.Itoa(int(r.Partition)), offsetOrDash(r.Was), offsetOrDash(r.Is)})

@@ -6,8 +6,8 @@ import (
 
 	"troupe/cmd/troupe/internal/cli"
 	"troupe/cmd/troupe/internal/cli/view"
-	"troupe/cmd/troupe/internal/clienttext"
 	"troupe/gateway/protocol"
+	"troupe/gateway/tools/clienttext"
 )
 
 // application is the part of a description that only a streams group has.

@@ -14,6 +14,7 @@ import (
 	"troupe/cmd/troupe/internal/cli/view"
 	"troupe/cmd/troupe/internal/offline"
 	"troupe/cmd/troupe/terminal"
+	"troupe/gateway/tools/display"
 	"troupe/partitions/id"
 	"troupe/wal"
 )
@@ -62,9 +63,9 @@ func asideTitles(more ...string) []string {
 func asideRow(e offline.AsideEntry) []string {
 	written := "-"
 	if e.Files > 0 {
-		written = terminal.TimeText(id.Timestamp(e.Modified.UnixMilli()))
+		written = display.TimeText(id.Timestamp(e.Modified.UnixMilli()))
 	}
-	return []string{e.Name, e.Kind, cmp.Or(e.Partition, "-"), strconv.Itoa(e.Files), terminal.BytesText(e.Bytes), written}
+	return []string{e.Name, e.Kind, cmp.Or(e.Partition, "-"), strconv.Itoa(e.Files), display.BytesText(e.Bytes), written}
 }
 
 // findAside returns an entry that is complete.

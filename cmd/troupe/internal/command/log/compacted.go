@@ -8,7 +8,7 @@ import (
 
 	"troupe/cmd/troupe/internal/cli"
 	"troupe/cmd/troupe/internal/cli/view"
-	"troupe/cmd/troupe/terminal"
+	"troupe/gateway/tools/display"
 	"troupe/partitions/id"
 	"troupe/wal"
 )
@@ -47,7 +47,7 @@ func printCompactedSummaries(s *cli.Session, all []verifiedLog) error {
 			end = fmt.Sprint(c.End)
 		}
 		rows = append(rows, []string{
-			v.Partition, fmt.Sprint(uint64(v.Replica)), end, humanize.Comma(c.Records), strconv.Itoa(c.Segments), terminal.BytesText(c.Bytes),
+			v.Partition, fmt.Sprint(uint64(v.Replica)), end, humanize.Comma(c.Records), strconv.Itoa(c.Segments), display.BytesText(c.Bytes),
 		})
 	}
 	if len(rows) == 0 {
@@ -98,7 +98,7 @@ func (r *repairedCompacted) discarded() (parts []string) {
 	}
 	if len(r.Lost) == 0 && r.Rewritten > 0 {
 		parts = append(parts, fmt.Sprintf("the damaged bytes of %s (no records are lost)",
-			terminal.Plural(int64(r.Rewritten), "compacted segment")))
+			display.Plural(int64(r.Rewritten), "compacted segment")))
 	}
 	return parts
 }

@@ -15,6 +15,7 @@ import (
 	"troupe/cmd/troupe/internal/cli"
 	"troupe/cmd/troupe/internal/cli/view"
 	"troupe/cmd/troupe/terminal"
+	"troupe/gateway/tools/display"
 	"troupe/partitions"
 	"troupe/partitions/batch"
 	"troupe/partitions/catalog"
@@ -300,7 +301,7 @@ func (l *logs) describeIdentity() string {
 		cluster = "cluster " + l.Identity.Cluster.String()
 	}
 	return fmt.Sprintf("node %v, %s, incarnation %d, %s registered", l.Identity.Node, cluster,
-		l.Identity.Incarnation, terminal.Plural(int64(len(l.Register)), "change"))
+		l.Identity.Incarnation, display.Plural(int64(len(l.Register)), "change"))
 }
 
 // phaseNotes describe logs that do not continue from a checkpoint.
@@ -317,7 +318,7 @@ func dumpState(s *cli.Session, l *logs, i *wal.Inspection) error {
 	fmt.Fprintf(s.Out, "\n%s, replica %d, %s: %s\n", l.title(i.Stored), i.Stored.Replica, registered, i.Health())
 	if i.Journaled > 0 {
 		fmt.Fprintf(s.Out, "the entries include %s from the commit journal, which the SLOT table does not reflect\n",
-			terminal.Plural(int64(i.Journaled), "commit"))
+			display.Plural(int64(i.Journaled), "commit"))
 	}
 	if t := tierSummaryOf(i.Tier); t != nil {
 		fmt.Fprintf(s.Out, "tiered storage: %v\n", t)

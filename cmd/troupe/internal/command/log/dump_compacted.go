@@ -7,7 +7,7 @@ import (
 
 	"troupe/cmd/troupe/internal/cli"
 	"troupe/cmd/troupe/internal/cli/view"
-	"troupe/cmd/troupe/terminal"
+	"troupe/gateway/tools/display"
 	"troupe/partitions"
 	"troupe/partitions/batch"
 	"troupe/partitions/id"
@@ -124,7 +124,7 @@ func eachCompacted(i *wal.Inspection, d dumpFlags, visit func(DumpedCompacted) e
 		scanErr := scanner.Scan(b.Batch, func(r batch.RawRecord) bool {
 			row.Type, row.First, row.Next, row.Records = "record", r.Offset, r.Offset+1, 1
 			row.Time, row.Bytes, row.key = r.Timestamp, int64(len(r.Fields)), r.Key
-			row.Key, row.KeyBase64 = terminal.JSONText(r.Key)
+			row.Key, row.KeyBase64 = display.JSONText(r.Key)
 			if r.Tombstone && r.Key != nil {
 				row.Type = "tombstone"
 			}

@@ -11,9 +11,9 @@ import (
 	"time"
 
 	"troupe/cmd/troupe/internal/cli"
-	"troupe/cmd/troupe/internal/recordjson"
 	"troupe/cmd/troupe/terminal"
 	"troupe/gateway/client"
+	"troupe/gateway/tools/recordjson"
 	"troupe/partitions"
 	"troupe/partitions/batch"
 	"troupe/partitions/catalog"

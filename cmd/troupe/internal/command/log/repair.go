@@ -11,6 +11,7 @@ import (
 	"troupe/cmd/troupe/internal/cli"
 	"troupe/cmd/troupe/internal/cli/view"
 	"troupe/cmd/troupe/terminal"
+	"troupe/gateway/tools/display"
 	"troupe/partitions"
 	"troupe/partitions/catalog"
 	"troupe/partitions/id"
@@ -152,7 +153,7 @@ func repairLogs(s *cli.Session, l *logs, r repairFlags) error {
 		return failed
 	case count > 1:
 		return fmt.Errorf("%d of %s could not be repaired; see the errors above",
-			count, terminal.Plural(int64(len(report)), "log"))
+			count, display.Plural(int64(len(report)), "log"))
 	}
 	return rejected
 }
@@ -298,9 +299,9 @@ func (l *logs) dryRunText(i *wal.Inspection, p *repairedLog) string {
 	case p.loss() != "":
 		return "would discard " + p.loss()
 	case i.Torn > 0:
-		return fmt.Sprintf("would truncate a torn write of %s (never acknowledged)", terminal.Plural(i.Torn, "byte"))
+		return fmt.Sprintf("would truncate a torn write of %s (never acknowledged)", display.Plural(i.Torn, "byte"))
 	case i.Journaled > 0:
-		return fmt.Sprintf("would replay %s from the commit journal", terminal.Plural(int64(i.Journaled), "commit"))
+		return fmt.Sprintf("would replay %s from the commit journal", display.Plural(int64(i.Journaled), "commit"))
 	}
 	return "intact; nothing to repair"
 }
@@ -314,7 +315,7 @@ func (p *repairedLog) resultText(done *wal.Repaired, health wal.Health) string {
 		return fmt.Sprintf("discarded %s; the original files are in %s", p.loss(), done.Aside)
 	case done.Torn > 0:
 		return fmt.Sprintf("truncated a torn write of %s (never acknowledged); a copy is in %s",
-			terminal.Plural(done.Torn, "byte"), done.Aside)
+			display.Plural(done.Torn, "byte"), done.Aside)
 	case health == wal.HealthSpare:
 		return "no data is missing; the broker does not need the damaged checkpoint to start"
 	}

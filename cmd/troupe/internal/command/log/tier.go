@@ -7,7 +7,7 @@ import (
 
 	"troupe/cmd/troupe/internal/cli"
 	"troupe/cmd/troupe/internal/cli/view"
-	"troupe/cmd/troupe/terminal"
+	"troupe/gateway/tools/display"
 	"troupe/partitions/id"
 	"troupe/partitions/tier"
 )
@@ -32,7 +32,7 @@ func tierSummaryOf(s tier.State) *tierSummary {
 
 // String describes the state in one line.
 func (t *tierSummary) String() string {
-	return fmt.Sprintf("tier end %d, %s, %s", t.End, terminal.Plural(t.Segments, "segment"), t.Manifest)
+	return fmt.Sprintf("tier end %d, %s, %s", t.End, display.Plural(t.Segments, "segment"), t.Manifest)
 }
 
 // printTierSummaries prints a table of the logs that have used tiered storage, if there are any.
@@ -42,7 +42,7 @@ func printTierSummaries(s *cli.Session, all []verifiedLog) error {
 		if t := v.Tier; t != nil {
 			rows = append(rows, []string{
 				v.Partition, fmt.Sprint(uint64(v.Replica)), view.Offsets(max(t.Start, v.LogStart), t.End),
-				humanize.Comma(t.Segments), terminal.BytesText(t.Bytes), t.Manifest,
+				humanize.Comma(t.Segments), display.BytesText(t.Bytes), t.Manifest,
 			})
 		}
 	}

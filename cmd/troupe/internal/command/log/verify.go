@@ -11,6 +11,7 @@ import (
 	"troupe/cmd/troupe/internal/cli"
 	"troupe/cmd/troupe/internal/cli/view"
 	"troupe/cmd/troupe/terminal"
+	"troupe/gateway/tools/display"
 	"troupe/partitions/id"
 	"troupe/wal"
 )
@@ -102,7 +103,7 @@ type Finding struct {
 // verified converts an inspection for output.
 func (l *logs) verified(i *wal.Inspection) verifiedLog {
 	v := verifiedLog{
-		Partition: l.title(i.Stored), Replica: i.Stored.Replica, Directory: i.Stored.Path, Base64: terminal.CodedText(i.Stored.Path), Registered: i.Stored.Registered,
+		Partition: l.title(i.Stored), Replica: i.Stored.Replica, Directory: i.Stored.Path, Base64: display.CodedText(i.Stored.Path), Registered: i.Stored.Registered,
 		Health: i.Health().String(), First: i.First, Last: i.Last, Entries: i.Frames, Batches: i.Batches, Records: i.Records,
 		LogStart: i.LogStart, Next: i.Next, Durable: i.Durable, Segments: i.Segments, Bytes: i.Bytes, Torn: i.Torn, Findings: []Finding{},
 		Compacted: compactedSummaryOf(i.Compacted), Tier: tierSummaryOf(i.Tier), Journaled: i.Journaled,
@@ -141,9 +142,9 @@ func verifyLogs(s *cli.Session, l *logs) error {
 			"%s: %v; a broker cannot start on this directory until you restore that file from a backup", l.Data, problem)
 	case journalLost:
 		return cli.Exitf(cli.ExitUnhealthy, "found damage in %d of %s: the commit journal was missing or corrupt after a "+
-			"crash; see --accept-journal-loss in `troupe log repair --help`", damaged, terminal.Plural(int64(len(all)), "log"))
+			"crash; see --accept-journal-loss in `troupe log repair --help`", damaged, display.Plural(int64(len(all)), "log"))
 	case damaged > 0:
-		return cli.Exitf(cli.ExitUnhealthy, "found damage in %d of %s; see `troupe log repair --help`", damaged, terminal.Plural(int64(len(all)), "log"))
+		return cli.Exitf(cli.ExitUnhealthy, "found damage in %d of %s; see `troupe log repair --help`", damaged, display.Plural(int64(len(all)), "log"))
 	}
 	return nil
 }
@@ -163,7 +164,7 @@ func printVerified(s *cli.Session, l *logs, all []verifiedLog, problem error) er
 		journaled += int64(v.Journaled)
 		rows = append(rows, []string{
 			v.Partition, strconv.FormatUint(uint64(v.Replica), 10), v.Health, humanize.Comma(v.Entries), humanize.Comma(v.Records),
-			view.Offsets(v.LogStart, v.Next), strconv.Itoa(v.Segments), terminal.BytesText(v.Bytes),
+			view.Offsets(v.LogStart, v.Next), strconv.Itoa(v.Segments), display.BytesText(v.Bytes),
 		})
 	}
 	if err := s.Table([]string{"PARTITION", "REPLICA", "HEALTH", "ENTRIES", "RECORDS", "OFFSETS", "SEGMENTS", "SIZE"}, rows); err != nil {
@@ -177,7 +178,7 @@ func printVerified(s *cli.Session, l *logs, all []verifiedLog, problem error) er
 	}
 	if journaled > 0 {
 		fmt.Fprintf(s.Out, "\nincludes %s from the commit journal, which the next start or repair replays\n",
-			terminal.Plural(journaled, "commit"))
+			display.Plural(journaled, "commit"))
 	}
 	for _, v := range all {
 		if !v.Registered && l.Data != "" {

@@ -12,6 +12,7 @@ import (
 	"troupe/cmd/troupe/internal/cli"
 	"troupe/cmd/troupe/internal/migrate"
 	"troupe/cmd/troupe/terminal"
+	"troupe/gateway/tools/display"
 )
 
 const migrateCutoverHelp = `Make mirrored topics writable in the target. Without --topic, it applies to all topics. First stop their
@@ -121,7 +122,7 @@ func showCutover(s *cli.Session, topics []migrate.CutoverTopic, err error) error
 		if opened = opened || !t.Already; t.Already {
 			verb = "already cut over:"
 		}
-		fmt.Fprintf(s.Out, "%s %s (%s)\n", verb, t.Topic, terminal.Plural(int64(len(t.Ends)), "partition"))
+		fmt.Fprintf(s.Out, "%s %s (%s)\n", verb, t.Topic, display.Plural(int64(len(t.Ends)), "partition"))
 	}
 	if opened {
 		fmt.Fprintln(s.Hints(s.Out), "Restart the clients with this cluster's address. Retention is suspended until you run "+

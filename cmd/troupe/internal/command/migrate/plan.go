@@ -11,7 +11,7 @@ import (
 
 	"troupe/cmd/troupe/internal/cli"
 	"troupe/cmd/troupe/internal/migrate"
-	"troupe/cmd/troupe/terminal"
+	"troupe/gateway/tools/display"
 )
 
 const migratePlanHelp = `Show what a migration would copy, what it would leave out, and what it would refuse. The command changes
@@ -46,7 +46,7 @@ func migratePlanCommand(s *cli.Session, f *migrateFlags) *cobra.Command {
 				if err := showMigrationPlan(s, plan); err != nil || len(plan.Problems) == 0 {
 					return err
 				}
-				return fmt.Errorf("the plan has %s", terminal.Plural(int64(len(plan.Problems)), "problem"))
+				return fmt.Errorf("the plan has %s", display.Plural(int64(len(plan.Problems)), "problem"))
 			})
 		},
 	}
@@ -63,7 +63,7 @@ func showMigrationPlan(s *cli.Session, plan *migrate.Plan) error {
 	for _, t := range plan.Topics {
 		size := "-"
 		if t.Bytes >= 0 {
-			size = terminal.BytesText(t.Bytes)
+			size = display.BytesText(t.Bytes)
 		}
 		partitions += int64(t.Partitions)
 		rows = append(rows, []string{
@@ -71,12 +71,12 @@ func showMigrationPlan(s *cli.Session, plan *migrate.Plan) error {
 		})
 	}
 	titles := []string{"TOPIC", "ACTION", "PARTITIONS", "OFFSETS", "SIZE", "CLEANUP"}
-	if err := terminal.WriteList(s.Out, titles, rows, s.Rows(), "topic"); err != nil {
+	if err := display.WriteList(s.Out, titles, rows, s.Rows(), "topic"); err != nil {
 		return err
 	}
-	fmt.Fprintf(s.Out, "\n%s with %s, %s, %s to add\n", terminal.Plural(int64(len(rows)), "topic"),
-		terminal.Plural(partitions, "partition"), terminal.Plural(int64(plan.Groups), "consumer group"),
-		terminal.Plural(int64(plan.ACLs), "ACL"))
+	fmt.Fprintf(s.Out, "\n%s with %s, %s, %s to add\n", display.Plural(int64(len(rows)), "topic"),
+		display.Plural(partitions, "partition"), display.Plural(int64(plan.Groups), "consumer group"),
+		display.Plural(int64(plan.ACLs), "ACL"))
 	for _, section := range []struct {
 		title string
 		lines []string
@@ -94,7 +94,7 @@ func showMigrationPlan(s *cli.Session, plan *migrate.Plan) error {
 			}
 			fmt.Fprintf(s.Hints(s.Out), "  %s\n", line)
 		}
-		if err := terminal.WriteRest(s.Out, len(section.lines), s.Rows(), "line"); err != nil {
+		if err := display.WriteRest(s.Out, len(section.lines), s.Rows(), "line"); err != nil {
 			return err
 		}
 	}

@@ -12,6 +12,7 @@ import (
 	"troupe/cmd/troupe/internal/cli"
 	"troupe/cmd/troupe/internal/migrate"
 	"troupe/cmd/troupe/terminal"
+	"troupe/gateway/tools/display"
 )
 
 const migrateRunHelp = `Copy the source's topics and keep following them, until interrupted. New topics and partitions, log start offsets,
@@ -124,9 +125,9 @@ func migrateProgressText(status *migrate.Status, perSecond int64, now time.Time)
 			silence = max(silence, now.Sub(summary.Updated))
 		}
 	}
-	text := fmt.Sprintf("%s, %s: copied %s, %s/s, lag %s", terminal.Plural(int64(len(status.Topics)), "topic"),
-		terminal.Plural(int64(status.Copied.Groups), "group"), terminal.BytesText(status.Copied.Bytes),
-		terminal.BytesText(perSecond), humanize.Comma(lag))
+	text := fmt.Sprintf("%s, %s: copied %s, %s/s, lag %s", display.Plural(int64(len(status.Topics)), "topic"),
+		display.Plural(int64(status.Copied.Groups), "group"), display.BytesText(status.Copied.Bytes),
+		display.BytesText(perSecond), humanize.Comma(lag))
 	if age > 0 {
 		text += " (" + cli.DurationText(age) + ")"
 	}
@@ -137,7 +138,7 @@ func migrateProgressText(status *migrate.Status, perSecond int64, now time.Time)
 		text += ", no response from the source for " + cli.DurationText(silence)
 	}
 	if n := len(status.Problems); n > 0 {
-		text += ", " + terminal.Plural(int64(n), "problem")
+		text += ", " + display.Plural(int64(n), "problem")
 	}
 	return text
 }
@@ -159,7 +160,7 @@ func (r *migrateReport) finish(status *migrate.Status) error {
 	}
 	_, err := fmt.Fprintf(r.Out, "copied %s\n%s, %s, lag %s\n",
 		cli.RateText(status.Copied.Records, status.Copied.Bytes, time.Since(r.began)),
-		terminal.Plural(int64(len(status.Topics)), "topic"), terminal.Plural(int64(status.Copied.Groups), "group"),
+		display.Plural(int64(len(status.Topics)), "topic"), display.Plural(int64(status.Copied.Groups), "group"),
 		humanize.Comma(lag))
 	return err
 }

@@ -16,6 +16,7 @@ import (
 	"troupe/cmd/troupe/internal/migrate"
 	"troupe/cmd/troupe/internal/schemacopy"
 	"troupe/cmd/troupe/terminal"
+	"troupe/gateway/tools/display"
 )
 
 // schemaInterval is the time between two passes over the source registry.
@@ -128,12 +129,12 @@ func showSchemas(s *cli.Session, r *schemacopy.Report) error {
 	for _, warning := range r.Warnings[:min(len(r.Warnings), s.Rows())] {
 		fmt.Fprintln(s.Problems, "warning:", warning)
 	}
-	if err := terminal.WriteRest(s.Problems, len(r.Warnings), s.Rows(), "warning"); err != nil {
+	if err := display.WriteRest(s.Problems, len(r.Warnings), s.Rows(), "warning"); err != nil {
 		return err
 	}
 	return s.Printf("schema registry: %s, %s with %s, %s to copy\n", r.State,
-		terminal.Plural(int64(r.Subjects), "subject"), terminal.Plural(int64(r.Versions), "version"),
-		terminal.Plural(int64(len(r.Pending)), "change"))
+		display.Plural(int64(r.Subjects), "subject"), display.Plural(int64(r.Versions), "version"),
+		display.Plural(int64(len(r.Pending)), "change"))
 }
 
 // schemaFollower copies schemas during a run.

@@ -12,7 +12,7 @@ import (
 
 	"troupe/cmd/troupe/internal/cli"
 	"troupe/cmd/troupe/internal/migrate"
-	"troupe/cmd/troupe/terminal"
+	"troupe/gateway/tools/display"
 )
 
 const migrateStatusHelp = `Show each topic's state, its lag in offsets, the age of its oldest uncopied record, and the open transactions
@@ -107,7 +107,7 @@ func showMigration(s *cli.Session, status *migrate.Status, partitions bool) erro
 	if partitions {
 		titles[1] = "PARTITION"
 	}
-	if err := terminal.WriteTable(s.Out, titles, rows); err != nil {
+	if err := display.WriteTable(s.Out, titles, rows); err != nil {
 		return err
 	}
 	_, err := fmt.Fprint(s.Hints(s.Out), notes.String())

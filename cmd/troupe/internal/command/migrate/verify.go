@@ -8,6 +8,7 @@ import (
 	"troupe/cmd/troupe/internal/cli"
 	"troupe/cmd/troupe/internal/migrate"
 	"troupe/cmd/troupe/terminal"
+	"troupe/gateway/tools/display"
 )
 
 const migrateVerifyHelp = `Read the source and the target, and compare the offset, timestamp, key, value and headers of every committed
@@ -72,6 +73,6 @@ func showVerification(s *cli.Session, v *migrate.Verification) error {
 		equal, different, lag = equal+p.Equal, different+p.Different, lag+p.Lag
 	}
 	return s.Printf("compared %s: %s equal, %s different, %s not copied yet\n",
-		terminal.Plural(int64(len(v.Partitions)), "partition"), terminal.Plural(equal, "record"),
-		terminal.Plural(different, "record"), terminal.Plural(lag, "offset"))
+		display.Plural(int64(len(v.Partitions)), "partition"), display.Plural(equal, "record"),
+		display.Plural(different, "record"), display.Plural(lag, "offset"))
 }

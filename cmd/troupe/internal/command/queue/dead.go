@@ -14,10 +14,10 @@ import (
 
 	"troupe/cmd/troupe/internal/cli"
 	"troupe/cmd/troupe/internal/cli/view"
-	"troupe/cmd/troupe/internal/recordjson"
-	"troupe/cmd/troupe/terminal"
 	"troupe/gateway/client"
 	"troupe/gateway/protocol"
+	"troupe/gateway/tools/display"
+	"troupe/gateway/tools/recordjson"
 )
 
 func queueDeadCommand(s *cli.Session) *cobra.Command {
@@ -83,7 +83,7 @@ func (l *letter) died() string {
 	if l.Time < 0 {
 		return ""
 	}
-	return terminal.TimeText(l.Time)
+	return display.TimeText(l.Time)
 }
 
 func letterCell(b []byte, size int32, decoded bool) string {
@@ -195,5 +195,5 @@ func letterField(data []byte, size int32, decoded *recordjson.Decoded) (value an
 	case size < 0:
 		return nil, ""
 	}
-	return terminal.JSONText(append([]byte{}, data...))
+	return display.JSONText(append([]byte{}, data...))
 }

@@ -9,9 +9,9 @@ import (
 	"net/http"
 
 	"troupe/cmd/troupe/internal/cli/view"
-	"troupe/cmd/troupe/internal/recordjson"
-	"troupe/cmd/troupe/internal/schemaclient"
 	"troupe/gateway/client"
+	"troupe/gateway/tools/recordjson"
+	"troupe/gateway/tools/schemaclient"
 )
 
 // This file implements --decode, for deliveries and for dead letters.

@@ -6,8 +6,8 @@ import (
 	"net/http"
 	"testing"
 
-	"troupe/cmd/troupe/internal/schemaclient"
 	"troupe/gateway/client"
+	"troupe/gateway/tools/schemaclient"
 )
 
 func TestRegistryFailureUsesNoDelivery(t *testing.T) {

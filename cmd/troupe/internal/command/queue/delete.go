@@ -10,8 +10,8 @@ import (
 
 	"troupe/cmd/troupe/internal/cli"
 	"troupe/cmd/troupe/internal/cli/view"
-	"troupe/cmd/troupe/terminal"
 	"troupe/gateway/client"
+	"troupe/gateway/tools/display"
 	"troupe/partitions/catalog"
 )
 
@@ -86,15 +86,15 @@ func deleteQueue(ctx context.Context, s *cli.Session, broker *client.Client, req
 		done = "would delete"
 	}
 	c := view.CountQueue(q.Partitions, "")
-	records := terminal.Plural(c.Lag, "unfinished record")
+	records := display.Plural(c.Lag, "unfinished record")
 	if c.Unknown > 0 || c.Unstarted > 0 {
 		records = "at least " + records
 	}
 	if c.Kept > 0 {
-		records += ", " + terminal.Plural(c.Kept, "kept dead record")
+		records += ", " + display.Plural(c.Kept, "kept dead record")
 	}
 	if c.Scheduled > 0 {
-		records += " and " + terminal.Plural(c.Scheduled, "scheduled record")
+		records += " and " + display.Plural(c.Scheduled, "scheduled record")
 		if dryRun && !req.Force && q.Settings[catalog.QueueScheduleProtection] != "false" {
 			records += ", but only with --force"
 		}

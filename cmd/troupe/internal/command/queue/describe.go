@@ -14,9 +14,9 @@ import (
 
 	"troupe/cmd/troupe/internal/cli"
 	"troupe/cmd/troupe/internal/cli/view"
-	"troupe/cmd/troupe/terminal"
 	"troupe/gateway/client"
 	"troupe/gateway/protocol"
+	"troupe/gateway/tools/display"
 	"troupe/partitions/catalog"
 )
 
@@ -108,7 +108,7 @@ func queueNotes(q *client.DescribeQueueResponse, c view.QueueCounts) []string {
 	for _, key := range slices.Sorted(maps.Keys(affected)) {
 		where := affected[key][0]
 		if others := len(affected[key]) - 1; others > 0 {
-			where += " and " + terminal.Plural(int64(others), "other partition")
+			where += " and " + display.Plural(int64(others), "other partition")
 		}
 		notes = append(notes, strings.Replace(key, "%s", where, 1))
 	}
@@ -123,27 +123,27 @@ func queueNotes(q *client.DescribeQueueResponse, c view.QueueCounts) []string {
 		notes = append(notes, "will read the deleted "+view.TopicsText(q.Awaited)+" again if that name is created")
 	}
 	if c.Unstarted > 0 {
-		notes = append(notes, "up to "+terminal.Plural(c.Unstarted, "record")+
+		notes = append(notes, "up to "+display.Plural(c.Unstarted, "record")+
 			" not counted, in partitions where no worker has asked for records yet")
 	}
 	if c.DeadPending > 0 {
-		notes = append(notes, terminal.Plural(c.DeadPending, "dead letter")+" not written yet")
+		notes = append(notes, display.Plural(c.DeadPending, "dead letter")+" not written yet")
 	}
 	if c.Kept > 0 {
-		notes = append(notes, terminal.Plural(c.Kept, "dead record")+" kept for `troupe queue redrive` or `troupe queue "+
+		notes = append(notes, display.Plural(c.Kept, "dead record")+" kept for `troupe queue redrive` or `troupe queue "+
 			"discard`; list them with `troupe queue dead`")
 	}
 	if skipped := c.Rejected - c.DeadPending - c.DeadLettered; skipped > 0 && !queueSettingsHidden(q) &&
 		q.Settings[catalog.QueueDeadLetterTopic] == "" {
 		notes = append(notes, fmt.Sprintf("%s skipped without a dead letter; to keep such records in future, run "+
-			"`troupe queue alter` with --dead-letters", terminal.Plural(skipped, "rejected record")))
+			"`troupe queue alter` with --dead-letters", display.Plural(skipped, "rejected record")))
 	}
 	if c.Trimmed > 0 {
-		notes = append(notes, terminal.Plural(c.Trimmed, "unfinished record")+
+		notes = append(notes, display.Plural(c.Trimmed, "unfinished record")+
 			" deleted from the log; check the topic's retention")
 	}
 	if q.Members > 0 {
-		notes = append(notes, "consumed by "+terminal.Plural(int64(q.Members), "Kafka member"))
+		notes = append(notes, "consumed by "+display.Plural(int64(q.Members), "Kafka member"))
 	}
 	if q.Members < 0 {
 		notes = append(notes, "cannot list the Kafka members, because the group coordinator did not respond")
@@ -178,7 +178,7 @@ func queuePartitionTable(s *cli.Session, partitions []client.QueuePartition, sch
 		rows = append(rows, append([]string{p.Topic, view.Decimal(p.Partition)}, cells...))
 	}
 	titles := slices.Concat([]string{"TOPIC", "PARTITION"}, view.QueueCountTitles, scheduleTitles, []string{"START", "END"})
-	return terminal.WriteList(s.Out, titles, rows, s.Rows(), "partition")
+	return display.WriteList(s.Out, titles, rows, s.Rows(), "partition")
 }
 
 // queueSettingsHidden reports whether the user lacks the permission to read the queue's settings.

@@ -6,8 +6,8 @@ import (
 	"strconv"
 	"strings"
 
-	"troupe/cmd/troupe/internal/recordjson"
 	"troupe/gateway/client"
+	"troupe/gateway/tools/recordjson"
 )
 
 // maxHeaderVariables limits the JSON of the headers that are passed in the environment, and also the

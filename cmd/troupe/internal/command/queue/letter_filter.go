@@ -17,6 +17,7 @@ import (
 	"troupe/cmd/troupe/terminal"
 	"troupe/gateway/client"
 	"troupe/gateway/protocol"
+	"troupe/gateway/tools/display"
 )
 
 // letterFilter holds the flags that choose dead records. A record must match all that are given.
@@ -118,7 +119,7 @@ func (f *letterFilter) choose(ctx context.Context, broker *client.Client, queue 
 	})
 	if len(all) > maxChosenLetters {
 		return nil, fmt.Errorf("more than %s match; choose fewer, or delete old dead letters with `troupe topic trim`",
-			terminal.Plural(maxChosenLetters, "dead record"))
+			display.Plural(maxChosenLetters, "dead record"))
 	}
 	return all, err
 }

@@ -13,6 +13,7 @@ import (
 	"troupe/cmd/troupe/terminal"
 	"troupe/gateway/client"
 	"troupe/gateway/protocol"
+	"troupe/gateway/tools/display"
 	"troupe/partitions/queues"
 )
 
@@ -86,18 +87,18 @@ func redriveQueue(ctx context.Context, s *cli.Session, broker *client.Client, na
 			"redriven": r.Redriven, "copied": r.Copied, "missing": r.Missing, "skipped": r.Skipped,
 			"compacted": r.Compacted}))
 	}
-	line := fmt.Sprintf("redrove %s of queue %s", terminal.Plural(r.Redriven, "record"), view.Printable(name))
+	line := fmt.Sprintf("redrove %s of queue %s", display.Plural(r.Redriven, "record"), view.Printable(name))
 	if r.DeadLetterTopic != "" {
 		line += " from " + r.DeadLetterTopic
 	}
 	if r.Copied > 0 {
-		line += "; produced " + terminal.Plural(r.Copied, "record") + " again"
+		line += "; produced " + display.Plural(r.Copied, "record") + " again"
 	}
 	if r.Skipped > 0 {
-		line += "; skipped " + terminal.Plural(r.Skipped, "record") + " that the queue already holds"
+		line += "; skipped " + display.Plural(r.Skipped, "record") + " that the queue already holds"
 	}
 	if r.Missing > 0 && missing == client.MissingDiscard {
-		line += "; discarded " + terminal.Plural(r.Missing, "missing record")
+		line += "; discarded " + display.Plural(r.Missing, "missing record")
 	}
 	_, err := fmt.Fprintln(s.Out, line)
 	return errors.Join(failure, err)
@@ -146,20 +147,20 @@ func previewRedrive(ctx context.Context, s *cli.Session, broker *client.Client, 
 			"skipped": counts[protocol.RedriveSkip], "compacted": counts[protocol.RedriveCompacted]}))
 	}
 	if len(rows) > 0 {
-		err = errors.Join(s.Table(letterTitles, rows), terminal.WriteRest(s.Out, total, len(rows), "record"))
+		err = errors.Join(s.Table(letterTitles, rows), display.WriteRest(s.Out, total, len(rows), "record"))
 	}
-	line := fmt.Sprintf("would redrive %s of queue %s", terminal.Plural(counts[protocol.RedriveOriginal], "record"),
+	line := fmt.Sprintf("would redrive %s of queue %s", display.Plural(counts[protocol.RedriveOriginal], "record"),
 		view.Printable(name))
 	if n := counts[protocol.RedriveCopy]; n > 0 {
-		line += "; would produce " + terminal.Plural(n, "record") + " again"
+		line += "; would produce " + display.Plural(n, "record") + " again"
 	}
 	if n := counts[protocol.RedriveSkip]; n > 0 {
-		line += "; would skip " + terminal.Plural(n, "record")
+		line += "; would skip " + display.Plural(n, "record")
 	}
 	if gone > 0 && missing == client.MissingDiscard {
-		line += "; would discard " + terminal.Plural(gone, "missing record")
+		line += "; would discard " + display.Plural(gone, "missing record")
 	} else if gone > 0 {
-		line += "; could not redrive " + terminal.Plural(gone, "missing record")
+		line += "; could not redrive " + display.Plural(gone, "missing record")
 	}
 	fmt.Fprintln(s.Out, line)
 	return errors.Join(unknown, err)
@@ -173,21 +174,21 @@ func missingOriginalsError(r client.RedriveResult, missing client.Missing) error
 	case n == 0:
 	case r.DeadLetterTopic == "":
 		problems = append(problems, fmt.Sprintf("cannot redrive %s: the original is gone from the log; use "+
-			"--discard-missing to skip such records", terminal.Plural(n, "record")))
+			"--discard-missing to skip such records", display.Plural(n, "record")))
 	case missing == client.MissingCopy:
 		problems = append(problems, fmt.Sprintf("cannot redrive %s: the original is gone, and the dead letter has "+
 			"no usable copy, or the queue does not read its topic; if the topic was created again, add it with "+
 			"`troupe queue alter --add-topic` and repeat this, or else use --discard-missing to skip such records",
-			terminal.Plural(n, "record")))
+			display.Plural(n, "record")))
 	default:
 		problems = append(problems, fmt.Sprintf("cannot redrive %s: the original is gone from the log; use --copy "+
 			"to recreate such records from their dead letters, or --discard-missing to skip them",
-			terminal.Plural(n, "record")))
+			display.Plural(n, "record")))
 	}
 	if r.Compacted > 0 {
 		problems = append(problems, fmt.Sprintf("cannot redrive %s of a compacted topic: the original is gone, and "+
 			"writing it again could replace a newer value or restore a deleted key; use --discard-missing to skip "+
-			"such records", terminal.Plural(r.Compacted, "record")))
+			"such records", display.Plural(r.Compacted, "record")))
 	}
 	if len(problems) == 0 {
 		return nil
@@ -229,7 +230,7 @@ then expire.`,
 				if s.Output == "json" {
 					return errors.Join(err, s.JSON(map[string]any{"queue": arguments[0], "discarded": n, "dry_run": dryRun}))
 				}
-				fmt.Fprintf(s.Out, "%s %s of queue %s\n", verb, terminal.Plural(n, "dead record"), view.Printable(arguments[0]))
+				fmt.Fprintf(s.Out, "%s %s of queue %s\n", verb, display.Plural(n, "dead record"), view.Printable(arguments[0]))
 				return err
 			})
 		},

@@ -9,10 +9,11 @@ import (
 
 	"troupe/cmd/troupe/internal/cli"
 	"troupe/cmd/troupe/internal/cli/view"
-	"troupe/cmd/troupe/internal/position"
 	"troupe/cmd/troupe/terminal"
 	"troupe/gateway/client"
 	"troupe/gateway/protocol"
+	"troupe/gateway/tools/display"
+	"troupe/gateway/tools/position"
 	"troupe/partitions/id"
 )
 
@@ -123,7 +124,7 @@ func resetQueue(ctx context.Context, s *cli.Session, broker *client.Client, req 
 	}
 	if skipped > 0 && req.To != protocol.ResetLatest {
 		fmt.Fprintf(s.Problems, "warning: this position skips up to %s; a reset to the old start delivers them\n",
-			terminal.Plural(skipped, "unfinished record"))
+			display.Plural(skipped, "unfinished record"))
 	}
 	if s.Output == "json" {
 		err = s.JSON(map[string]any{"queue": req.Queue, "reset": !req.DryRun && failure == nil, "partitions": rows})
@@ -132,12 +133,12 @@ func resetQueue(ctx context.Context, s *cli.Session, broker *client.Client, req 
 		if req.DryRun {
 			done = "would reset"
 		}
-		fmt.Fprintf(s.Out, "%s queue %s in %s\n\n", done, view.Printable(req.Queue), terminal.Plural(int64(len(rows)), "partition"))
+		fmt.Fprintf(s.Out, "%s queue %s in %s\n\n", done, view.Printable(req.Queue), display.Plural(int64(len(rows)), "partition"))
 		err = s.Table([]string{"TOPIC", "PARTITION", "OLD START", "NEW START"}, table)
 	}
 	if failure != nil {
 		return fmt.Errorf("cannot reset %s, including %w",
-			terminal.Plural(int64(len(results)-len(rows)), "partition"), failure)
+			display.Plural(int64(len(results)-len(rows)), "partition"), failure)
 	}
 	return err
 }

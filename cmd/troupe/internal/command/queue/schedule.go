@@ -12,11 +12,12 @@ import (
 
 	"troupe/cmd/troupe/internal/cli"
 	"troupe/cmd/troupe/internal/cli/view"
-	"troupe/cmd/troupe/internal/loss"
-	"troupe/cmd/troupe/internal/position"
 	"troupe/cmd/troupe/terminal"
 	"troupe/gateway/client"
 	"troupe/gateway/protocol"
+	"troupe/gateway/tools/display"
+	"troupe/gateway/tools/loss"
+	"troupe/gateway/tools/position"
 	"troupe/partitions/catalog"
 	"troupe/partitions/groups"
 	"troupe/partitions/queues"
@@ -180,9 +181,9 @@ func printDelayLimits(s *cli.Session, limits []delayLimit) {
 		if l.Raised {
 			state = "now accepts"
 		}
-		cost := terminal.BytesText(int64(1024*l.delay.Seconds())) + " for each KiB/s that is written"
+		cost := display.BytesText(int64(1024*l.delay.Seconds())) + " for each KiB/s that is written"
 		if l.Rate > 0 {
-			cost = fmt.Sprintf("%s at its average rate of %s/s", terminal.BytesText(l.Cost), terminal.BytesText(l.Rate))
+			cost = fmt.Sprintf("%s at its average rate of %s/s", display.BytesText(l.Cost), display.BytesText(l.Rate))
 		}
 		fmt.Fprintf(s.Out, "topic %s %s due times up to %s ahead\n", l.Topic, state, span)
 		fmt.Fprintf(s.Out, "a waiting record keeps all later ones from expiring, so each copy of the topic can grow by %s\n", cost)
@@ -199,17 +200,17 @@ func delayText(d time.Duration) string {
 
 // scheduleLine describes the records that a scheduled queue holds back.
 func scheduleLine(c view.QueueCounts) string {
-	line := "scheduled: " + terminal.Plural(c.Scheduled, "record")
+	line := "scheduled: " + display.Plural(c.Scheduled, "record")
 	switch {
 	case c.Overdue > 0:
-		line += fmt.Sprintf("; the first undelivered record was due at %s, %s ago", terminal.TimeText(c.NextDue),
+		line += fmt.Sprintf("; the first undelivered record was due at %s, %s ago", display.TimeText(c.NextDue),
 			view.ShortDuration(time.Duration(c.Overdue)*time.Millisecond))
 	case c.NextDue != 0:
-		line += fmt.Sprintf("; the next is due at %s, in %s", terminal.TimeText(c.NextDue),
+		line += fmt.Sprintf("; the next is due at %s, in %s", display.TimeText(c.NextDue),
 			view.ShortDuration(max(time.Until(time.UnixMilli(int64(c.NextDue))), 0)))
 	}
 	if c.HeldBytes > 0 {
-		line += fmt.Sprintf("; about %s cannot expire meanwhile", terminal.BytesText(c.HeldBytes))
+		line += fmt.Sprintf("; about %s cannot expire meanwhile", display.BytesText(c.HeldBytes))
 	}
 	return line
 }

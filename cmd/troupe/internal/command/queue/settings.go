@@ -11,8 +11,8 @@ import (
 
 	"troupe/cmd/troupe/internal/cli"
 	"troupe/cmd/troupe/internal/cli/view"
-	"troupe/cmd/troupe/internal/position"
 	"troupe/cmd/troupe/terminal"
+	"troupe/gateway/tools/position"
 	"troupe/partitions/catalog"
 )
 

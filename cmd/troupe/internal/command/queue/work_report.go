@@ -14,6 +14,7 @@ import (
 	"troupe/cmd/troupe/internal/cli/view"
 	"troupe/cmd/troupe/terminal"
 	"troupe/gateway/client"
+	"troupe/gateway/tools/display"
 )
 
 // A workReport prints the outcome of each delivery of queue work.
@@ -70,7 +71,7 @@ func (w *workReport) result(r client.WorkResult) {
 	}
 	switch {
 	case w.lines != nil:
-		o.Key, o.KeyBase64 = terminal.JSONText(d.Key)
+		o.Key, o.KeyBase64 = display.JSONText(d.Key)
 		w.writeLine(o)
 	case r.Err != nil:
 		fmt.Fprintf(w.problems, "warning: acknowledgement not confirmed: %s\n", controlsEscaped(o.Error))

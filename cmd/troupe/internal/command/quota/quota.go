@@ -12,9 +12,9 @@ import (
 
 	"troupe/cmd/troupe/internal/cli"
 	"troupe/cmd/troupe/internal/cli/view"
-	"troupe/cmd/troupe/internal/quotatext"
 	"troupe/cmd/troupe/terminal"
 	"troupe/gateway/client"
+	"troupe/gateway/tools/quotatext"
 )
 
 const quotaEntityHelp = `ENTITY is a user, a client ID, or one of each:

@@ -6,10 +6,10 @@ import (
 	"time"
 
 	"troupe/cmd/troupe/internal/cli"
-	"troupe/cmd/troupe/internal/position"
 	"troupe/cmd/troupe/terminal"
 	"troupe/gateway/client"
 	"troupe/gateway/protocol"
+	"troupe/gateway/tools/position"
 	"troupe/partitions/id"
 )
 

@@ -9,12 +9,13 @@ import (
 
 	"troupe/cmd/troupe/internal/cli"
 	"troupe/cmd/troupe/internal/cli/view"
-	"troupe/cmd/troupe/internal/recordfilter"
-	"troupe/cmd/troupe/internal/recordjson"
-	"troupe/cmd/troupe/internal/schemaclient"
 	"troupe/cmd/troupe/terminal"
 	"troupe/gateway/client"
 	"troupe/gateway/schema"
+	"troupe/gateway/tools/display"
+	"troupe/gateway/tools/recordfilter"
+	"troupe/gateway/tools/recordjson"
+	"troupe/gateway/tools/schemaclient"
 )
 
 // maxDecodeWarnings is how many undecodable records consume names.
@@ -165,7 +166,7 @@ func (p *recordPrinter) result() error {
 	}
 	if p.filter != nil {
 		return fmt.Errorf("%s could not be decoded, and stayed bytes for the filter and the output",
-			terminal.Plural(p.failed, "value"))
+			display.Plural(p.failed, "value"))
 	}
-	return fmt.Errorf("printed %s unchanged that could not be decoded", terminal.Plural(p.failed, "value"))
+	return fmt.Errorf("printed %s unchanged that could not be decoded", display.Plural(p.failed, "value"))
 }

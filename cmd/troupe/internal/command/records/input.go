@@ -12,10 +12,11 @@ import (
 	"slices"
 	"strings"
 
-	"troupe/cmd/troupe/internal/recordjson"
 	"troupe/cmd/troupe/terminal"
 	"troupe/gateway/charset"
 	"troupe/gateway/client"
+	"troupe/gateway/tools/display"
+	"troupe/gateway/tools/recordjson"
 	"troupe/partitions/batch"
 )
 
@@ -115,7 +116,7 @@ func (i *input) eachOf(name string, f func(*client.Record) error) error {
 	err := lines.Err()
 	if errors.Is(err, bufio.ErrTooLong) {
 		return fmt.Errorf("line %d of %s exceeds the maximum record size of %s", number+1, name,
-			terminal.BytesText(maxLine))
+			display.BytesText(maxLine))
 	}
 	if err != nil {
 		return readError(fmt.Sprintf("%s, after line %d", name, number), err)
@@ -124,7 +125,7 @@ func (i *input) eachOf(name string, f func(*client.Record) error) error {
 		i.remarks = append(i.remarks,
 			fmt.Sprintf("%s has no line feeds and was read as one record containing %s; to split it into lines, "+
 				"convert the line endings to LF",
-				name, terminal.Plural(int64(carriageReturns), "carriage return")))
+				name, display.Plural(int64(carriageReturns), "carriage return")))
 	}
 	return nil
 }

@@ -8,9 +8,9 @@ import (
 	"unicode"
 	"unicode/utf8"
 
-	"troupe/cmd/troupe/terminal"
 	"troupe/gateway/charset"
 	"troupe/gateway/protocol"
+	"troupe/gateway/tools/display"
 )
 
 // linePosition identifies a line of the input. The zero value is no line.
@@ -38,7 +38,7 @@ func (c lineCount) String() string {
 	if c.count == 1 {
 		return c.first.String()
 	}
-	return fmt.Sprintf("%v and %s", c.first, terminal.Plural(c.count-1, "more line"))
+	return fmt.Sprintf("%v and %s", c.first, display.Plural(c.count-1, "more line"))
 }
 
 // inputCheck notes the lines that are probably mistakes, and those that a broker is likely to
@@ -113,7 +113,7 @@ func (c *inputCheck) explain(err error, topic string) error {
 			"or --key-regex (%v)", c.keyless, topic, brokerErr.Code)
 	case brokerErr.Code == protocol.CodeBatchTooLarge && c.longestBytes > 0:
 		return fmt.Errorf("%w; the longest record is %v (%s)", err, c.longest,
-			terminal.BytesText(int64(c.longestBytes)))
+			display.BytesText(int64(c.longestBytes)))
 	}
 	return err
 }

@@ -13,12 +13,13 @@ import (
 	"github.com/spf13/cobra"
 
 	"troupe/cmd/troupe/internal/cli"
-	"troupe/cmd/troupe/internal/partitioner"
-	"troupe/cmd/troupe/internal/recordjson"
-	"troupe/cmd/troupe/internal/schemaclient"
 	"troupe/cmd/troupe/terminal"
 	"troupe/gateway/client"
 	"troupe/gateway/protocol"
+	"troupe/gateway/tools/display"
+	"troupe/gateway/tools/partitioner"
+	"troupe/gateway/tools/recordjson"
+	"troupe/gateway/tools/schemaclient"
 	"troupe/partitions/batch"
 	"troupe/partitions/id"
 )
@@ -419,7 +420,7 @@ func (p *production) end(ctx context.Context, s *cli.Session, broker *client.Cli
 				"and any later lines were not sent\n", p.firstMissing, records-p.firstMissing+1, p.sent-p.firstMissing)
 		}
 		if p.keyless > 0 {
-			fmt.Fprintf(s.Problems, "%s had no key\n", terminal.Plural(p.keyless, "line"))
+			fmt.Fprintf(s.Problems, "%s had no key\n", display.Plural(p.keyless, "line"))
 		}
 	}
 	p.first = p.explain(p.first, topic)
@@ -433,7 +434,7 @@ func (p *production) explain(err error, topic string) error {
 	}
 	if e, ok := errors.AsType[*protocol.Error](err); ok && p.input.due.given && e.Details.LatestTime != 0 {
 		return fmt.Errorf("topic %s accepts due times only up to %s; to raise that limit, run "+
-			"`troupe queue alter QUEUE --max-delay DURATION` (%v)", topic, terminal.TimeText(e.Details.LatestTime), e.Code)
+			"`troupe queue alter QUEUE --max-delay DURATION` (%v)", topic, display.TimeText(e.Details.LatestTime), e.Code)
 	}
 	return p.input.check.explain(err, topic)
 }
@@ -454,15 +455,15 @@ func (p *production) outcome(stopped error) error {
 	switch {
 	case p.unknown > 0 && p.failed > 0:
 		return fmt.Errorf("%s may or may not have been written, and %s could not be written: %s",
-			terminal.Plural(p.unknown, "record"), terminal.Plural(p.failed, "record"), cli.OneLine(p.firstUnknown))
+			display.Plural(p.unknown, "record"), display.Plural(p.failed, "record"), cli.OneLine(p.firstUnknown))
 	case p.unknown > 0:
-		return fmt.Errorf("%s may or may not have been written: %s", terminal.Plural(p.unknown, "record"),
+		return fmt.Errorf("%s may or may not have been written: %s", display.Plural(p.unknown, "record"),
 			cli.OneLine(p.firstUnknown))
 	case errors.Is(p.first, client.ErrClosed):
 		return fmt.Errorf("%s not written: the command stopped before a broker accepted them",
-			terminal.Plural(p.failed, "record"))
+			display.Plural(p.failed, "record"))
 	case p.failed > 0:
-		return fmt.Errorf("%s not written: %w", terminal.Plural(p.failed, "record"), p.first)
+		return fmt.Errorf("%s not written: %w", display.Plural(p.failed, "record"), p.first)
 	}
 	return stopped
 }

@@ -10,9 +10,9 @@ import (
 
 	"troupe/cmd/troupe/internal/cli"
 	"troupe/cmd/troupe/internal/cli/view"
-	"troupe/cmd/troupe/internal/position"
 	"troupe/cmd/troupe/terminal"
 	"troupe/gateway/client"
+	"troupe/gateway/tools/position"
 	"troupe/partitions/catalog"
 	"troupe/partitions/queues"
 )

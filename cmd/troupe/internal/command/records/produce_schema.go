@@ -10,10 +10,10 @@ import (
 
 	"troupe/cmd/troupe/internal/cli"
 	"troupe/cmd/troupe/internal/cli/view"
-	"troupe/cmd/troupe/internal/recordjson"
-	"troupe/cmd/troupe/internal/schemaclient"
 	"troupe/cmd/troupe/terminal"
 	"troupe/gateway/client"
+	"troupe/gateway/tools/recordjson"
+	"troupe/gateway/tools/schemaclient"
 )
 
 // partEncoder encodes the keys or the values of produce with a schema, if one is given.

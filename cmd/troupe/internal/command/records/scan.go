@@ -9,9 +9,9 @@ import (
 	"time"
 
 	"troupe/cmd/troupe/internal/cli"
-	"troupe/cmd/troupe/internal/position"
 	"troupe/gateway/client"
 	"troupe/gateway/protocol"
+	"troupe/gateway/tools/position"
 	"troupe/partitions/id"
 )
 

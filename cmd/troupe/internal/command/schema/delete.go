@@ -8,8 +8,8 @@ import (
 
 	"troupe/cmd/troupe/internal/cli"
 	"troupe/cmd/troupe/internal/cli/view"
-	"troupe/cmd/troupe/internal/schemaclient"
-	"troupe/cmd/troupe/terminal"
+	"troupe/gateway/tools/display"
+	"troupe/gateway/tools/schemaclient"
 )
 
 func schemaDeleteCommand(s *cli.Session) *cobra.Command {
@@ -42,7 +42,7 @@ written with them can then no longer be decoded.`,
 				if s.Output == "json" {
 					return s.JSON(map[string]any{"subject": arguments[0], "versions": versions, "permanent": permanent})
 				}
-				verb, what := "deleted", terminal.Plural(int64(len(versions)), "version")
+				verb, what := "deleted", display.Plural(int64(len(versions)), "version")
 				if permanent {
 					verb = "permanently deleted"
 				}

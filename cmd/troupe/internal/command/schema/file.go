@@ -13,10 +13,10 @@ import (
 	"strings"
 	"unicode/utf8"
 
-	"troupe/cmd/troupe/internal/schemaclient"
-	"troupe/cmd/troupe/terminal"
 	"troupe/gateway/charset"
 	"troupe/gateway/schema"
+	"troupe/gateway/tools/display"
+	"troupe/gateway/tools/schemaclient"
 )
 
 // maxSchemaFile leaves room for a schema of the max size in UTF-16, or inside a JSON string.
@@ -63,7 +63,7 @@ func readSchemaText(in io.Reader) (string, error) {
 	case bytes.HasPrefix(data, []byte("Obj\x01")):
 		return "", errors.New("this is an Avro data file; extract its schema with `avro-tools getschema`")
 	case len(data) > maxSchemaFile:
-		return "", fmt.Errorf("the file exceeds the max schema size of %s", terminal.BytesText(schema.MaxTextBytes))
+		return "", fmt.Errorf("the file exceeds the max schema size of %s", display.BytesText(schema.MaxTextBytes))
 	}
 	if data, err = charset.Decode(data); err != nil {
 		return "", err

@@ -9,8 +9,8 @@ import (
 
 	"troupe/cmd/troupe/internal/cli"
 	"troupe/cmd/troupe/internal/cli/view"
-	"troupe/cmd/troupe/internal/schemaclient"
-	"troupe/cmd/troupe/terminal"
+	"troupe/gateway/tools/display"
+	"troupe/gateway/tools/schemaclient"
 )
 
 func schemaListCommand(s *cli.Session) *cobra.Command {
@@ -90,7 +90,7 @@ func printVersions(s *cli.Session, all []schemaclient.Version, thing string) err
 	if s.Output == "json" {
 		return s.JSON(listed)
 	}
-	return terminal.WriteList(s.Out, []string{"SUBJECT", "VERSION", "ID", "TYPE", "REFERENCES"}, rows, s.Rows(), thing)
+	return display.WriteList(s.Out, []string{"SUBJECT", "VERSION", "ID", "TYPE", "REFERENCES"}, rows, s.Rows(), thing)
 }
 
 func referencesText(all []schemaclient.Reference) string {

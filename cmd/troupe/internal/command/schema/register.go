@@ -13,9 +13,9 @@ import (
 
 	"troupe/cmd/troupe/internal/cli"
 	"troupe/cmd/troupe/internal/cli/view"
-	"troupe/cmd/troupe/internal/schemaclient"
 	"troupe/cmd/troupe/terminal"
 	"troupe/gateway/schema"
+	"troupe/gateway/tools/schemaclient"
 )
 
 // schemaFlags holds the flags that describe a schema file.

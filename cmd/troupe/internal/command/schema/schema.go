@@ -8,9 +8,10 @@ import (
 	"github.com/spf13/cobra"
 
 	"troupe/cmd/troupe/internal/cli"
-	"troupe/cmd/troupe/internal/schemaclient"
 	"troupe/cmd/troupe/terminal"
 	"troupe/gateway/client"
+	"troupe/gateway/tools/display"
+	"troupe/gateway/tools/schemaclient"
 )
 
 // Command returns `troupe schema`.
@@ -39,7 +40,7 @@ func subjectArguments(minCount, maxCount int) cobra.PositionalArgs {
 	return func(c *cobra.Command, arguments []string) error {
 		switch {
 		case len(arguments) < minCount || len(arguments) > maxCount:
-			return fmt.Errorf("got %s; usage: %s", terminal.Plural(int64(len(arguments)), "argument"), c.UseLine())
+			return fmt.Errorf("got %s; usage: %s", display.Plural(int64(len(arguments)), "argument"), c.UseLine())
 		case len(arguments) > 0 && arguments[0] == "": // it would mean the whole registry
 			return fmt.Errorf("the subject is empty; usage: %s", c.UseLine())
 		}

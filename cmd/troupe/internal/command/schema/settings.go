@@ -10,8 +10,8 @@ import (
 
 	"troupe/cmd/troupe/internal/cli"
 	"troupe/cmd/troupe/internal/cli/view"
-	"troupe/cmd/troupe/internal/schemaclient"
 	"troupe/cmd/troupe/terminal"
+	"troupe/gateway/tools/schemaclient"
 )
 
 // registrySetting is a setting of the registry that a subject can override.

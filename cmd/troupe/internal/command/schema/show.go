@@ -13,8 +13,8 @@ import (
 
 	"troupe/cmd/troupe/internal/cli"
 	"troupe/cmd/troupe/internal/cli/view"
-	"troupe/cmd/troupe/internal/schemaclient"
 	"troupe/cmd/troupe/terminal"
+	"troupe/gateway/tools/schemaclient"
 )
 
 func schemaShowCommand(s *cli.Session) *cobra.Command {

@@ -11,12 +11,13 @@ import (
 
 	"github.com/spf13/cobra"
 
-	"troupe/cmd/troupe/internal/accounts"
 	"troupe/cmd/troupe/internal/cli"
 	"troupe/cmd/troupe/internal/cli/view"
-	"troupe/cmd/troupe/rules"
 	"troupe/cmd/troupe/terminal"
 	"troupe/gateway/client"
+	"troupe/gateway/tools/accounts"
+	"troupe/gateway/tools/display"
+	"troupe/gateway/tools/rules"
 	"troupe/partitions"
 	"troupe/partitions/catalog"
 )
@@ -230,7 +231,7 @@ func printRules(s *cli.Session, all []client.Rule) error {
 		}
 		rows = append(rows, []string{view.Printable(row.User), row.Permission(), strings.Join(row.Rights, ","), view.Printable(row.About()), from})
 	}
-	return terminal.WriteList(s.Out, []string{"USER", "TYPE", "PERMISSIONS", "RESOURCE", "HOST"}, rows, s.Rows(), "ACL")
+	return display.WriteList(s.Out, []string{"USER", "TYPE", "PERMISSIONS", "RESOURCE", "HOST"}, rows, s.Rows(), "ACL")
 }
 
 // ruleValue is an ACL in JSON output.

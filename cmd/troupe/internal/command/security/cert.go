@@ -14,6 +14,7 @@ import (
 	"troupe/cmd/troupe/terminal"
 	"troupe/gateway/access"
 	"troupe/gateway/charset"
+	"troupe/gateway/tools/display"
 	"troupe/partitions"
 	"troupe/partitions/catalog"
 )
@@ -138,7 +139,7 @@ ssl.keystore.type=PEM, and to librdkafka as both ssl.certificate.location and ss
 				return err
 			}
 			issued := access.RevocationOf(cert.Leaf)
-			serial, expires := issued.Serial, terminal.TimeText(issued.Expires)
+			serial, expires := issued.Serial, display.TimeText(issued.Expires)
 			if s.Output == "json" {
 				return s.JSON(map[string]string{
 					"certificate": string(text), "user": arguments[0], "serial": serial, "expires": expires,

@@ -11,12 +11,13 @@ import (
 
 	"github.com/spf13/cobra"
 
-	"troupe/cmd/internal/task"
 	"troupe/cmd/troupe/internal/cli"
 	"troupe/cmd/troupe/internal/cli/view"
 	"troupe/cmd/troupe/terminal"
 	"troupe/gateway/access"
 	"troupe/gateway/client"
+	"troupe/gateway/tools/display"
+	"troupe/gateway/tools/task"
 	"troupe/partitions/catalog"
 	"troupe/partitions/id"
 )
@@ -253,12 +254,12 @@ func listRevocations(s *cli.Session, all []client.Revocation) error {
 	for _, r := range all {
 		serial, issuer := r.Serial, "any"
 		if r.User != "" {
-			serial = "all issued before " + terminal.TimeText(r.IssuedBefore)
+			serial = "all issued before " + display.TimeText(r.IssuedBefore)
 		}
 		if r.Issuer != "" {
 			issuer = view.Printable(r.Issuer)
 		}
-		rows = append(rows, []string{view.Printable(cmp.Or(r.User, r.Subject)), serial, issuer, terminal.TimeText(r.At),
+		rows = append(rows, []string{view.Printable(cmp.Or(r.User, r.Subject)), serial, issuer, display.TimeText(r.At),
 			view.Printable(optionalTime(r.Expires))})
 	}
 	return s.Table([]string{"NAME", "SERIAL", "ISSUER", "REVOKED", "EXPIRES"}, rows)
@@ -300,7 +301,7 @@ func jsonRevocationsOf(all []client.Revocation) JSONRevocations {
 	for _, r := range all {
 		j.Revocations = append(j.Revocations, jsonRevocation{
 			Serial: r.Serial, Issuer: r.Issuer, Subject: r.Subject, Expires: optionalTime(r.Expires),
-			User: r.User, IssuedBefore: optionalTime(r.IssuedBefore), Revoked: terminal.TimeText(r.At),
+			User: r.User, IssuedBefore: optionalTime(r.IssuedBefore), Revoked: display.TimeText(r.At),
 		})
 	}
 	return j
@@ -311,5 +312,5 @@ func optionalTime(t id.Timestamp) string {
 	if t == 0 {
 		return ""
 	}
-	return terminal.TimeText(t)
+	return display.TimeText(t)
 }

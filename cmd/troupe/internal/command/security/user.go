@@ -12,12 +12,12 @@ import (
 
 	"github.com/spf13/cobra"
 
-	"troupe/cmd/troupe/internal/accounts"
 	"troupe/cmd/troupe/internal/cli"
 	"troupe/cmd/troupe/internal/cli/view"
 	"troupe/cmd/troupe/login"
-	"troupe/cmd/troupe/terminal"
 	"troupe/gateway/client"
+	"troupe/gateway/tools/accounts"
+	"troupe/gateway/tools/display"
 	"troupe/partitions/catalog"
 )
 
@@ -91,7 +91,7 @@ func createUser(ctx context.Context, s *cli.Session, broker *client.Client, name
 	}
 	if len(before) > 0 && !admin || slices.ContainsFunc(before, func(r client.Rule) bool { return r.Deny }) {
 		fmt.Fprintf(s.Hints(s.Problems), "user %s is already covered by %s; see `troupe acl list %s`\n",
-			name, terminal.Plural(int64(len(before)), "existing ACL"), name)
+			name, display.Plural(int64(len(before)), "existing ACL"), name)
 	}
 	if account.Users == 0 {
 		fmt.Fprintln(s.Problems,

@@ -6,10 +6,10 @@ import (
 
 	"github.com/spf13/cobra"
 
-	"troupe/cmd/troupe/internal/accounts"
 	"troupe/cmd/troupe/internal/cli"
-	"troupe/cmd/troupe/terminal"
 	"troupe/gateway/client"
+	"troupe/gateway/tools/accounts"
+	"troupe/gateway/tools/display"
 	"troupe/partitions/catalog"
 )
 
@@ -45,7 +45,7 @@ func deleteUser(ctx context.Context, s *cli.Session, broker *client.Client, name
 	if err != nil {
 		return err
 	}
-	total, deleted, kept := len(account.Rules), terminal.Plural(int64(len(allow)), "ACL"), 0
+	total, deleted, kept := len(account.Rules), display.Plural(int64(len(allow)), "ACL"), 0
 	for _, r := range account.Rules {
 		if r.Deny {
 			kept++
@@ -56,10 +56,10 @@ func deleteUser(ctx context.Context, s *cli.Session, broker *client.Client, name
 	case s.Output == "json":
 		err = s.JSON(map[string]any{"user": name, "rules": len(allow), "kept_deny_rules": kept})
 	case passwordOnly:
-		_, err = fmt.Fprintf(s.Out, "deleted the password of %s; kept %s\n", name, terminal.Plural(int64(total), "ACL"))
+		_, err = fmt.Fprintf(s.Out, "deleted the password of %s; kept %s\n", name, display.Plural(int64(total), "ACL"))
 	case kept > 0:
 		_, err = fmt.Fprintf(s.Out, "deleted user %s and %s; kept %s\n", name, deleted,
-			terminal.Plural(int64(kept), "deny ACL"))
+			display.Plural(int64(kept), "deny ACL"))
 	default:
 		_, err = fmt.Fprintf(s.Out, "deleted user %s and %s\n", name, deleted)
 	}

@@ -8,7 +8,7 @@ import (
 	"strings"
 	"time"
 
-	"troupe/cmd/internal/task"
+	"troupe/gateway/tools/task"
 )
 
 const (

@@ -8,7 +8,7 @@ import (
 	"troupe/cmd/troupe/broker"
 	"troupe/cmd/troupe/config"
 	"troupe/cmd/troupe/internal/cli"
-	"troupe/cmd/troupe/terminal"
+	"troupe/gateway/tools/display"
 )
 
 // quoteIfEmpty makes an empty value visible.
@@ -75,7 +75,7 @@ func showConfig(s *cli.Session, effective *config.Effective) error {
 	var values []JSONValue
 	var rows [][]string
 	for _, v := range effective.Values {
-		j := JSONValue{Name: v.Name, Value: v.Text, ValueBase64: terminal.CodedText(v.Text), From: v.From, Default: v.Default(), Unit: string(v.Kind),
+		j := JSONValue{Name: v.Name, Value: v.Text, ValueBase64: display.CodedText(v.Text), From: v.From, Default: v.Default(), Unit: string(v.Kind),
 			Environment: v.Environment(), Description: v.Description}
 		if v.Flag != "" {
 			j.Flag = "--" + v.Flag

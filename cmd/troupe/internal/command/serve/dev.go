@@ -18,6 +18,7 @@ import (
 	"troupe/cmd/troupe/local"
 	"troupe/cmd/troupe/login"
 	"troupe/cmd/troupe/terminal"
+	"troupe/gateway/tools/display"
 )
 
 const defaultPort = 9642
@@ -88,7 +89,7 @@ func dev(ctx context.Context, s *cli.Session, flags devFlags) error {
 	if err := addRESTPorts(cluster, flags.port); err != nil {
 		return err
 	}
-	fmt.Fprintf(s.Problems, "starting %s in %s\n", terminal.Plural(int64(flags.nodes), "broker"), flags.data)
+	fmt.Fprintf(s.Problems, "starting %s in %s\n", display.Plural(int64(flags.nodes), "broker"), flags.data)
 	if err := cluster.Start(ctx); err != nil {
 		if ctx.Err() != nil {
 			return nil

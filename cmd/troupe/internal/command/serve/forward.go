@@ -10,7 +10,7 @@ import (
 	"syscall"
 	"time"
 
-	"troupe/cmd/internal/task"
+	"troupe/gateway/tools/task"
 )
 
 // forward passes connections to a port of localhost on to a target that accepts them, until ctx ends.

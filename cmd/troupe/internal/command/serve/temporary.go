@@ -12,11 +12,11 @@ import (
 
 	"github.com/spf13/cobra"
 
-	"troupe/cmd/internal/task"
 	"troupe/cmd/troupe/broker"
 	"troupe/cmd/troupe/config"
 	"troupe/cmd/troupe/internal/cli"
 	"troupe/cmd/troupe/terminal"
+	"troupe/gateway/tools/task"
 )
 
 // serveTemporary runs a broker for a test. It ignores the environment and configuration files, which may

@@ -8,12 +8,13 @@ import (
 
 	"github.com/spf13/cobra"
 
-	"troupe/cmd/internal/task"
 	"troupe/cmd/troupe/internal/cli"
 	"troupe/cmd/troupe/internal/cli/view"
 	"troupe/cmd/troupe/terminal"
 	"troupe/gateway/client"
 	"troupe/gateway/protocol"
+	"troupe/gateway/tools/display"
+	"troupe/gateway/tools/task"
 )
 
 // parallelRepairs is how many partitions are repaired at a time.
@@ -131,10 +132,10 @@ func printRepairedTiers(s *cli.Session, all []repairedTier) (err error) {
 	if s.Output == "json" {
 		err = s.JSON(map[string]any{"partitions": all})
 	} else {
-		_, err = fmt.Fprintf(s.Out, "%schecked %s, changed %d\n", &lines, terminal.Plural(int64(len(all)), "partition"), changed)
+		_, err = fmt.Fprintf(s.Out, "%schecked %s, changed %d\n", &lines, display.Plural(int64(len(all)), "partition"), changed)
 	}
 	if failed > 0 {
-		return cli.Exitf(cli.ExitUnhealthy, "a problem remains in %s", terminal.Plural(failed, "partition"))
+		return cli.Exitf(cli.ExitUnhealthy, "a problem remains in %s", display.Plural(failed, "partition"))
 	}
 	return err
 }

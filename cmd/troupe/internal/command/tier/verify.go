@@ -10,14 +10,14 @@ import (
 	"github.com/dustin/go-humanize"
 	"github.com/spf13/cobra"
 
-	"troupe/cmd/internal/task"
 	"troupe/cmd/troupe/internal/cli"
 	"troupe/cmd/troupe/internal/cli/view"
 	"troupe/cmd/troupe/internal/objectstore"
 	"troupe/cmd/troupe/internal/tiercheck"
-	"troupe/cmd/troupe/terminal"
 	"troupe/gateway/client"
 	"troupe/gateway/protocol"
+	"troupe/gateway/tools/display"
+	"troupe/gateway/tools/task"
 	"troupe/partitions/id"
 	"troupe/partitions/tier"
 )
@@ -79,7 +79,7 @@ func describeTiered(ctx context.Context, broker *client.Client, name string) (*p
 	case err != nil:
 		return nil, err
 	case len(t.Partitions) == 0:
-		return nil, fmt.Errorf("%s does not exist: the topic has %s", name, terminal.Plural(int64(t.PartitionCount), "partition"))
+		return nil, fmt.Errorf("%s does not exist: the topic has %s", name, display.Plural(int64(t.PartitionCount), "partition"))
 	case slices.ContainsFunc(t.Partitions, func(p protocol.DescribedPartition) bool { return p.Ready && p.Tier == nil }):
 		return nil, fmt.Errorf("topic %q has never used tiered storage, so it has no objects", topic)
 	}
@@ -163,7 +163,7 @@ func verifyTiered(ctx context.Context, s *cli.Session, broker *client.Client, st
 	case damaged > 0:
 		return cli.Exitf(cli.ExitUnhealthy, "found %s; check the endpoint, and restore from a copy of the bucket, or see "+
 			"`troupe tier repair --help`",
-			terminal.Plural(int64(damaged), "missing or corrupt object"))
+			display.Plural(int64(damaged), "missing or corrupt object"))
 	}
 	return err
 }
@@ -185,13 +185,13 @@ func printVerifiedTiers(s *cli.Session, topic string, all []verifiedTier, comple
 		}
 		rows = append(rows, []string{
 			name, result, view.Offsets(v.LogStart, v.End), humanize.Comma(v.Segments), humanize.Comma(v.Records),
-			terminal.BytesText(v.Bytes), humanize.Comma(int64(len(v.Orphans))),
+			display.BytesText(v.Bytes), humanize.Comma(int64(len(v.Orphans))),
 		})
 		for _, d := range v.Damaged[:min(len(v.Damaged), maxPrintedObjects)] {
 			fmt.Fprintf(&notes, "%s: offsets %s: %s %s\n", name, view.Offsets(d.First, d.Next), d.URL, d.Problem)
 		}
 		for _, o := range v.Orphans[:min(len(v.Orphans), maxPrintedObjects)] {
-			fmt.Fprintf(&notes, "%s: orphan: %q (%s)\n", name, o.URL, terminal.BytesText(o.Bytes))
+			fmt.Fprintf(&notes, "%s: orphan: %q (%s)\n", name, o.URL, display.BytesText(o.Bytes))
 		}
 		if max(len(v.Damaged), len(v.Orphans)) > maxPrintedObjects {
 			fmt.Fprintf(&notes, "%s: --output json lists the rest\n", name)

@@ -9,10 +9,11 @@ import (
 
 	"troupe/cmd/troupe/internal/cli"
 	"troupe/cmd/troupe/internal/cli/view"
-	"troupe/cmd/troupe/internal/loss"
 	"troupe/cmd/troupe/terminal"
 	"troupe/gateway/client"
 	"troupe/gateway/protocol"
+	"troupe/gateway/tools/display"
+	"troupe/gateway/tools/loss"
 	"troupe/partitions/catalog"
 	"troupe/partitions/id"
 )
@@ -182,7 +183,7 @@ func addPartitions(ctx context.Context, s *cli.Session, broker *client.Client, n
 			"partitions": map[string]int{"before": before, "after": int(after)}})
 	case int(after) == before:
 		_, err = fmt.Fprintf(s.Out, "topic %s already has %s; nothing changed\n", name,
-			terminal.Plural(int64(before), "partition"))
+			display.Plural(int64(before), "partition"))
 	case dryRun:
 		_, err = fmt.Fprintf(s.Out, "would increase topic %s from %d to %d partitions\n", name, before, after)
 	default:

@@ -17,6 +17,7 @@ import (
 	"troupe/cmd/troupe/terminal"
 	"troupe/gateway/client"
 	"troupe/gateway/protocol"
+	"troupe/gateway/tools/display"
 )
 
 func topicCompactCommand(s *cli.Session) *cobra.Command {
@@ -105,7 +106,7 @@ func (m *compactionMeter) show(all []client.CompactionProgress, now time.Time) {
 	}
 	elapsed := now.Sub(m.began)
 	line := fmt.Sprintf("compacting %s: %d%%, %d of %s done, %v", m.topic, min(int(work/total), 99), done,
-		terminal.Plural(int64(len(all)), "partition"), elapsed.Round(time.Second))
+		display.Plural(int64(len(all)), "partition"), elapsed.Round(time.Second))
 	if waiting != "" && waiting != m.waiting { // on a line of its own: a wrapped line cannot be rewritten
 		m.clear()
 		fmt.Fprintln(m.out, waiting)
@@ -207,7 +208,7 @@ func printCompaction(s *cli.Session, r CompactionResult) error {
 	}
 	fmt.Fprintf(s.Out, "compacted topic %s in %s: %s to %s records, %s to %s\n\n", r.Topic,
 		cli.DurationText(r.elapsed), humanize.Comma(r.RecordsBefore), humanize.Comma(r.RecordsAfter),
-		terminal.BytesText(r.BytesBefore), terminal.BytesText(r.BytesAfter))
+		display.BytesText(r.BytesBefore), display.BytesText(r.BytesAfter))
 	var rows [][]string
 	var deferred int64
 	var unreachable []string
@@ -215,15 +216,15 @@ func printCompaction(s *cli.Session, r CompactionResult) error {
 		deferred, unreachable = deferred+p.Deferred, append(unreachable, p.Unreachable...)
 		rows = append(rows, []string{strconv.Itoa(int(p.Partition)), strconv.FormatInt(p.CompactedEnd, 10),
 			humanize.Comma(p.RecordsBefore), humanize.Comma(p.RecordsAfter),
-			terminal.BytesText(p.BytesBefore), terminal.BytesText(p.BytesAfter)})
+			display.BytesText(p.BytesBefore), display.BytesText(p.BytesAfter)})
 	}
 	titles := []string{"PARTITION", "COMPACTED END", "RECORDS BEFORE", "RECORDS AFTER", "SIZE BEFORE", "SIZE AFTER"}
-	if err := terminal.WriteList(s.Out, titles, rows, s.Rows(), "partition"); err != nil {
+	if err := display.WriteList(s.Out, titles, rows, s.Rows(), "partition"); err != nil {
 		return err
 	}
 	if deferred > 0 {
 		fmt.Fprintf(s.Problems, "%s not compacted yet because of min.compaction.lag.ms or an open transaction\n",
-			terminal.Plural(deferred, "record"))
+			display.Plural(deferred, "record"))
 	}
 	slices.Sort(unreachable)
 	for _, node := range slices.Compact(unreachable) {

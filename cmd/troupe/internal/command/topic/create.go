@@ -10,13 +10,14 @@ import (
 
 	"github.com/spf13/cobra"
 
-	"troupe/cmd/troupe/health"
 	"troupe/cmd/troupe/internal/cli"
 	"troupe/cmd/troupe/internal/cli/view"
-	"troupe/cmd/troupe/internal/loss"
 	"troupe/cmd/troupe/terminal"
 	"troupe/gateway/client"
 	"troupe/gateway/protocol"
+	"troupe/gateway/tools/display"
+	"troupe/gateway/tools/health"
+	"troupe/gateway/tools/loss"
 	"troupe/partitions/catalog"
 	"troupe/partitions/id"
 )
@@ -134,7 +135,7 @@ func leaderlessText(topic *protocol.DescribeTopicResponse, cluster *protocol.Des
 	if why == "" {
 		why = "check progress with `troupe cluster partitions " + topic.Topic + "`"
 	}
-	return fmt.Sprintf("%d of %s %s no leader yet: %s", n, terminal.Plural(int64(len(topic.Partitions)), "partition"), have, why)
+	return fmt.Sprintf("%d of %s %s no leader yet: %s", n, display.Plural(int64(len(topic.Partitions)), "partition"), have, why)
 }
 
 // printCreatedTopic prints the result of creating a topic, and why it is not writable yet.
@@ -148,5 +149,5 @@ func printCreatedTopic(s *cli.Session, wanted catalog.CreateTopic, done, topicID
 	if problem != "" {
 		problem = "; " + problem
 	}
-	return s.Printf("%s topic %s with %s%s\n", done, wanted.Name, terminal.Plural(int64(wanted.Partitions), "partition"), problem)
+	return s.Printf("%s topic %s with %s%s\n", done, wanted.Name, display.Plural(int64(wanted.Partitions), "partition"), problem)
 }

@@ -12,8 +12,8 @@ import (
 	"github.com/spf13/cobra"
 
 	"troupe/cmd/troupe/internal/cli"
-	"troupe/cmd/troupe/terminal"
 	"troupe/gateway/client"
+	"troupe/gateway/tools/display"
 	"troupe/partitions/catalog"
 )
 
@@ -50,11 +50,11 @@ func listDeleted(ctx context.Context, s *cli.Session, broker *client.Client) err
 	for _, t := range slices.Backward(resp.Topics) {
 		one := listedTopic{
 			Topic: t.Topic, ID: t.TopicID.String(), Partitions: t.Partitions,
-			Deleted: terminal.TimeText(t.Deleted), Expires: terminal.TimeText(t.Expires), DeletedBy: t.DeletedBy,
+			Deleted: display.TimeText(t.Deleted), Expires: display.TimeText(t.Expires), DeletedBy: t.DeletedBy,
 		}
 		records, size := "-", "-"
 		if t.Uncounted == 0 {
-			one.Records, one.Bytes, records, size = &t.Records, &t.Bytes, fmt.Sprint(t.Records), terminal.BytesText(t.Bytes)
+			one.Records, one.Bytes, records, size = &t.Records, &t.Bytes, fmt.Sprint(t.Records), display.BytesText(t.Bytes)
 		}
 		listed = append(listed, one)
 		rows = append(rows, []string{
@@ -66,7 +66,7 @@ func listDeleted(ctx context.Context, s *cli.Session, broker *client.Client) err
 		return s.JSON(listed)
 	case len(rows) > 0:
 		titles := []string{"TOPIC", "ID", "PARTITIONS", "RECORDS", "SIZE", "DELETED", "EXPIRES", "USER"}
-		return terminal.WriteList(s.Out, titles, rows, s.Rows(), "topic")
+		return display.WriteList(s.Out, titles, rows, s.Rows(), "topic")
 	case resp.UndeleteMillis == 0:
 		_, err = fmt.Fprintf(s.Hints(s.Problems), "This cluster erases deleted topics at once. To keep them for a day, run "+
 			"`troupe cluster settings --set %s=1d`.\n", catalog.DeletedTopicRetention)

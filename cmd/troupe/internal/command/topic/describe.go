@@ -11,13 +11,13 @@ import (
 	"github.com/dustin/go-humanize"
 	"github.com/spf13/cobra"
 
-	"troupe/cmd/troupe/health"
 	"troupe/cmd/troupe/internal/cli"
 	"troupe/cmd/troupe/internal/cli/view"
-	"troupe/cmd/troupe/internal/loss"
-	"troupe/cmd/troupe/terminal"
 	"troupe/gateway/client"
 	"troupe/gateway/protocol"
+	"troupe/gateway/tools/display"
+	"troupe/gateway/tools/health"
+	"troupe/gateway/tools/loss"
 	"troupe/partitions"
 	"troupe/partitions/catalog"
 )
@@ -89,7 +89,7 @@ The number of records includes transaction markers and aborted records.`,
 
 // recordsText formats a topic's record count, as a lower bound if a partition is offline.
 func recordsText(topic *protocol.DescribeTopicResponse) string {
-	return bound(topic) + terminal.Plural(jsonTopicOf(topic).Records, "record")
+	return bound(topic) + display.Plural(jsonTopicOf(topic).Records, "record")
 }
 
 // bound returns the words that precede a topic's totals if some partitions are not counted.
@@ -104,7 +104,7 @@ func bound(topic *protocol.DescribeTopicResponse) string {
 func describeTopic(s *cli.Session, topic *protocol.DescribeTopicResponse, d view.DownBrokers) error {
 	j := jsonTopicOf(topic)
 	fmt.Fprintf(s.Out, "%s (%s), created %s, %s, %s, %s on disk%s\n\n", topic.Topic, topic.TopicID, j.Created,
-		terminal.Plural(int64(len(topic.Partitions)), "partition"), recordsText(topic), bound(topic)+terminal.BytesText(j.Bytes),
+		display.Plural(int64(len(topic.Partitions)), "partition"), recordsText(topic), bound(topic)+display.BytesText(j.Bytes),
 		tieredSizeText(&j))
 	if topic.SettingsHidden {
 		fmt.Fprintln(s.Out, view.SettingsHiddenText(topic.Topic))
@@ -115,7 +115,7 @@ func describeTopic(s *cli.Session, topic *protocol.DescribeTopicResponse, d view
 	var rows [][]string
 	short := health.ShortNodes(view.NodesIn(topic))
 	for i, p := range j.Partitions {
-		term, start, end, size := strconv.FormatUint(p.Term, 10), strconv.FormatInt(p.LogStart, 10), strconv.FormatInt(p.HighWatermark, 10), terminal.BytesText(p.Bytes)
+		term, start, end, size := strconv.FormatUint(p.Term, 10), strconv.FormatInt(p.LogStart, 10), strconv.FormatInt(p.HighWatermark, 10), display.BytesText(p.Bytes)
 		if p.LogStart < 0 {
 			term, start, end, size = "-", "-", "-", "-"
 		}
@@ -123,7 +123,7 @@ func describeTopic(s *cli.Session, topic *protocol.DescribeTopicResponse, d view
 			view.PartitionState(&topic.Partitions[i], d)})
 	}
 	titles := []string{"PARTITION", "LEADER", "REPLICAS", "TERM", "LOG START", "HIGH WATERMARK", "SIZE", "STATE"}
-	if err := terminal.WriteList(s.Out, titles, rows, s.Rows(), "partition"); err != nil {
+	if err := display.WriteList(s.Out, titles, rows, s.Rows(), "partition"); err != nil {
 		return err
 	}
 	for i, line := range view.RecoveriesOf(topic) {
@@ -175,7 +175,7 @@ func settingsOf(topic *protocol.DescribeTopicResponse) *catalog.Topic {
 
 func jsonTopicOf(topic *protocol.DescribeTopicResponse) JSONTopic {
 	j := JSONTopic{Topic: topic.Topic, ID: topic.TopicID.String(), Partitions: []view.JSONPartition{},
-		Created: terminal.TimeText(topic.Created), Compacted: topic.Compacted, Uncounted: loss.OfTopic(topic).Uncounted}
+		Created: display.TimeText(topic.Created), Compacted: topic.Compacted, Uncounted: loss.OfTopic(topic).Uncounted}
 	j.Settings, j.SettingsHidden = []view.JSONSetting{}, topic.SettingsHidden
 	if !topic.SettingsHidden {
 		j.Settings = view.JSONSettingsOf(settingsOf(topic).Values())
@@ -206,7 +206,7 @@ func describeOpenTransactions(s *cli.Session, partitions []view.JSONPartition) e
 	}
 	fmt.Fprintln(s.Out)
 	titles := []string{"PARTITION", "LAST STABLE OFFSET", "OPEN TRANSACTIONS", "HELD BY", "NUMBER", "OPEN FOR"}
-	return terminal.WriteList(s.Out, titles, rows, s.Rows(), "partition")
+	return display.WriteList(s.Out, titles, rows, s.Rows(), "partition")
 }
 
 // tieredSizeText continues the headline of a tiered topic.
@@ -214,7 +214,7 @@ func tieredSizeText(topic *JSONTopic) string {
 	if !topic.tiered() {
 		return ""
 	}
-	return ", " + terminal.BytesText(topic.TieredBytes) + " in the object store"
+	return ", " + display.BytesText(topic.TieredBytes) + " in the object store"
 }
 
 // describeTiering prints the state of tiered storage, if the topic has any. If not all partitions are
@@ -230,13 +230,13 @@ func describeTiering(s *cli.Session, topic *JSONTopic) error {
 			row[6] = "cut off"
 		}
 		if t != nil {
-			row[1], row[2] = strconv.FormatInt(t.End, 10), terminal.BytesText(p.Bytes)
-			row[3], row[4] = terminal.BytesText(t.Bytes), humanize.Comma(t.Segments)
+			row[1], row[2] = strconv.FormatInt(t.End, 10), display.BytesText(p.Bytes)
+			row[3], row[4] = display.BytesText(t.Bytes), humanize.Comma(t.Segments)
 		}
 		if t != nil && p.Ready { // only a leader knows these
-			row[5], row[6] = terminal.BytesText(t.Backlog), view.Printable(cmp.Or(t.Problem, "ok"))
+			row[5], row[6] = display.BytesText(t.Backlog), view.Printable(cmp.Or(t.Problem, "ok"))
 			if t.Orphans > 0 {
-				row[6] += fmt.Sprintf(" (%s kept; see `troupe tier verify`)", terminal.Plural(t.Orphans, "orphan"))
+				row[6] += fmt.Sprintf(" (%s kept; see `troupe tier verify`)", display.Plural(t.Orphans, "orphan"))
 			}
 		}
 		if row[6] != "ok" && len(topic.Partitions) > s.Rows() {
@@ -247,7 +247,7 @@ func describeTiering(s *cli.Session, topic *JSONTopic) error {
 	}
 	fmt.Fprintln(s.Out)
 	titles := []string{"PARTITION", "TIER END", "LOCAL SIZE", "TIERED SIZE", "SEGMENTS", "BACKLOG", "TIERING"}
-	return terminal.WriteList(s.Out, titles, append(first, rest...), s.Rows(), "partition")
+	return display.WriteList(s.Out, titles, append(first, rest...), s.Rows(), "partition")
 }
 
 // describeCompaction prints the state of compaction, if the topic has any.
@@ -266,17 +266,17 @@ func describeCompaction(s *cli.Session, topic *protocol.DescribeTopicResponse) e
 		}
 		last := "-"
 		if c.LastPass != protocol.NoTimestamp {
-			last = fmt.Sprintf("%s (%v)", terminal.TimeText(c.LastPass), time.Duration(c.LastMillis)*time.Millisecond)
+			last = fmt.Sprintf("%s (%v)", display.TimeText(c.LastPass), time.Duration(c.LastMillis)*time.Millisecond)
 		}
 		rows = append(rows, []string{strconv.Itoa(int(p.Partition)), strconv.FormatInt(int64(c.End), 10),
-			humanize.Comma(c.Records), terminal.BytesText(c.Bytes), last, compactionText(p, topic.Compacted)})
+			humanize.Comma(c.Records), display.BytesText(c.Bytes), last, compactionText(p, topic.Compacted)})
 	}
 	if len(rows) == 0 {
 		return nil
 	}
 	fmt.Fprintln(s.Out)
 	titles := []string{"PARTITION", "COMPACTED END", "COMPACTED RECORDS", "COMPACTED SIZE", "LAST PASS", "COMPACTION"}
-	return terminal.WriteList(s.Out, titles, rows, s.Rows(), "partition")
+	return display.WriteList(s.Out, titles, rows, s.Rows(), "partition")
 }
 
 // compactionText describes the leader's activity, and that of each replica where it differs.

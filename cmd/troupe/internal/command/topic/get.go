@@ -16,9 +16,10 @@ import (
 
 	"troupe/cmd/troupe/internal/cli"
 	"troupe/cmd/troupe/internal/cli/view"
-	"troupe/cmd/troupe/internal/recordjson"
 	"troupe/cmd/troupe/terminal"
 	"troupe/gateway/client"
+	"troupe/gateway/tools/display"
+	"troupe/gateway/tools/recordjson"
 )
 
 // getFlags holds the flags of topic get.
@@ -70,7 +71,7 @@ removes a tombstone after delete.retention.ms, and the exit code then changes fr
 func topicAndKey(c *cobra.Command, arguments []string) error {
 	if len(arguments) != 2 {
 		return fmt.Errorf("expected a topic name and a key, got %s; usage: %s",
-			terminal.Plural(int64(len(arguments)), "argument"), c.UseLine())
+			display.Plural(int64(len(arguments)), "argument"), c.UseLine())
 	}
 	return nil
 }

@@ -10,14 +10,15 @@ import (
 
 	"github.com/spf13/cobra"
 
-	"troupe/cmd/internal/task"
 	"troupe/cmd/troupe/internal/cli"
 	"troupe/cmd/troupe/internal/cli/view"
-	"troupe/cmd/troupe/internal/loss"
-	"troupe/cmd/troupe/internal/mirror"
 	"troupe/cmd/troupe/terminal"
 	"troupe/gateway/client"
 	"troupe/gateway/protocol"
+	"troupe/gateway/tools/display"
+	"troupe/gateway/tools/loss"
+	"troupe/gateway/tools/mirror"
+	"troupe/gateway/tools/task"
 )
 
 func topicListCommand(s *cli.Session) *cobra.Command {
@@ -122,7 +123,7 @@ func listTopics(s *cli.Session, topics []protocol.MetadataTopic, sizes map[strin
 		}
 		one, size := listedTopic{t.Topic, t.TopicID.String(), len(t.Partitions), replicas, nil, mirrors[t.Topic]}, "-"
 		if bytes, known := sizes[t.Topic]; known {
-			one.Bytes, size = &bytes, terminal.BytesText(bytes)
+			one.Bytes, size = &bytes, display.BytesText(bytes)
 		}
 		listed = append(listed, one)
 		rows = append(rows, []string{t.Topic, one.ID, strconv.Itoa(one.Partitions), strconv.Itoa(replicas), size})
@@ -140,5 +141,5 @@ func listTopics(s *cli.Session, topics []protocol.MetadataTopic, sizes map[strin
 		return err
 	}
 	titles := addMirrorColumn([]string{"TOPIC", "ID", "PARTITIONS", "REPLICAS", "SIZE"}, rows, mirrors)
-	return terminal.WriteList(s.Out, titles, rows, s.Rows(), "topic")
+	return display.WriteList(s.Out, titles, rows, s.Rows(), "topic")
 }

@@ -5,13 +5,13 @@ import (
 	"fmt"
 	"strconv"
 
-	"troupe/cmd/troupe/health"
 	"troupe/cmd/troupe/internal/cli"
 	"troupe/cmd/troupe/internal/cli/view"
-	"troupe/cmd/troupe/internal/mirror"
-	"troupe/cmd/troupe/terminal"
 	"troupe/gateway/client"
 	"troupe/gateway/protocol"
+	"troupe/gateway/tools/display"
+	"troupe/gateway/tools/health"
+	"troupe/gateway/tools/mirror"
 )
 
 // topicMonitoring is the replication state of a topic and the lag of the groups that read it.
@@ -68,7 +68,7 @@ func printTopicMonitoring(s *cli.Session, m topicMonitoring) error {
 	}
 	fmt.Fprintln(s.Out)
 	titles := []string{"GROUP", "STATE", "MEMBERS", "LAG", "NO COMMIT"}
-	if err := terminal.WriteList(s.Out, titles, rows, s.Rows(), "group"); err != nil {
+	if err := display.WriteList(s.Out, titles, rows, s.Rows(), "group"); err != nil {
 		return err
 	}
 	return view.QueuesBelow(s, m.Queues)

@@ -8,8 +8,8 @@ import (
 
 	"troupe/cmd/troupe/internal/cli"
 	"troupe/cmd/troupe/internal/cli/view"
-	"troupe/cmd/troupe/internal/loss"
 	"troupe/gateway/client"
+	"troupe/gateway/tools/loss"
 )
 
 func topicPurgeCommand(s *cli.Session) *cobra.Command {

@@ -12,11 +12,12 @@ import (
 
 	"troupe/cmd/troupe/internal/cli"
 	"troupe/cmd/troupe/internal/cli/view"
-	"troupe/cmd/troupe/internal/loss"
-	"troupe/cmd/troupe/internal/position"
 	"troupe/cmd/troupe/terminal"
 	"troupe/gateway/client"
 	"troupe/gateway/protocol"
+	"troupe/gateway/tools/display"
+	"troupe/gateway/tools/loss"
+	"troupe/gateway/tools/position"
 	"troupe/partitions/id"
 )
 
@@ -182,6 +183,6 @@ func printTrimmed(s *cli.Session, topic string, report []trimmedPartition, dryRu
 	if sparse {
 		done, counted = done+" up to", "OFFSETS"
 	}
-	fmt.Fprintf(s.Out, "%s %s from topic %s\n\n", done, terminal.Plural(int64(records), "record"), topic)
+	fmt.Fprintf(s.Out, "%s %s from topic %s\n\n", done, display.Plural(int64(records), "record"), topic)
 	return s.Table([]string{"PARTITION", "OLD LOG START", "NEW LOG START", counted}, rows)
 }

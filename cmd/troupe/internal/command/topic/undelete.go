@@ -9,9 +9,9 @@ import (
 	"github.com/spf13/cobra"
 
 	"troupe/cmd/troupe/internal/cli"
-	"troupe/cmd/troupe/internal/loss"
 	"troupe/gateway/client"
 	"troupe/gateway/protocol"
+	"troupe/gateway/tools/loss"
 )
 
 func topicUndeleteCommand(s *cli.Session) *cobra.Command {

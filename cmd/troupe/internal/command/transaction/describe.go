@@ -9,9 +9,9 @@ import (
 
 	"troupe/cmd/troupe/internal/cli"
 	"troupe/cmd/troupe/internal/cli/view"
-	"troupe/cmd/troupe/terminal"
 	"troupe/gateway/client"
 	"troupe/gateway/protocol"
+	"troupe/gateway/tools/display"
 )
 
 func transactionDescribeCommand(s *cli.Session) *cobra.Command {
@@ -70,7 +70,7 @@ func printTransaction(s *cli.Session, t *protocol.Transaction) error {
 		return nil
 	}
 	fmt.Fprintln(s.Out)
-	return terminal.WriteList(s.Out, []string{"TOPIC", "PARTITION"}, rows, s.Rows(), "partition")
+	return display.WriteList(s.Out, []string{"TOPIC", "PARTITION"}, rows, s.Rows(), "partition")
 }
 
 var causeTexts = map[string]string{
@@ -133,5 +133,5 @@ func printTransactions(s *cli.Session, listed []protocol.Transaction, open bool)
 		return nil
 	}
 	titles := []string{"TRANSACTIONAL ID", "STATE", "OPEN FOR", "TIMEOUT", "ENDED BY", "PRODUCER", "EPOCH"}
-	return terminal.WriteList(s.Out, titles, rows, s.Rows(), "transactional id")
+	return display.WriteList(s.Out, titles, rows, s.Rows(), "transactional id")
 }
