@@ -4,21 +4,25 @@ NATS_SERVER := github.com/nats-io/nats-server/v2@v2.15.2
 HEY         := github.com/rakyll/hey@v0.1.4
 RESULTS     ?= bin/peers-results
 
-bench-failover: ## measure failover time after a leader is killed (20 times) or stopped gracefully
-bench-catch-up: ## measure produce latency while a follower catches up
-bench-protocols: ## compare broker CPU per record for the Kafka and native protocols
-$(addprefix bench-,failover catch-up protocols): bench-%: build
-	bin/troupe bench $*
+bench-failover: build ## measure failover time after a leader is killed (20 times) or stopped gracefully
+	bin/troupe bench failover
 
 bench-open: ## measure startup time with 10 GB in 100 partitions, after a stop and after kill -9; data goes in IN=dir
-bench-quotas: ## measure a client that offers ten times its quota, and its neighbour's latency; data goes in IN=dir
-bench-schemas: ## measure lookups by ID among 10,000 schemas on one broker; data goes in IN=dir
-bench-lookup: ## measure a lookup by time in a 20 GB partition after a restart; data goes in IN=dir
-bench-backup: ## compare the throughput of a 10 GB backup with consuming the same data; data goes in IN=dir
-bench-idle: ## measure memory and CPU of an idle broker with 1,000 partitions of 1 MB; data goes in IN=dir
-bench-many: ## measure scaling to thousands of partitions and topics and hundreds of clients; data goes in IN=dir
-$(addprefix bench-,open quotas schemas lookup backup idle many): bench-%: build
+bench-many: ## measure startup time and idle cost with 10,000 partitions; data goes in IN=dir
+$(addprefix bench-,open many): bench-%: build
 	bin/troupe bench $* $(if $(IN),--in $(IN))
+
+# $(call go-benchmark,NAME,FLAGS)
+go-benchmark = $(if $(IN),TMPDIR='$(abspath $(IN))') go test ./cmd/troupe -vet=off -timeout 0 -v -run '^$$' -bench '^Benchmark$1$$' -benchtime 1x $2
+
+bench-quotas: ## measure a client that offers ten times its quota, and its neighbour's latency; data goes in IN=dir
+	$(call go-benchmark,Quotas)
+
+bench-schemas: ## measure lookups by ID among 10,000 schemas on one broker; data goes in IN=dir
+	$(call go-benchmark,Schemas)
+
+bench-backup: ## compare the throughput of a 10 GB backup with consuming the same data; data goes in IN=dir
+	$(call go-benchmark,Backup,-backup-bytes 10000000000)
 
 bench-degraded: bin/troupe bin/volume ## measure and check how slow brokers are demoted (35 minutes); select with ROWS=regexp, each lasts LENGTH=1m; needs root
 	@$(MAKE) --silent -C cmd/dev/interop producers
@@ -42,7 +46,6 @@ $(addprefix bench-,queues migrate tiered): bench-%: build peers
 	bin/peers $* --out $(or $(IN),$(RESULTS)) $(ARGS)
 
 bench-compact: build peers ## measure log compaction of 10 GB, and compare its speed with Kafka's log cleaner; data goes in IN=dir
-	bin/troupe bench compact rest producer $(if $(IN),--in $(IN))
 	bin/peers compact --out $(or $(IN),$(RESULTS))
 
 bench-transactions: build peers ## compare transactions per second with Kafka, and measure memory over a million transactions; data goes in IN=dir

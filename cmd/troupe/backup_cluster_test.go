@@ -15,7 +15,6 @@ import (
 	"github.com/twmb/franz-go/pkg/kgo"
 	"github.com/twmb/franz-go/pkg/sasl/scram"
 
-	benchcmd "troupe/cmd/troupe/internal/command/bench"
 	"troupe/cmd/troupe/local"
 	"troupe/gateway/client"
 	"troupe/simulation/testenv"
@@ -174,19 +173,6 @@ func readRestored(t *testing.T, k *kgo.Client, want map[place]string, from int64
 			}
 			delete(missing, at)
 		})
-	}
-}
-
-func TestBenchBackup(t *testing.T) {
-	testenv.Long(t)
-	t.Parallel()
-	var r benchcmd.BackupResults
-	out := must(t, "", "bench", "backup", "--bytes", "1MB", "--rounds", "1", "--in", t.TempDir(), "--output", "json")
-	if err := json.Unmarshal([]byte(out), &r); err != nil {
-		t.Fatal(err)
-	}
-	if r.Consume[0].Records != 1000 || r.Backup[0].Records != 1000 || r.Incremental.Records != 10 {
-		t.Errorf("%+v", r)
 	}
 }
 

@@ -77,23 +77,8 @@ func TestBenchFailover(t *testing.T) {
 	}
 }
 
-// TestBenchCatchUp measures one small pair. It checks the output, not the figures.
-func TestBenchCatchUp(t *testing.T) {
-	testenv.Long(t)
-	if !besideOthers(t) {
-		return
-	}
-	var got struct {
-		Pairs []experiment.CatchUpPair `json:"pairs"`
-	}
-	decode(t, must(t, "", "bench", "catch-up", "--pairs", "1", "--rate", "1000", "--bulk", "100ms", "--duration", "100ms", "--output", "json"), &got)
-	if len(got.Pairs) != 1 || got.Pairs[0].Missed == 0 || got.Pairs[0].Alone.Count == 0 || got.Pairs[0].CatchingUp.Count == 0 {
-		t.Errorf("%+v", got)
-	}
-}
-
-// TestBenchOfAnOwnBroker runs the benchmarks that start their own broker on a little data, and
-// checks that they leave no files behind.
+// TestBenchOfAnOwnBroker runs a benchmark that starts its own broker on a little data, and checks
+// that it leaves no files behind.
 func TestBenchOfAnOwnBroker(t *testing.T) {
 	testenv.Long(t)
 	if !besideOthers(t) {
@@ -110,20 +95,22 @@ func TestBenchOfAnOwnBroker(t *testing.T) {
 	if opened.Records < 100 || len(opened.Stops) != 1 || len(opened.Kills) != 1 || opened.Partition != 3 {
 		t.Errorf("open: %+v", opened)
 	}
-	var idle struct {
-		Records int64
-		Bytes   int64 `json:"resident_bytes"`
-	}
-	decode(t, must(t, "", "bench", "idle", "--bytes", "100kB", "--partitions", "3", "--rest", "0s", "--over", "10ms", "--in", in, "--output", "json"), &idle)
-	if idle.Records != 100 || idle.Bytes == 0 {
-		t.Errorf("idle: %+v", idle)
-	}
-	var protocols struct{ Costs []experiment.ProtocolCost }
-	decode(t, must(t, "", "bench", "protocols", "--pairs", "1", "--records", "3", "--duration", "10ms", "--in", in, "--output", "json"), &protocols)
-	if len(protocols.Costs) != len(experiment.ProtocolOperations) || protocols.Costs[0].Records != 3 {
-		t.Errorf("protocols: %+v", protocols)
-	}
 	if left, err := os.ReadDir(in); err != nil || len(left) > 0 {
 		t.Errorf("left behind: %v, %v", left, err)
 	}
+}
+
+// benchBroker starts a broker process with a temporary directory, for the rest of a test or benchmark.
+func benchBroker(t testing.TB, partitions int32) *experiment.Broker {
+	t.Helper()
+	b, err := experiment.StartBroker(t.Context(), t.TempDir(), partitions)
+	if err != nil {
+		t.Fatal(err)
+	}
+	t.Cleanup(func() {
+		if err := b.Remove(); err != nil {
+			t.Error(err)
+		}
+	})
+	return b
 }

@@ -62,9 +62,8 @@ func TestDev(t *testing.T) {
 
 // TestDevRefusals checks the errors for invalid flags.
 func TestDevRefusals(t *testing.T) {
-	for _, arguments := range [][]string{{"dev", "--nodes", "0"}, {"dev", "--nodes", "10"}, {"dev", "--port", "65530"}, {"bench", "failover", "--nodes", "2"}, {"bench", "catch-up", "--pairs", "0"},
-		{"bench", "open", "--bytes", "much"}, {"bench", "open", "--partitions", "0"}, {"bench", "open", "--rounds", "0"}, {"bench", "idle", "--over", "0s"},
-		{"bench", "protocols", "--pairs", "0"}, {"bench", "protocols", "--records", "0"}} {
+	for _, arguments := range [][]string{{"dev", "--nodes", "0"}, {"dev", "--nodes", "10"}, {"dev", "--port", "65530"}, {"bench", "failover", "--nodes", "2"},
+		{"bench", "open", "--bytes", "much"}, {"bench", "open", "--partitions", "0"}, {"bench", "open", "--rounds", "0"}} {
 		if got := troupe(t, "", arguments...); got.code != cli.ExitUsage {
 			t.Errorf("%v: exit %d\n%s", arguments, got.code, got.problems)
 		}

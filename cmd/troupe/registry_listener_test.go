@@ -7,7 +7,6 @@ import (
 	"strings"
 	"testing"
 
-	"troupe/cmd/troupe/bench/experiment"
 	"troupe/cmd/troupe/internal/cli"
 	"troupe/simulation/testenv"
 )
@@ -58,14 +57,5 @@ func TestRegistryListener(t *testing.T) {
 	got := troupe(t, "", "serve", "--data", t.TempDir(), "--gateway", "127.0.0.1:0", "--registry", taken.Addr().String())
 	if got.code != cli.ExitFailed || !strings.Contains(got.problems, "--registry "+taken.Addr().String()+" is taken") {
 		t.Errorf("with a chosen port that is taken: %+v", got)
-	}
-}
-
-func TestBenchSchemas(t *testing.T) {
-	testenv.Long(t)
-	var result experiment.SchemaResult
-	decode(t, must(t, "", "bench", "schemas", "--schemas", "50", "--duration", "50ms", "--in", t.TempDir(), "--output", "json"), &result)
-	if result.Schemas != 50 || result.LookupsPerSecond == 0 || result.P99Millis == 0 {
-		t.Errorf("got %+v", result)
 	}
 }

@@ -36,7 +36,7 @@ var confined = []struct {
 		"simulation/real/broker.go", "simulation/real/run.go", // they cannot import it
 	}, false},
 	{"File.Sync instead of wal.Fsync", syncsFile, []string{
-		"cmd/troupe/bench/environment.go", "cmd/troupe/bench/experiment/backup.go", // they measure the disk
+		"cmd/troupe/bench/environment.go", // it measures the disk
 	}, false},
 	{"the text of an error", matchesErrorText, []string{
 		// A library's error has no type.

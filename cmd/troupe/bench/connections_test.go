@@ -7,7 +7,6 @@ import (
 	"time"
 
 	"troupe/gateway/client"
-	"troupe/gateway/protocol"
 	"troupe/gateway/troupetest"
 )
 
@@ -71,33 +70,5 @@ func TestConnections(t *testing.T) {
 	cancel()
 	if _, err := Connect(ended, Protocols()[0], b.Addr(), 1); !errors.Is(err, context.Canceled) {
 		t.Errorf("interrupted: %v", err)
-	}
-}
-
-// TestBeside checks that the load runs until the event ends, and that the event's error is
-// returned.
-func TestBeside(t *testing.T) {
-	b := troupetest.Start(t, troupetest.WithTopic("beside", 1))
-	c := b.Client(t)
-	l := smallLoad(b)
-	l.Topic, l.Rate, l.Linger, l.Warmup, l.Records, l.Duration = "beside", 1000, 0, 0, 1, time.Nanosecond
-	const enough = 50
-	r, err := Beside(t.Context(), l, func(ctx context.Context) error {
-		for {
-			ends, err := c.ListOffsets(ctx, "beside", client.FromEnd())
-			if err != nil || ends[0].HighWatermark >= enough {
-				return err
-			}
-		}
-	})
-	if err != nil || r.Errors != 0 || r.Records < enough || r.Produce.Count != r.Records {
-		t.Errorf("%+v, %v", r, err)
-	}
-	if _, err := Beside(t.Context(), l, func(context.Context) error { return protocol.CodeNotReady }); !errors.Is(err, protocol.CodeNotReady) {
-		t.Errorf("what went wrong beside: %v", err)
-	}
-	l.Rate = 0
-	if _, err := Beside(t.Context(), l, nil); !errors.Is(err, ErrLoad) {
-		t.Errorf("without a rate: %v", err)
 	}
 }

@@ -16,9 +16,9 @@
 // Latencies are kept in HdrHistograms (http://hdrhistogram.org) and merged at the end. Each
 // partition has its own, because the callbacks of one partition run one at a time.
 //
-// To measure the broker's own CPU cost, repeat.go sends one request repeatedly, and connections.go
-// does so from many clients. keyed_log.go is the workload of the compaction benchmarks, for both
-// Troupe and Kafka. Benchmarks that start, stop and kill brokers are in package experiment.
+// The benchmarks of the peers program use two more loads, for both Troupe and Kafka: connections.go
+// sends one request repeatedly from many clients, and keyed_log.go is the workload of compaction.
+// Benchmarks that start, stop and kill brokers are in package experiment.
 //
 // Start with load.go for the options, produce.go and generator.go for the load generator, and
 // report.go for the output.

@@ -2,10 +2,7 @@ package bench
 
 import (
 	"context"
-	"errors"
 	"fmt"
-	"io/fs"
-	"path/filepath"
 	"strconv"
 	"time"
 
@@ -236,39 +233,6 @@ func (l KeyedLog) TimeCompaction(ctx context.Context, address string, process in
 		if finished {
 			c.Seconds, c.CPUSeconds = time.Since(began).Seconds(), now.Seconds-before.Seconds
 			return c, err
-		}
-	}
-}
-
-// BytesAtRest waits until the size of the files below a directory has not changed for the given
-// time, and returns that size.
-func BytesAtRest(ctx context.Context, directory string, rest time.Duration) (int64, error) {
-	last, since := int64(-1), time.Now()
-	for {
-		var size int64
-		err := filepath.WalkDir(directory, func(path string, entry fs.DirEntry, err error) error {
-			var info fs.FileInfo
-			if err == nil && !entry.IsDir() {
-				if info, err = entry.Info(); err == nil {
-					size += info.Size()
-				}
-			}
-			if errors.Is(err, fs.ErrNotExist) && path != directory {
-				return nil // deleted during the walk
-			}
-			return err
-		})
-		if err != nil {
-			return 0, err
-		}
-		if size != last {
-			last, since = size, time.Now()
-		}
-		if time.Since(since) >= rest {
-			return size, nil
-		}
-		if err := wait(ctx, min(rest, 500*time.Millisecond)); err != nil {
-			return 0, err
 		}
 	}
 }

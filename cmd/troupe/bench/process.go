@@ -34,12 +34,3 @@ func LookAt(process int) (p Process, ok bool) {
 	files, err := os.ReadDir(fmt.Sprintf("/proc/%d/fd", process))
 	return Process{Seconds: (values[0] + values[1]) / 100, Bytes: int64(values[2]) * int64(os.Getpagesize()), Files: len(files)}, err == nil
 }
-
-// BytesRead returns how many bytes a process has read from files and sockets, or -1 if the system
-// does not report it.
-func BytesRead(process int) (n int64) {
-	if _, err := fmt.Sscanf(string(readSome(fmt.Sprintf("/proc/%d/io", process))), "rchar: %d", &n); err != nil {
-		return -1
-	}
-	return n
-}

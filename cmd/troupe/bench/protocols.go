@@ -21,21 +21,19 @@ type Protocol struct {
 	greet   func() []byte // the handshake request; nil if there is none
 	ping    func() []byte // a request that costs the broker almost nothing
 	produce func(topic string, partition int32, records []byte) []byte
-	fetch   func(topic string, from int64, maxBytes int32) []byte
-	// written returns the batch's offset from a produce response, and fetched the number of batch
-	// bytes in a fetch response. Both take the response without its length prefix.
-	written, fetched func(resp []byte) (int64, error)
-	create           func(topic string, partitions int32) []byte
-	pinged, created  func(resp []byte) error
+	// written returns the batch's offset from a produce response without its length prefix.
+	written         func(resp []byte) (int64, error)
+	create          func(topic string, partitions int32) []byte
+	pinged, created func(resp []byte) error
 }
 
 // Protocols returns the native protocol and Kafka's, in that order.
 func Protocols() [2]Protocol {
 	return [2]Protocol{
-		{Name: "msgpack", Read: readFrame, create: createMsgpack, created: createdMsgpack, greet: greetMsgpack, ping: pingMsgpack, produce: produceMsgpack, fetch: fetchMsgpack,
-			written: writtenMsgpack, fetched: fetchedMsgpack, pinged: pingedMsgpack},
-		{Name: "kafka", Read: readFrame, create: createKafka, created: createdKafka, ping: pingKafka, produce: produceKafka, fetch: fetchKafka,
-			written: writtenKafka, fetched: fetchedKafka, pinged: pingedKafka},
+		{Name: "msgpack", Read: readFrame, create: createMsgpack, created: createdMsgpack, greet: greetMsgpack, ping: pingMsgpack, produce: produceMsgpack,
+			written: writtenMsgpack, pinged: pingedMsgpack},
+		{Name: "kafka", Read: readFrame, create: createKafka, created: createdKafka, ping: pingKafka, produce: produceKafka,
+			written: writtenKafka, pinged: pingedKafka},
 	}
 }
 
@@ -69,11 +67,6 @@ func produceMsgpack(topic string, partition int32, records []byte) []byte {
 		Partitions: []protocol.ProducePartition{{Partition: partition, Batch: records, ExpectEnd: protocol.NoOffset}}}))
 }
 
-func fetchMsgpack(topic string, from int64, maxBytes int32) []byte {
-	return joined(protocol.EncodeRequest(1, &protocol.FetchRequest{MaxBytes: maxBytes,
-		Partitions: []protocol.FetchPartition{{Topic: topic, Offset: id.Offset(from)}}}))
-}
-
 // joined returns a frame as one slice.
 func joined(f protocol.Frame) []byte {
 	payload := f.Payload()
@@ -101,21 +94,6 @@ func writtenMsgpack(resp []byte) (int64, error) {
 		return 0, rejection
 	}
 	return int64(r.Partitions[0].BaseOffset), nil
-}
-
-func fetchedMsgpack(resp []byte) (int64, error) {
-	var r protocol.FetchResponse
-	if err := decodeMsgpack(resp, &r); err != nil {
-		return 0, err
-	}
-	if rejection := r.Partitions[0].Err; rejection != nil {
-		return 0, rejection
-	}
-	bytes := 0
-	for _, b := range r.Partitions[0].Batches {
-		bytes += len(b)
-	}
-	return int64(bytes), nil
 }
 
 // The versions that current clients negotiate with this broker.

@@ -25,8 +25,8 @@ type Broker struct {
 // RecordBytes is the size of the records that Fill writes.
 const RecordBytes = 1000
 
-// measuredTopic is the name of the topic.
-const measuredTopic = "bench"
+// Topic is the name of the measured topic.
+const Topic = "bench"
 
 // StartBroker starts a broker in a new temporary directory under in. The first write creates the
 // topic. The caller must call Remove.
@@ -76,7 +76,7 @@ func (b *Broker) Fill(ctx context.Context, bytes int64) error {
 // load returns a load that produces as fast as possible and keeps the topic.
 func (b *Broker) load() bench.Load {
 	load := bench.DefaultLoad()
-	load.Broker, load.Topic, load.Partitions, load.Keep = b.Gateway, measuredTopic, b.Partitions, true
+	load.Broker, load.Topic, load.Partitions, load.Keep = b.Gateway, Topic, b.Partitions, true
 	load.RecordBytes, load.Warmup = RecordBytes, 0
 	return load
 }
@@ -105,7 +105,7 @@ func allWritten(result *bench.Result) error {
 func (b *Broker) awaitRecords(ctx context.Context) error {
 	var found int64
 	err := b.cluster.Await(ctx, func(broker *client.Client) (bool, error) {
-		topic, err := broker.DescribeTopic(ctx, measuredTopic)
+		topic, err := broker.DescribeTopic(ctx, Topic)
 		if err != nil {
 			return false, err
 		}

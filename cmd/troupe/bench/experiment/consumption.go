@@ -31,20 +31,6 @@ func (b *Broker) AtRest(ctx context.Context, rest, over time.Duration) (after be
 	return after, (after.Seconds - before.Seconds) / time.Since(began).Seconds(), err
 }
 
-// costOf returns the broker's CPU time in microseconds per operation that do reports.
-func (b *Broker) costOf(ctx context.Context, do func() (count int64, err error)) (float64, error) {
-	before, err := b.consumption(ctx)
-	if err != nil {
-		return 0, err
-	}
-	count, err := do()
-	if err != nil {
-		return 0, err
-	}
-	after, err := b.consumption(ctx)
-	return 1e6 * (after.Seconds - before.Seconds) / float64(max(count, 1)), err
-}
-
 // consumption returns the broker's resource usage. It prefers the operating system's figures,
 // because scraping metrics costs CPU time in proportion to the number of partitions.
 func (b *Broker) consumption(ctx context.Context) (p bench.Process, err error) {

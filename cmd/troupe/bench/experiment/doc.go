@@ -1,12 +1,8 @@
-// Package experiment runs the benchmarks that need their own brokers: startup, shutdown, failover,
-// idle cost and scaling to thousands of partitions. It starts brokers as local processes in a
+// Package experiment runs the benchmarks of `troupe bench` that need their own brokers: failover,
+// startup, and the cost of thousands of partitions. It starts brokers as local processes in a
 // temporary directory, and loads them with package bench.
 //
-// Invariants:
-//   - An experiment always stops its brokers and deletes their data, unless it found data loss.
-//   - Comparisons run in interleaved rounds that alternate which side goes first, and report
-//     medians.
+// An experiment always stops its brokers and deletes their data, unless it found data loss.
 //
-// Start with broker.go. The many_*.go files are the parts of `troupe bench many`. Most other files
-// hold one experiment each.
+// Start with broker.go. The experiments are failover.go, restart.go and many_start.go.
 package experiment

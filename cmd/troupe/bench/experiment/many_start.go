@@ -10,6 +10,17 @@ import (
 	"troupe/gateway/tools/display"
 )
 
+// Many holds the options of `troupe bench many start`.
+type Many struct {
+	In         string        // the directory for temporary directories
+	Partitions int32         // of the topic
+	Duration   time.Duration // of the measurement of idle CPU
+	Rest       time.Duration // idle time before resource usage is measured
+	Patience   time.Duration // timeout for creating or opening partitions
+	// Tell receives progress messages.
+	Tell func(format string, values ...any)
+}
+
 // StartFigures hold the time until many partitions accept writes, and their idle cost. Times count
 // from the create request or from the start of the process.
 type StartFigures struct {
@@ -42,8 +53,9 @@ func (f *StartFigures) Write(w io.Writer) {
 		f.Rest, display.BytesText(f.Resident), 100*f.Core, display.Plural(int64(f.Files), "open file"))
 }
 
-func measureStart(ctx context.Context, m *Many) (_ Figures, err error) {
-	f := &StartFigures{Partitions: m.partitionsOr(10_000), Rest: m.Rest.Seconds()}
+// MeasureStart creates the partitions on a new broker, restarts it after a kill, and leaves it idle.
+func (m *Many) MeasureStart(ctx context.Context) (_ *StartFigures, err error) {
+	f := &StartFigures{Partitions: m.Partitions, Rest: m.Rest.Seconds()}
 	b, err := StartBroker(ctx, m.In, f.Partitions)
 	if err != nil {
 		return nil, err
@@ -54,7 +66,7 @@ func measureStart(ctx context.Context, m *Many) (_ Figures, err error) {
 	}
 	b.Process.Kill()
 	f.Restarted, err = m.readyTimes(ctx, b, func(ctx context.Context) error {
-		first, err := b.startAndWrite(ctx, measuredTopic, f.Partitions/2)
+		first, err := b.startAndWrite(ctx, Topic, f.Partitions/2)
 		f.First = first.Seconds()
 		return err
 	})

@@ -4,8 +4,6 @@ import (
 	"context"
 	"errors"
 	"fmt"
-	"os"
-	"path/filepath"
 	"sync"
 	"time"
 
@@ -23,7 +21,7 @@ func (b *Broker) createTopic(ctx context.Context) error {
 		return err
 	}
 	defer broker.Close()
-	_, err = broker.CreateTopic(ctx, measuredTopic, b.Partitions, nil)
+	_, err = broker.CreateTopic(ctx, Topic, b.Partitions, nil)
 	if errors.Is(err, client.ErrOutcomeUnknown) {
 		return nil // the caller's wait for the partitions shows the outcome
 	}
@@ -70,39 +68,9 @@ func (b *Broker) writeEach(ctx context.Context) error {
 		}
 	}
 	for number := range b.Partitions {
-		if err := broker.Produce(ctx, (&client.Record{Topic: measuredTopic, Value: []byte("many")}).ToPartition(number), written); err != nil {
+		if err := broker.Produce(ctx, (&client.Record{Topic: Topic, Value: []byte("many")}).ToPartition(number), written); err != nil {
 			return err
 		}
 	}
 	return errors.Join(broker.Flush(ctx), failed)
-}
-
-// deleteTopic deletes the measured topic and waits until only the other topics' replicas remain on
-// disk.
-func (b *Broker) deleteTopic(ctx context.Context, others int) error {
-	broker, err := client.New(client.WithBroker(b.Gateway))
-	if err != nil {
-		return err
-	}
-	defer broker.Close()
-	if err := broker.PurgeTopic(ctx, measuredTopic); err != nil && !errors.Is(err, client.ErrOutcomeUnknown) {
-		return err
-	}
-	var polls countdown
-	for {
-		left, err := b.replicas()
-		if err != nil || left <= others {
-			return err
-		}
-		if task.Sleep(ctx, polls.next(time.Now(), int64(left-others))) != nil {
-			return fmt.Errorf("%s of the deleted topic remained on disk after the timeout (--patience)",
-				display.Plural(int64(left-others), "replica"))
-		}
-	}
-}
-
-// replicas counts the replicas on the broker's disk.
-func (b *Broker) replicas() (int, error) {
-	all, err := os.ReadDir(filepath.Join(b.Data, "replicas"))
-	return len(all), err
 }

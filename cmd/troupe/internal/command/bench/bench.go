@@ -34,10 +34,7 @@ var sweepPartitions = []int32{1, 4, 16, 64}
 // Command returns `troupe bench`.
 func Command(s *cli.Session) *cobra.Command {
 	return cli.Group("bench", "Benchmark throughput and latency", benchProduceCommand(s), benchConsumeCommand(s),
-		benchEndToEndCommand(s), benchFailoverCommand(s), benchCatchUpCommand(s), benchOpenCommand(s),
-		benchSchemasCommand(s), benchQuotasCommand(s),
-		benchLookupCommand(s), benchIdleCommand(s), benchProtocolsCommand(s), benchManyCommand(s),
-		benchBackupCommand(s), benchCompactCommand(s))
+		benchEndToEndCommand(s), benchFailoverCommand(s), benchOpenCommand(s), benchManyCommand(s))
 }
 
 func benchProduceCommand(s *cli.Session) *cobra.Command {

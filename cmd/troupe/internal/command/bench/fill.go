@@ -12,7 +12,7 @@ import (
 	"troupe/gateway/tools/display"
 )
 
-// fillFlags holds the flags of benchmarks that fill their own broker before measuring it.
+// fillFlags holds the flags of a benchmark that fills its own broker before measuring it.
 type fillFlags struct {
 	size, in   string
 	partitions int32

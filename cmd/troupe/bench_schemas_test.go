@@ -1,4 +1,4 @@
-package experiment
+package main
 
 import (
 	"bufio"
@@ -13,31 +13,54 @@ import (
 	"net/http"
 	"slices"
 	"strings"
+	"testing"
 	"time"
 
 	"troupe/cmd/troupe/bench"
+	"troupe/cmd/troupe/bench/experiment"
 	"troupe/gateway/tools/task"
+	"troupe/simulation/testenv"
 )
 
-// SchemaLoad describes a benchmark of the schema registry.
-type SchemaLoad struct {
-	Schemas     int           `json:"schemas"`
-	Connections int           `json:"connections"`
-	Duration    time.Duration `json:"-"`
+// BenchmarkSchemas registers 10,000 Avro schemas on a broker process, and looks them up by ID.
+func BenchmarkSchemas(b *testing.B) {
+	for b.Loop() {
+		r, err := measureSchemas(b.Context(), benchBroker(b, 1), schemaLoad{Schemas: 10_000, Connections: 32, Duration: 5 * time.Second})
+		if err != nil {
+			b.Fatal(err)
+		}
+		b.Logf("%.0f registrations/s, %.0f uncached lookups/s, %.0f cached lookups/s with p50 %.2f ms and p99 %.2f ms",
+			r.RegistrationsPerSecond, r.ColdPerSecond, r.LookupsPerSecond, r.P50Millis, r.P99Millis)
+		b.Logf("resident memory: %d MiB before, %d MiB after", r.ResidentBefore>>20, r.ResidentAfter>>20)
+	}
 }
 
-// SchemaResult is its result. The memory figures are 0 where the operating system does not report them.
-type SchemaResult struct {
-	SchemaLoad
-	SchemaBytes            int     `json:"schema_bytes"`
-	RegistrationsPerSecond float64 `json:"registrations_per_second"`
+func TestBenchSchemas(t *testing.T) {
+	testenv.Long(t)
+	r, err := measureSchemas(t.Context(), benchBroker(t, 1), schemaLoad{Schemas: 50, Connections: 32, Duration: 50 * time.Millisecond})
+	if err != nil || r.LookupsPerSecond == 0 || r.P99Millis == 0 {
+		t.Errorf("got %+v, %v", r, err)
+	}
+}
+
+// schemaLoad describes a benchmark of the schema registry.
+type schemaLoad struct {
+	Schemas     int
+	Connections int
+	Duration    time.Duration
+}
+
+// schemaResult is its result. The memory figures are 0 where the operating system does not report them.
+type schemaResult struct {
+	schemaLoad
+	RegistrationsPerSecond float64
 	// ColdPerSecond is the rate of the first lookup of each ID, which misses the broker's cache.
-	ColdPerSecond    float64 `json:"cold_lookups_per_second"`
-	LookupsPerSecond float64 `json:"lookups_per_second"`
-	P50Millis        float64 `json:"p50_ms"`
-	P99Millis        float64 `json:"p99_ms"`
-	ResidentBefore   int64   `json:"resident_bytes_before"`
-	ResidentAfter    int64   `json:"resident_bytes_after"`
+	ColdPerSecond    float64
+	LookupsPerSecond float64
+	P50Millis        float64
+	P99Millis        float64
+	ResidentBefore   int64
+	ResidentAfter    int64
 }
 
 const (
@@ -56,15 +79,15 @@ func benchSchema(n int) string {
 	return `{"type":"record","name":"Event","fields":[` + strings.Join(fields, ",") + "]}"
 }
 
-// MeasureSchemas registers schemas, and then looks them up by ID over HTTP: each once, and then at
+// measureSchemas registers schemas, and then looks them up by ID over HTTP: each once, and then at
 // random. It fails if a lookup returns another schema.
-func (b *Broker) MeasureSchemas(ctx context.Context, load SchemaLoad) (SchemaResult, error) {
-	result := SchemaResult{SchemaLoad: load, SchemaBytes: len(benchSchema(0))}
+func measureSchemas(ctx context.Context, b *experiment.Broker, load schemaLoad) (schemaResult, error) {
+	result := schemaResult{schemaLoad: load}
 	before, _ := bench.LookAt(b.PID())
 	ids := make([]int, load.Schemas)
 	// each runs a step for every schema, and returns the rate. A subject stays on one connection.
 	each := func(step func(c *httpConn, n int) error) (float64, error) {
-		seconds, err := b.onConnections(ctx, load.Connections, func(c *httpConn, worker int) (err error) {
+		seconds, err := onConnections(ctx, b, load.Connections, func(c *httpConn, worker int) (err error) {
 			for n := 0; n < load.Schemas && err == nil; n++ {
 				if n/versionsPerSubject%load.Connections == worker {
 					err = step(c, n)
@@ -83,17 +106,17 @@ func (b *Broker) MeasureSchemas(ctx context.Context, load SchemaLoad) (SchemaRes
 		result.ColdPerSecond, err = each(func(c *httpConn, n int) error { return c.lookUp(ids[n], n) })
 	}
 	if err == nil {
-		err = b.lookUpAtRandom(ctx, ids, &result)
+		err = lookUpAtRandom(ctx, b, ids, &result)
 	}
 	after, _ := bench.LookAt(b.PID())
 	result.ResidentBefore, result.ResidentAfter = before.Bytes, after.Bytes
 	return result, err
 }
 
-func (b *Broker) lookUpAtRandom(ctx context.Context, ids []int, result *SchemaResult) error {
+func lookUpAtRandom(ctx context.Context, b *experiment.Broker, ids []int, result *schemaResult) error {
 	counts, latencies := make([]int, result.Connections), make([][]time.Duration, result.Connections)
 	end := time.Now().Add(result.Duration)
-	seconds, err := b.onConnections(ctx, result.Connections, func(c *httpConn, worker int) error {
+	seconds, err := onConnections(ctx, b, result.Connections, func(c *httpConn, worker int) error {
 		for {
 			began, n := time.Now(), rand.IntN(len(ids))
 			if err := c.lookUp(ids[n], n); err != nil {
@@ -122,7 +145,7 @@ func (b *Broker) lookUpAtRandom(ctx context.Context, ids []int, result *SchemaRe
 }
 
 // onConnections runs work on n connections to the registry at once, and returns the elapsed seconds.
-func (b *Broker) onConnections(ctx context.Context, n int, work func(c *httpConn, worker int) error) (float64, error) {
+func onConnections(ctx context.Context, b *experiment.Broker, n int, work func(c *httpConn, worker int) error) (float64, error) {
 	began := time.Now()
 	err := task.Range(ctx, n, n, func(ctx context.Context, worker int) error {
 		conn, err := new(net.Dialer).DialContext(ctx, "tcp", b.Registry)

@@ -1,4 +1,4 @@
-package experiment
+package main
 
 import (
 	"cmp"
@@ -9,29 +9,51 @@ import (
 	"slices"
 	"sync"
 	"sync/atomic"
+	"testing"
 	"time"
 
+	"troupe/cmd/troupe/bench/experiment"
 	"troupe/gateway/client"
 	"troupe/gateway/tools/task"
 )
 
-// QuotaLoad describes a benchmark of client quotas.
-type QuotaLoad struct {
-	Quota    int64         `json:"quota_bytes_per_second"`
-	Duration time.Duration `json:"-"` // of each measurement
+// BenchmarkQuotas measures how well a quota protects other clients. A neighbour writes 500 records of
+// 1 KB per second: first alone, and then beside a tenant that produces or consumes ten times the quota,
+// each without and with that quota.
+func BenchmarkQuotas(b *testing.B) {
+	load := quotaLoad{Quota: 4 << 20, Duration: 8 * time.Second}
+	for b.Loop() {
+		phases, err := measureQuotas(b.Context(), benchBroker(b, 4), load)
+		if err != nil {
+			b.Fatal(err)
+		}
+		for _, p := range phases {
+			b.Logf("tenant %-8s limited %-5v %5.1f MiB/s; neighbour's p50 %.2f ms, p99 %.2f ms",
+				p.Tenant, p.Limited, p.BytesPerSecond/(1<<20), p.P50Millis, p.P99Millis)
+			if err := p.Check(load.Quota); err != nil {
+				b.Error(err)
+			}
+		}
+	}
 }
 
-// QuotaPhase is the result of one phase. The tenant is the client that offers too much.
-type QuotaPhase struct {
-	Tenant  string `json:"tenant"` // idle, produces or consumes
-	Limited bool   `json:"limited"`
+// quotaLoad describes a benchmark of client quotas.
+type quotaLoad struct {
+	Quota    int64
+	Duration time.Duration // of each measurement
+}
+
+// quotaPhase is the result of one phase. The tenant is the client that offers too much.
+type quotaPhase struct {
+	Tenant  string // idle, produces or consumes
+	Limited bool
 	// BytesPerSecond counts the values of the tenant's records.
-	BytesPerSecond float64 `json:"bytes_per_second"`
-	Errors         int64   `json:"errors"`
-	Rebalances     int32   `json:"rebalances"`
+	BytesPerSecond float64
+	Errors         int64
+	Rebalances     int32
 	// These are the latencies of the neighbour's writes.
-	P50Millis float64 `json:"neighbour_p50_ms"`
-	P99Millis float64 `json:"neighbour_p99_ms"`
+	P50Millis float64
+	P99Millis float64
 }
 
 const (
@@ -44,11 +66,12 @@ const (
 	// tenantSession is the shortest session timeout that brokers allow by default.
 	tenantSession = 6 * time.Second
 
-	tenantName = "tenant"
+	tenantName     = "tenant"
+	neighbourTopic = "neighbour"
 )
 
 // Check returns an error if the tenant had errors or rebalances, or missed its quota by more than 10 %.
-func (p QuotaPhase) Check(quota int64) error {
+func (p quotaPhase) Check(quota int64) error {
 	switch share := p.BytesPerSecond / float64(quota); {
 	case p.Errors > 0 || p.Rebalances > 0:
 		return fmt.Errorf("the tenant that %s had %d errors and %d rebalances", p.Tenant, p.Errors, p.Rebalances)
@@ -66,28 +89,28 @@ type tenant struct {
 	rebalances    atomic.Int32
 }
 
-// MeasureQuotas measures a neighbour's latency alone, and beside a tenant that produces and then
+// measureQuotas measures a neighbour's latency alone, and beside a tenant that produces and then
 // consumes, each without and with a quota.
-func (b *Broker) MeasureQuotas(ctx context.Context, load QuotaLoad) (phases []QuotaPhase, err error) {
+func measureQuotas(ctx context.Context, b *experiment.Broker, load quotaLoad) (phases []quotaPhase, err error) {
 	neighbour, err := client.New(client.WithBroker(b.Gateway), client.WithLinger(0))
 	if err != nil {
 		return nil, err
 	}
 	defer neighbour.Close()
-	for _, topic := range []string{measuredTopic, neighbourTopic} {
+	for _, topic := range []string{experiment.Topic, neighbourTopic} {
 		if _, err := neighbour.CreateTopic(ctx, topic, b.Partitions, nil); err != nil {
 			return nil, err
 		}
 	}
 	for _, step := range []struct {
-		QuotaPhase
+		quotaPhase
 		run func(*tenant, context.Context) error
 	}{
-		{QuotaPhase{Tenant: "idle"}, func(*tenant, context.Context) error { return nil }},
-		{QuotaPhase{Tenant: "produces"}, (*tenant).produce},
-		{QuotaPhase{Tenant: "produces", Limited: true}, (*tenant).produce},
-		{QuotaPhase{Tenant: "consumes"}, (*tenant).consume},
-		{QuotaPhase{Tenant: "consumes", Limited: true}, (*tenant).consume},
+		{quotaPhase{Tenant: "idle"}, func(*tenant, context.Context) error { return nil }},
+		{quotaPhase{Tenant: "produces"}, (*tenant).produce},
+		{quotaPhase{Tenant: "produces", Limited: true}, (*tenant).produce},
+		{quotaPhase{Tenant: "consumes"}, (*tenant).consume},
+		{quotaPhase{Tenant: "consumes", Limited: true}, (*tenant).consume},
 	} {
 		change := client.QuotaChange{Entity: client.QuotaEntity{ClientID: tenantName}}
 		if step.Limited {
@@ -98,16 +121,16 @@ func (b *Broker) MeasureQuotas(ctx context.Context, load QuotaLoad) (phases []Qu
 		if err := neighbour.AlterQuotas(ctx, change); err != nil {
 			return nil, err
 		}
-		if err := b.measureTenant(ctx, load, neighbour, step.run, &step.QuotaPhase); err != nil {
+		if err := measureTenant(ctx, b, load, neighbour, step.run, &step.quotaPhase); err != nil {
 			return nil, err
 		}
-		phases = append(phases, step.QuotaPhase)
+		phases = append(phases, step.quotaPhase)
 	}
 	return phases, nil
 }
 
-func (b *Broker) measureTenant(ctx context.Context, load QuotaLoad, neighbour *client.Client,
-	run func(*tenant, context.Context) error, result *QuotaPhase) (err error) {
+func measureTenant(ctx context.Context, b *experiment.Broker, load quotaLoad, neighbour *client.Client,
+	run func(*tenant, context.Context) error, result *quotaPhase) (err error) {
 	t := &tenant{offered: float64(quotaOverload * load.Quota)}
 	// Errors that the client retries count too.
 	t.Client, err = client.New(client.WithBroker(b.Gateway), client.WithClientName(tenantName),
@@ -141,7 +164,7 @@ func (b *Broker) measureTenant(ctx context.Context, load QuotaLoad, neighbour *c
 // It returns the time from each send to its acknowledgement.
 func writeSteadily(ctx context.Context, c *client.Client, d time.Duration) ([]time.Duration, error) {
 	latencies := make([]time.Duration, d/neighbourInterval+1)
-	errs, value, began := make([]error, len(latencies)), make([]byte, RecordBytes), time.Now()
+	errs, value, began := make([]error, len(latencies)), make([]byte, experiment.RecordBytes), time.Now()
 	var pending sync.WaitGroup
 	for i := range latencies {
 		if err := task.Sleep(ctx, time.Until(began.Add(time.Duration(i)*neighbourInterval))); err != nil {
@@ -175,15 +198,15 @@ func (t *tenant) pace(ctx context.Context, began time.Time, bytes int64) error {
 }
 
 func (t *tenant) produce(ctx context.Context) (err error) {
-	value, began := make([]byte, RecordBytes), time.Now()
+	value, began := make([]byte, experiment.RecordBytes), time.Now()
 	acknowledged := func(_ *client.Record, err error) {
 		if t.countError(err); err == nil {
-			t.bytes.Add(RecordBytes)
+			t.bytes.Add(experiment.RecordBytes)
 		}
 	}
-	for sent := int64(0); err == nil; sent += RecordBytes {
+	for sent := int64(0); err == nil; sent += experiment.RecordBytes {
 		if err = t.pace(ctx, began, sent); err == nil {
-			err = t.Produce(ctx, &client.Record{Topic: measuredTopic, Value: value}, acknowledged)
+			err = t.Produce(ctx, &client.Record{Topic: experiment.Topic, Value: value}, acknowledged)
 		}
 	}
 	return err
@@ -191,7 +214,7 @@ func (t *tenant) produce(ctx context.Context) (err error) {
 
 // consume reads the topic from its start, in a new group.
 func (t *tenant) consume(ctx context.Context) error {
-	group, err := t.Group(ctx, fmt.Sprint(tenantName, time.Now().UnixNano()), []string{measuredTopic},
+	group, err := t.Group(ctx, fmt.Sprint(tenantName, time.Now().UnixNano()), []string{experiment.Topic},
 		client.GroupSession(tenantSession),
 		client.GroupRevoked(func(map[string][]int32, bool) { t.rebalances.Add(1) }))
 	if err != nil {
@@ -200,7 +223,7 @@ func (t *tenant) consume(ctx context.Context) error {
 	for began := time.Now(); err == nil; err = t.pace(ctx, began, t.bytes.Load()) {
 		fetches := group.Poll(ctx)
 		t.countError(fetches.Err())
-		t.bytes.Add(int64(fetches.Len()) * RecordBytes)
+		t.bytes.Add(int64(fetches.Len()) * experiment.RecordBytes)
 	}
 	return cmp.Or(group.Close(), err)
 }
