@@ -38,8 +38,6 @@ type Options struct {
 	// SerialWrites says that the owner starts no write while another is pending. A sole replica
 	// then collects its proposals until Persisted.
 	SerialWrites bool
-	// Scratch is ignored.
-	Scratch Scratch
 	// Queues returns the settings of queues. nil: none is known.
 	Queues queues.Lookup
 	// Holders returns the queues for which inherited retention keeps records. nil: there is none.

@@ -9,8 +9,8 @@ import (
 	"troupe/wal/internal/offline"
 )
 
-// These released names are defined in internal packages. To read the fields and methods of a type,
-// pass its definition to go doc, as in `go doc ./wal/internal/format Slot`.
+// Other packages use these names, which are defined in internal packages. To read the fields and
+// methods of a type, pass its definition to go doc, as in `go doc ./wal/internal/format Slot`.
 
 // AppendCheckpoint appends the bytes of a checkpoint file to dst and returns the result.
 func AppendCheckpoint(dst []byte, owner id.Replica, c *partitions.Checkpoint) []byte {
@@ -134,9 +134,6 @@ type KnownTerms = format.KnownTerms
 // hole.
 var ErrRange = format.ErrRange
 
-// ErrContradiction means that an entry passed to Fill is inconsistent with the entries around the hole.
-var ErrContradiction = format.ErrContradiction
-
 // SegmentBytes is a segment file in memory: its first index, from the file name, and its content.
 type SegmentBytes = format.SegmentBytes
 
@@ -180,9 +177,6 @@ type Steps = fsys.Steps
 // crash left.
 type Step = fsys.Step
 
-// StepKind is what a storage step does.
-type StepKind = fsys.StepKind
-
 // The kinds of steps.
 const (
 	StepWrite         = fsys.StepWrite         // to a file
@@ -190,7 +184,6 @@ const (
 	StepSyncDirectory = fsys.StepSyncDirectory // of the names in a directory
 	StepSyncAll       = fsys.StepSyncAll       // of everything in the data directory; only with Options.SyncAllFrom
 	StepRename        = fsys.StepRename        // of a file, or of a replica's directory
-	StepRemove        = fsys.StepRemove        // of a file
 	StepTruncate      = fsys.StepTruncate      // of a file
 	StepOpenTail      = fsys.StepOpenTail      // opens the segments in a directory for appending
 	StepAppend        = fsys.StepAppend        // to the last segment; fsyncs full segments and starts new ones
@@ -207,9 +200,6 @@ var ErrRemoved = format.ErrRemoved
 
 // CompactedFound describes the compacted segments of a replica that was inspected offline.
 type CompactedFound = offline.CompactedFound
-
-// SegmentFound is one compacted segment.
-type SegmentFound = offline.SegmentFound
 
 // CompactedBatch is an intact batch of a compacted segment or, with a nil Batch, damaged bytes.
 type CompactedBatch = offline.CompactedBatch
@@ -229,21 +219,12 @@ type Health = offline.Health
 
 // The Health values.
 const (
-	HealthWhole   = offline.HealthWhole
-	HealthTorn    = offline.HealthTorn    // an unacknowledged operation was interrupted; opening truncates or finishes it
-	HealthSpare   = offline.HealthSpare   // a checkpoint does not verify, but an older one and the entries after it give the same state
-	HealthHole    = offline.HealthHole    // entries or compacted records are missing: partitions.DamageHole
-	HealthAmnesia = offline.HealthAmnesia // the extent of the loss is unknown: partitions.DamageAmnesia
-	HealthWrong   = offline.HealthWrong   // all checksums verify, but the contents are inconsistent: a bug, not a disk fault
-	HealthNewer   = offline.HealthNewer   // written by a newer Troupe
+	HealthWhole = offline.HealthWhole
+	HealthTorn  = offline.HealthTorn  // an unacknowledged operation was interrupted; opening truncates or finishes it
+	HealthSpare = offline.HealthSpare // a checkpoint does not verify, but an older one and the entries after it give the same state
+	HealthHole  = offline.HealthHole  // entries or compacted records are missing: partitions.DamageHole
+	HealthNewer = offline.HealthNewer // written by a newer Troupe
 )
-
-// Finding is one problem in a log.
-type Finding = offline.Finding
-
-// SlotFound is one slot of the hard state file. Err is set if it cannot be decoded. A torn slot is
-// normal.
-type SlotFound = offline.SlotFound
 
 // CheckpointFound is one checkpoint file.
 type CheckpointFound = offline.CheckpointFound

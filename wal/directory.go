@@ -27,10 +27,6 @@ type Options struct {
 	// AwakeLogs returns how many logs may currently have files open, two files each. Above that,
 	// the least recently written logs close theirs. If it is nil, there is no limit.
 	AwakeLogs func() int
-	// AwakeBytes has no effect.
-	//
-	// Deprecated: Open logs keep no segments in memory.
-	AwakeBytes int64
 	// Displaced is called for each log that is closed for that reason. It may be nil.
 	Displaced func()
 	// Random draws the node id when the directory is new, and is required only then. It also draws the ids

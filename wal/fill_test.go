@@ -356,13 +356,13 @@ func TestFillRefuses(t *testing.T) {
 		"the very first":     {func(e *partitions.Entry) { e.Index = 1 }, ErrRange},
 		"none":               {func(e *partitions.Entry) { e.Index = 0 }, ErrRange},
 		"one not committed":  {func(e *partitions.Entry) { e.Index = w.story.next }, ErrRange},
-		"a lower term":       {func(e *partitions.Entry) { e.Term-- }, ErrContradiction},
-		"a higher term":      {func(e *partitions.Entry) { e.Term++ }, ErrContradiction},
-		"an unknown type":    {func(e *partitions.Entry) { e.Type = 99 }, ErrContradiction},
-		"half a batch":       {func(e *partitions.Entry) { e.Payload = e.Payload[:20] }, ErrContradiction},
-		"a lower offset":     {func(e *partitions.Entry) { e.Payload = makeBatch(base-1, 2, 1, 400) }, ErrContradiction},
-		"too many records":   {func(e *partitions.Entry) { e.Payload = makeBatch(base, 3, 1, 400) }, ErrContradiction},
-		"too few, no offset": {func(e *partitions.Entry) { e.Payload = makeBatch(base, 1, 1, 400) }, ErrContradiction},
+		"a lower term":       {func(e *partitions.Entry) { e.Term-- }, format.ErrContradiction},
+		"a higher term":      {func(e *partitions.Entry) { e.Term++ }, format.ErrContradiction},
+		"an unknown type":    {func(e *partitions.Entry) { e.Type = 99 }, format.ErrContradiction},
+		"half a batch":       {func(e *partitions.Entry) { e.Payload = e.Payload[:20] }, format.ErrContradiction},
+		"a lower offset":     {func(e *partitions.Entry) { e.Payload = makeBatch(base-1, 2, 1, 400) }, format.ErrContradiction},
+		"too many records":   {func(e *partitions.Entry) { e.Payload = makeBatch(base, 3, 1, 400) }, format.ErrContradiction},
+		"too few, no offset": {func(e *partitions.Entry) { e.Payload = makeBatch(base, 1, 1, 400) }, format.ErrContradiction},
 	} {
 		e := right
 		c.change(&e)

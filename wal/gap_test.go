@@ -41,6 +41,6 @@ func TestMendAroundGaps(t *testing.T) {
 		gap(3, 10, 499), gap(3, 9, 500), entry(3, partitions.EntryBatch, makeBatch(10, 1, 1, 100)), gap(4, 500, 501),
 		entry(5, partitions.EntryBatch, makeBatch(10, 2, 1, 100)), entry(2, partitions.EntryBatch, makeBatch(0, 11, 1, 100)),
 	} {
-		wantErr(t, without(e.Index).Put(e, terms), ErrContradiction)
+		wantErr(t, without(e.Index).Put(e, terms), format.ErrContradiction)
 	}
 }

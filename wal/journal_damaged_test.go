@@ -11,6 +11,7 @@ import (
 	"troupe/partitions"
 	"troupe/wal/internal/format"
 	"troupe/wal/internal/fsys"
+	"troupe/wal/internal/offline"
 )
 
 // withUnreplayedDamage returns a started rig whose journal has lost its empty file, and whose log 1
@@ -56,7 +57,7 @@ func TestKeptJournalDoesNotMarkNewReplicas(t *testing.T) {
 	p, replica := rigReplica(2)
 	must(t, r.directory.Create(p, replica, newInitial(), partitions.HardState{Term: 1, Commit: 1}))
 	r = r.powerLoss()
-	if views, _ := viewOffline(t, r.path); views[0].Health != HealthAmnesia || views[2].Health != HealthWhole {
+	if views, _ := viewOffline(t, r.path); views[0].Health != offline.HealthAmnesia || views[2].Health != HealthWhole {
 		t.Errorf("offline, the old log is %v and the new one %v", views[0].Health, views[2].Health)
 	}
 	r.start()

@@ -9,6 +9,7 @@ import (
 	"time"
 
 	"troupe/wal/internal/format"
+	"troupe/wal/internal/fsys"
 )
 
 // pass ticks the journal as a broker does, and calls each, if it is not nil, before every tick.
@@ -107,7 +108,7 @@ func TestErasureSurvivesPowerLossAtEveryStep(t *testing.T) {
 }
 
 func TestFailedErasureRemovesTheJournal(t *testing.T) {
-	for _, kind := range []StepKind{StepWrite, StepSync} {
+	for _, kind := range []fsys.StepKind{StepWrite, StepSync} {
 		r, gone := newErasureRig(t)
 		r.failing("journal-", kind)
 		r.pass(15*time.Second, nil)

@@ -84,7 +84,7 @@ func (c *pageCache) Do(s Step, do func() error) error {
 				c.durable[path] = c.read(path)
 			}
 		}
-	case s.Kind == StepRemove:
+	case s.Kind == fsys.StepRemove:
 		delete(c.durable, s.Path)
 	case s.Kind == StepSyncAll:
 		c.syncs["syncfs"]++
@@ -285,7 +285,7 @@ func (r *journalRig) contents() *JournalContents {
 }
 
 // failing makes the steps fail whose kind matches and whose path contains part.
-func (r *journalRig) failing(part string, kinds ...StepKind) {
+func (r *journalRig) failing(part string, kinds ...fsys.StepKind) {
 	r.cache.before = func(s Step) error {
 		if slices.Contains(kinds, s.Kind) && strings.Contains(s.Path, part) {
 			return syscall.EIO

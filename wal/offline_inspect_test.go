@@ -35,7 +35,7 @@ func TestInspectEmpty(t *testing.T) {
 	must(t, o.Close())
 	must(t, os.WriteFile(filepath.Join(b.replicaPath(), format.SegmentName(1)), []byte("something"), 0o640))
 	o, i = inspected(t, b)
-	if i.Health() != HealthAmnesia {
+	if i.Health() != offline.HealthAmnesia {
 		t.Fatalf("%+v", i.Findings)
 	}
 	_, err = i.Loss()
@@ -87,7 +87,7 @@ func TestInspectInstall(t *testing.T) {
 						o, i := inspected(t, s.bench)
 						_, err := i.Loss()
 						wantErr(t, err, ErrBeyondRepair)
-						if i.Health() != HealthAmnesia {
+						if i.Health() != offline.HealthAmnesia {
 							t.Fatalf("step %d, spoiled: %+v", n, i.Findings)
 						}
 						must(t, o.Close())

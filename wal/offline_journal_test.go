@@ -98,7 +98,7 @@ func TestRepairLeavesADamagedJournal(t *testing.T) {
 	must(t, os.Truncate(filepath.Join(r.path, format.JournalNames[1]), 3*format.JournalBlock))
 	views, _ := viewOffline(t, r.path)
 	for n, err := range repairOffline(t, r.path) {
-		if views[n].Health != HealthAmnesia || !errors.Is(err, partitions.ErrDamaged) {
+		if views[n].Health != offline.HealthAmnesia || !errors.Is(err, partitions.ErrDamaged) {
 			t.Errorf("log %d is %v, and its repair returns %v; want amnesia", n, views[n].Health, err)
 		}
 	}

@@ -189,7 +189,7 @@ func TestEveryDamageIsSeenAndRepaired(t *testing.T) {
 						continue
 					}
 					o, i := s.inspectWith(map[string][]byte{name: spoiled})
-					if h := i.Health(); h != HealthHole && h != HealthAmnesia || name == last && what == "cut" && h != HealthAmnesia {
+					if h := i.Health(); h != HealthHole && h != offline.HealthAmnesia || name == last && what == "cut" && h != offline.HealthAmnesia {
 						t.Fatalf("%s at %d of %s: %v", what, at, name, h)
 					}
 					s.repair(o, i)
@@ -310,7 +310,7 @@ func TestForgottenEnd(t *testing.T) {
 		{"hard state and end are gone", map[string][]byte{format.HardStateName: nil, end: nil}},
 	} {
 		o, i := s.inspectWith(c.files)
-		if i.Health() != HealthAmnesia {
+		if i.Health() != offline.HealthAmnesia {
 			t.Fatalf("%s: %v", c.name, i.Health())
 		}
 		l, status := s.repair(o, i)
@@ -388,7 +388,7 @@ func TestBeyondRepair(t *testing.T) {
 	o, err := OpenOffline(s.path, "a test")
 	must(t, err)
 	i, err := o.Inspect(o.Replicas[0])
-	if err != nil || i.Health() != HealthAmnesia {
+	if err != nil || i.Health() != offline.HealthAmnesia {
 		t.Fatalf("%+v, %v", i, err)
 	}
 	_, err = i.Loss()

@@ -40,7 +40,7 @@ func TestDerivedManifests(t *testing.T) {
 	}
 }
 
-func TestGarbage(t *testing.T) {
+func TestParseListing(t *testing.T) {
 	l, m := testLocation, sampleManifest()
 	other := l
 	other.Partition.Number = 20
@@ -58,16 +58,16 @@ func TestGarbage(t *testing.T) {
 	} {
 		objects = append(objects, Object{Key: key})
 	}
-	want := []string{
-		l.ManifestKey(Name{3, 1}), l.ManifestKey(Name{4, 1}), l.SegmentKey(Name{1, 1}), l.SegmentKey(Name{2, 2}),
+	want := Listing{
+		Manifests: []Listed{{Name: Name{3, 1}}, {Name: Name{3, 2}}, {Name: Name{4, 1}}, {Name: Name{5, 1}}},
+		Segments:  []Listed{{Name: Name{1, 1}}, {Name: Name{2, 1}}, {Name: Name{2, 2}}, {Name: Name{3, 1}}, {Name: Name{5, 1}}},
 	}
-	if diff := cmp.Diff(want, l.Garbage(objects, m, 4)); diff != "" {
+	got := l.ParseListing(objects)
+	if diff := cmp.Diff(want, got); diff != "" {
 		t.Errorf("(-want +got):\n%s", diff)
 	}
-	if o, _ := l.Successor(objects, Name{2, 3}, 4); o.Key != l.ManifestKey(Name{4, 1}) {
-		t.Errorf("got the successor %q", o.Key)
-	}
-	if o, found := l.Successor(objects, Name{4, 1}, 4); found {
-		t.Errorf("got the successor %q of the term's last manifest", o.Key)
+	surplus := []Listed{{Name: Name{1, 1}}, {Name: Name{2, 2}}, {Name: Name{5, 1}}}
+	if diff := cmp.Diff(surplus, got.Surplus(m)); diff != "" {
+		t.Errorf("surplus (-want +got):\n%s", diff)
 	}
 }
