@@ -123,6 +123,7 @@ func (d *nullDisk) Space() (partitions.Space, error) {
 func (d *nullDisk) Remove(id.Partition, id.Replica) error { return nil }
 
 type nullLog struct {
+	partitions.PlainLog
 	replica id.Replica
 	birth   *partitions.Checkpoint
 	state   partitions.HardState
@@ -141,6 +142,9 @@ func (nullLog) Entries(id.Index, id.Index, int) ([]partitions.Entry, error) {
 	return nil, partitions.ErrDamaged
 }
 func (nullLog) ReadBatches(id.Offset, id.Offset, int) ([][]byte, error) { return nil, nil }
+func (nullLog) LeaseBatches(id.Offset, id.Offset, int) ([][]byte, partitions.Lease, error) {
+	return nil, nil, nil
+}
 func (nullLog) FindTime(id.Timestamp, id.Offset, id.Offset) (id.Offset, id.Timestamp, bool, error) {
 	return 0, 0, false, nil
 }

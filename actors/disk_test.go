@@ -186,6 +186,7 @@ func (m *memory) recovered() partitions.Recovered {
 
 // memoryLog is an open handle to a memory.
 type memoryLog struct {
+	partitions.PlainLog
 	*memory
 	found    partitions.Recovered
 	poisoned bool
@@ -347,6 +348,12 @@ func (l *memoryLog) ReadBatches(from, until id.Offset, maxBytes int) ([][]byte, 
 		out = append(out, e.Payload)
 	}
 	return out, nil
+}
+
+// LeaseBatches implements partitions.Log. It returns no Lease.
+func (l *memoryLog) LeaseBatches(from, until id.Offset, maxBytes int) ([][]byte, partitions.Lease, error) {
+	batches, err := l.ReadBatches(from, until, maxBytes)
+	return batches, nil, err
 }
 
 func (l *memoryLog) FindTime(t id.Timestamp, from, until id.Offset) (id.Offset, id.Timestamp, bool, error) {

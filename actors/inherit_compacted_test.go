@@ -37,9 +37,9 @@ func TestRecoveryKeepsCompactedDataBeyondTheLog(t *testing.T) {
 	if err != nil {
 		t.Fatal(err)
 	}
-	store := partitions.StoreOf(log)
+	store := log.Compacted()
 	for _, s := range c.manifest(leader).Segments {
-		err = errors.Join(err, copySegment(partitions.StoreOf(c.log(leader)), store, s))
+		err = errors.Join(err, copySegment(c.log(leader).Compacted(), store, s))
 	}
 	if err = errors.Join(err, store.Install(store.Manifest(), c.manifest(leader)), log.Close()); err != nil {
 		t.Fatal(err)
@@ -95,7 +95,7 @@ func TestInheritCompactedResumes(t *testing.T) {
 		}
 		found, got := log.Recovered(), partitions.ManifestOf(log)
 		for _, s := range want.Segments {
-			err = errors.Join(err, scrub.CheckSegment(partitions.StoreOf(log), s, true))
+			err = errors.Join(err, scrub.CheckSegment(log.Compacted(), s, true))
 		}
 		if err = errors.Join(err, log.Discard()); err != nil || found.Damage != nil || partitions.Unfinished(found, survivor) ||
 			found.Base.RequiredEnd != want.Through || fmt.Sprint(got) != fmt.Sprint(want) {

@@ -480,7 +480,7 @@ func TestNextPassIsDueAfterADelayedTrim(t *testing.T) {
 	c.set(leader, "cleanup.policy=compact")
 	c.until("compacted", func() bool { return c.state().End == 1000 })
 	c.pass(time.Second)
-	if err := partitions.StoreOf(c.log(leader)).Roll(1000); err != nil {
+	if err := c.log(leader).Compacted().Roll(1000); err != nil {
 		t.Fatal(err)
 	}
 	c.put(0, 1, "below the dirty ratio")
@@ -526,7 +526,7 @@ func TestLogStartFollowsTheManifest(t *testing.T) {
 	c.put(0, 100, "value")
 	c.compact(c.brokers...)
 	for _, b := range c.brokers {
-		store := partitions.StoreOf(c.log(b))
+		store := c.log(b).Compacted()
 		if err := store.Install(store.Manifest(), store.Manifest().From(60)); err != nil {
 			t.Fatal(err)
 		}

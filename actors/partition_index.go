@@ -113,7 +113,7 @@ func (t *ticker) indexNext(all []*address) {
 func (p *partition) checkIndex() {
 	var index partitions.SegmentIndex
 	if p.running() {
-		index = partitions.IndexOf(p.current.log)
+		index = p.current.log.Index()
 	}
 	p.unindexed.Store(index != nil && !index.Complete())
 }
@@ -130,7 +130,7 @@ func (p *partition) buildIndex() {
 	}
 	p.jobs.indexing = true
 	p.runJob(WorkBackground, "index", func(j env.Job) error {
-		return partitions.IndexOf(j.Log).Build(indexStepBytes)
+		return j.Log.Index().Build(indexStepBytes)
 	}, func(err error) {
 		p.jobs.indexing = false
 		p.checkIndex()

@@ -231,7 +231,7 @@ func (i *inheriting) copyCompacted(from partitions.Log) error {
 		return err
 	}
 	defer i.closeLog(to)
-	store := partitions.StoreOf(to)
+	store := to.Compacted()
 	if store.Manifest().Through == m.Through {
 		return nil
 	}
@@ -239,7 +239,7 @@ func (i *inheriting) copyCompacted(from partitions.Log) error {
 		if scrub.CheckSegment(store, s, true) == nil {
 			continue
 		}
-		if err := copySegment(partitions.StoreOf(from), store, s); err != nil {
+		if err := copySegment(from.Compacted(), store, s); err != nil {
 			return fmt.Errorf("cannot copy %s: %w", s.Name(), err)
 		}
 	}

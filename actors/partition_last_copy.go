@@ -93,7 +93,7 @@ func (s *logScan) step(log partitions.Log, first id.Index) (bytes int64, err err
 	manifest := partitions.ManifestOf(log)
 	if i := manifest.Find(s.offset); s.next == 0 && i < len(manifest.Segments) {
 		segment := manifest.Segments[i]
-		if err = scrub.CheckSegment(partitions.StoreOf(log), segment, true); err == nil {
+		if err = scrub.CheckSegment(log.Compacted(), segment, true); err == nil {
 			s.offset = segment.Next
 		}
 		return segment.Size, err

@@ -117,7 +117,7 @@ func (r *logRepair) advance() {
 		return
 	}
 	r.busy = true
-	if !r.compacted.verified && partitions.StoreOf(r.host.active().log) != nil {
+	if !r.compacted.verified && r.host.active().log.Compacted() != nil {
 		r.repairCompacted()
 		return
 	}

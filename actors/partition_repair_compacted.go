@@ -177,7 +177,7 @@ func (r *logRepair) compactedRoundEnded(err error) {
 func (r *logRepair) requestReplacement() {
 	c, log := &r.compacted, r.host.active().log
 	switch {
-	case partitions.StoreOf(log) == nil || max(requiredEnd(log), partitions.ManifestOf(log).Through) == 0:
+	case log == nil || log.Compacted() == nil || max(requiredEnd(log), partitions.ManifestOf(log).Through) == 0:
 		r.host.reportLost()
 	case !c.confirming:
 		c.confirming = true

@@ -31,7 +31,7 @@ func (t *segmentTransfer) serve(q request) bool {
 	switch {
 	case !t.host.logOpen():
 		q.reject(t.host.notServingError())
-	case partitions.StoreOf(t.host.active().log) == nil:
+	case t.host.active().log == nil || t.host.active().log.Compacted() == nil:
 		q.reject(fmt.Errorf("%s has no compacted data: %w", t.name, partitions.ErrUnavailable))
 	default:
 		serve()
@@ -67,10 +67,10 @@ func (t *segmentTransfer) serveChunk(q *chunkRequest) {
 	var data []byte
 	t.host.runJob(WorkBackground, "read a compacted segment for a peer", func(j env.Job) (err error) {
 		if q.length == 0 {
-			return scrub.CheckSegment(partitions.StoreOf(j.Log), q.segment, true)
+			return scrub.CheckSegment(j.Log.Compacted(), q.segment, true)
 		}
 		data = make([]byte, q.length)
-		return readChunk(partitions.StoreOf(j.Log), q.segment, data, q.position)
+		return readChunk(j.Log.Compacted(), q.segment, data, q.position)
 	}, func(err error) {
 		if errors.Is(err, compaction.ErrReplaced) {
 			err = fmt.Errorf("%s does not have that segment: %w", t.name, partitions.ErrOffsetOutOfRange)

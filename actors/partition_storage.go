@@ -106,7 +106,7 @@ func (p *partition) persisted(m persisted) {
 func (p *partition) saveSummaries(all []partitions.Summary) {
 	p.runJob(WorkBackground, "save summaries", func(j env.Job) error {
 		for _, s := range all {
-			partitions.SummariesOf(j.Log).Save(s)
+			j.Log.Summaries().Save(s)
 		}
 		return nil
 	}, func(error) {})

@@ -76,7 +76,7 @@ func (t *segmentTransfer) findMissing(segments []compaction.Segment, intact map[
 		s := segments[0]
 		segments = segments[1:]
 		t.host.runJob(WorkBackground, "check a compacted segment", func(j env.Job) error {
-			return scrub.CheckSegment(partitions.StoreOf(j.Log), s, intact != nil)
+			return scrub.CheckSegment(j.Log.Compacted(), s, intact != nil)
 		}, func(err error) {
 			switch {
 			case !t.host.logOpen():
@@ -120,7 +120,7 @@ func (t *segmentTransfer) installManifest(m *compaction.Manifest, done func(erro
 	own := *m
 	own.Partition = t.partition // an empty manifest has none
 	t.host.runJob(WorkWrite, "install a manifest", func(j env.Job) error {
-		store := partitions.StoreOf(j.Log)
+		store := j.Log.Compacted()
 		return store.Install(store.Manifest(), &own)
 	}, func(err error) {
 		switch {

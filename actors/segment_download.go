@@ -149,7 +149,7 @@ func (d *download) write() {
 	chunks, s := slices.Clone(d.chunks[:n]), d.t.shared
 	d.writing = true
 	d.t.host.runJob(WorkBackground, "write a compacted segment", func(j env.Job) error {
-		return d.appendChunks(s, partitions.StoreOf(j.Log), chunks)
+		return d.appendChunks(s, j.Log.Compacted(), chunks)
 	}, func(err error) {
 		d.writing = false
 		d.dropChunks(n)

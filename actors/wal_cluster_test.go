@@ -283,7 +283,7 @@ func (c *walCluster) intact(b *testBroker) bool {
 	s := c.local(b)
 	return (s.Role == partitions.RoleFollower || s.Role == partitions.RoleLeader) && s.Problem == "" && s.Compaction.End > 0 &&
 		!slices.ContainsFunc(c.manifest(b).Segments, func(s compaction.Segment) bool {
-			return scrub.CheckSegment(partitions.StoreOf(c.log(b)), s, true) != nil
+			return scrub.CheckSegment(c.log(b).Compacted(), s, true) != nil
 		})
 }
 

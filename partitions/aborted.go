@@ -50,14 +50,6 @@ type AbortedStore interface {
 	ReadAborted(f AbortedFile) ([]AbortedRange, error)
 }
 
-// AbortedStoreOf returns the store of a log, or nil if it has none.
-func AbortedStoreOf(log Log) AbortedStore {
-	if l, ok := log.(interface{ Aborted() AbortedStore }); ok {
-		return l.Aborted()
-	}
-	return nil
-}
-
 func (a *AbortedRanges) empty() bool { return len(a.Files) == 0 && len(a.Recent) == 0 }
 
 // seal turns the recent ranges into an unsaved file, after the entry at index.
@@ -216,7 +208,7 @@ func (s abortedSet) replace(batches [][]byte) [][]byte {
 // them and returns true: the caller must then request a checkpoint, which writes their file.
 func (a *AbortedRanges) index(state *applied, limit int, log Log) (sealed bool) {
 	a.Recent = append(a.Recent, state.aborted...)
-	if len(a.Recent) < limit || AbortedStoreOf(log) == nil {
+	if len(a.Recent) < limit || log.Aborted() == nil {
 		return false
 	}
 	a.seal(state.index, state.stable())

@@ -45,18 +45,12 @@ type CompactedStore interface {
 	BytesFrom(index id.Index) (int64, error)
 }
 
-// StoreOf returns the compacted segments of a log, or nil if the log is nil or cannot have any.
-func StoreOf(log Log) CompactedStore {
-	if l, ok := log.(interface{ Compacted() CompactedStore }); ok {
-		return l.Compacted()
-	}
-	return nil
-}
-
-// ManifestOf returns a log's current manifest, which is empty if the log cannot have one.
+// ManifestOf returns a log's current manifest, which is empty if the log is nil or cannot have one.
 func ManifestOf(log Log) *compaction.Manifest {
-	if store := StoreOf(log); store != nil {
-		return store.Manifest()
+	if log != nil {
+		if store := log.Compacted(); store != nil {
+			return store.Manifest()
+		}
 	}
 	return new(compaction.Manifest)
 }

@@ -128,7 +128,7 @@ func (s *logSource) omitUncommitted(entries []compaction.Entry) error {
 	if len(entries) == 0 {
 		return nil
 	}
-	aborted, err := s.aborted.overlapping(AbortedStoreOf(s.log), entries[0].First, entries[len(entries)-1].Next)
+	aborted, err := s.aborted.overlapping(s.log.Aborted(), entries[0].First, entries[len(entries)-1].Next)
 	if err != nil {
 		return err
 	}

@@ -62,7 +62,7 @@ func (p *CompactionPlan) Proposes() bool { return p.through != 0 || p.purges }
 
 // Run searches the log. Ages are entry times. Errors are the log's.
 func (p *CompactionPlan) Run(log Log) error {
-	store, s := StoreOf(log), p.Settings
+	store, s := log.Compacted(), p.Settings
 	// Compacted records that share a segment with dirty ones count as dirty, and so do queue entries: a
 	// pass would free them.
 	total, err := p.dirty.open(store)
@@ -134,7 +134,7 @@ func (p *CompactionPlan) bytesAfter(log Log, b loggedBatch) (int64, error) {
 	if !found {
 		next.index = p.dirty.last + 1
 	}
-	return StoreOf(log).BytesFrom(next.index)
+	return log.Compacted().BytesFrom(next.index)
 }
 
 // newestEligible finds the last batch that may be compacted, by binary search: their times never
@@ -165,7 +165,7 @@ func (p *CompactionPlan) eligible(log Log, b loggedBatch) (bool, error) {
 	case len(p.requests) > 0 || p.followsUp || age >= p.Settings.grace():
 		return true, nil
 	}
-	following, err := StoreOf(log).BytesFrom(b.index + 1)
+	following, err := log.Compacted().BytesFrom(b.index + 1)
 	return following >= p.Settings.SegmentBytes, err
 }
 

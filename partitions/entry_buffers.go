@@ -20,12 +20,6 @@ type Buffer interface {
 	Retain()
 }
 
-// CopyingLog is an optional interface of a Log. Only with such a log does a replica use Buffers.
-type CopyingLog interface {
-	// CopiesPayloads promises that the log does not use the payloads of a Write once it is durable.
-	CopiesPayloads()
-}
-
 // entryBuffers holds the replica's reference to each Buffer with a batch that it has proposed.
 //
 // The reference is released after the tail has evicted the entry. Only applied entries are evicted,
@@ -46,7 +40,7 @@ type heldBuffer struct {
 }
 
 func newEntryBuffers(o Options) entryBuffers {
-	if _, copies := o.Log.(CopyingLog); !copies || o.Fold != nil {
+	if !o.Log.CopiesPayloads() || o.Fold != nil {
 		return entryBuffers{}
 	}
 	return entryBuffers{get: o.Buffers}

@@ -92,7 +92,7 @@ const frontSearchBytes = 128 << 20
 // segmentPrecedes reports whether an offset near the front of the log is known to be in a segment
 // that ends before an entry. It uses only the bounds of the segments.
 func (l *raftLog) segmentPrecedes(at id.Offset, entry id.Index) bool {
-	store, index := StoreOf(l.disk), IndexOf(l.disk)
+	store, index := l.disk.Compacted(), l.disk.Index()
 	if store == nil || index == nil || !index.Complete() {
 		return false
 	}

@@ -137,6 +137,15 @@ type Log interface {
 	// share memory.
 	ReadBatches(from, until id.Offset, maxBytes int) ([][]byte, error)
 
+	// LeaseBatches is ReadBatches into reusable memory. The Lease may be nil. A batch's capacity may
+	// extend over the batches after it, so nothing may be appended to it.
+	LeaseBatches(from, until id.Offset, maxBytes int) ([][]byte, Lease, error)
+
+	// SkipToOffsets passes over runs of queue entries without reading them. It returns an index
+	// i ≥ from such that no entry in [from, i) is a batch or a gap with offsets. It might not skip
+	// the first few kilobytes of a run, so call it before each read.
+	SkipToOffsets(from id.Index) (id.Index, error)
+
 	// FindTime returns the base offset and max timestamp of the first batch between from and until
 	// whose max timestamp is at least t. If that batch starts below from, the offset is from. found
 	// is false if there is none. A batch without timestamps counts by its RetentionTime.
@@ -170,6 +179,22 @@ type Log interface {
 	// Size returns the log's disk usage.
 	Size() LogSize
 
+	// CopiesPayloads reports whether the log stops using the payloads of a Write once it is durable.
+	// Only with such a log does a replica use Buffers.
+	CopiesPayloads() bool
+
+	// Aborted returns the files of aborted ranges, or nil if the log cannot have any.
+	Aborted() AbortedStore
+
+	// Compacted returns the compacted segments, or nil if the log cannot have any.
+	Compacted() CompactedStore
+
+	// Index returns the segment index, or nil if the log has none.
+	Index() SegmentIndex
+
+	// Summaries returns the summaries of closed segments, or nil if the log has none.
+	Summaries() SummaryStore
+
 	// Close makes everything appended durable, records that in the hard state, and releases the
 	// files. A poisoned log is only released. Concurrent reads finish first or fail with ErrClosed.
 	Close() error
@@ -177,6 +202,27 @@ type Log interface {
 	// Discard is Close for a log that is about to be removed. It makes nothing durable.
 	Discard() error
 }
+
+// PlainLog is embedded by a Log that has only entries and checkpoints, such as one in memory.
+type PlainLog struct{}
+
+// SkipToOffsets implements Log. It skips nothing.
+func (PlainLog) SkipToOffsets(from id.Index) (id.Index, error) { return from, nil }
+
+// CopiesPayloads implements Log. It promises nothing.
+func (PlainLog) CopiesPayloads() bool { return false }
+
+// Aborted implements Log. It returns nil.
+func (PlainLog) Aborted() AbortedStore { return nil }
+
+// Compacted implements Log. It returns nil.
+func (PlainLog) Compacted() CompactedStore { return nil }
+
+// Index implements Log. It returns nil.
+func (PlainLog) Index() SegmentIndex { return nil }
+
+// Summaries implements Log. It returns nil.
+func (PlainLog) Summaries() SummaryStore { return nil }
 
 // LogSize is a log's disk usage.
 type LogSize struct {

@@ -9,6 +9,7 @@ import (
 // memoryLog is an in-memory Log that loses unsynced writes in a crash, and can hold a corrupt
 // entry.
 type memoryLog struct {
+	partitions.PlainLog
 	replica    id.Replica
 	entries    []partitions.Entry // from base.Index + 1; each counts as a segment
 	base       *partitions.Checkpoint
@@ -162,6 +163,12 @@ func (l *memoryLog) ReadBatches(from, until id.Offset, maxBytes int) ([][]byte, 
 		out = append(out, e.Payload)
 	}
 	return out, nil
+}
+
+// LeaseBatches implements partitions.Log. It returns no Lease.
+func (l *memoryLog) LeaseBatches(from, until id.Offset, maxBytes int) ([][]byte, partitions.Lease, error) {
+	batches, err := l.ReadBatches(from, until, maxBytes)
+	return batches, nil, err
 }
 
 func (l *memoryLog) FindTime(t id.Timestamp, from, until id.Offset) (id.Offset, id.Timestamp, bool, error) {

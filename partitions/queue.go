@@ -40,7 +40,7 @@ func (q *QueueRead) Run(log Log, lend func(func(*batch.Decompressor))) error {
 		if err != nil {
 			return nil, err
 		}
-		return q.aborted.filter(AbortedStoreOf(log), batches)
+		return q.aborted.filter(log.Aborted(), batches)
 	}, lend)
 	if _, missed := errors.AsType[*tier.Miss](err); (missed || errors.Is(err, ErrOffsetOutOfRange)) && q.read.Partial() {
 		return nil // a read can be repeated only from its start, and the next one asks for the rest

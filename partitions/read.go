@@ -11,13 +11,6 @@ type Lease interface {
 	Release()
 }
 
-// LeasingLog is an optional interface of a Log.
-type LeasingLog interface {
-	// LeaseBatches is ReadBatches into reusable memory. The Lease may be nil. A batch's capacity may
-	// extend over the batches after it, so nothing may be appended to it.
-	LeaseBatches(from, until id.Offset, maxBytes int) ([][]byte, Lease, error)
-}
-
 // newRead returns the Read for a fetch that ends at until.
 func newRead(f Fetch, until id.Offset, aborted *AbortedRanges, resp FetchAnswer) Read {
 	r := Read{From: f.Offset, Until: until, MaxBytes: f.MaxBytes, Answer: resp}
@@ -30,18 +23,9 @@ func newRead(f Fetch, until id.Offset, aborted *AbortedRanges, resp FetchAnswer)
 // Run reads the batches into Answer, or sets its Skip if the range has only a recorded gap. Errors
 // are those of the log and its AbortedStore; Answer is then unchanged.
 func (r *Read) Run(log Log) error {
-	var (
-		batches [][]byte
-		lease   Lease
-		err     error
-	)
-	if l, ok := log.(LeasingLog); ok {
-		batches, lease, err = l.LeaseBatches(r.From, r.Until, r.MaxBytes)
-	} else {
-		batches, err = log.ReadBatches(r.From, r.Until, r.MaxBytes)
-	}
+	batches, lease, err := log.LeaseBatches(r.From, r.Until, r.MaxBytes)
 	if err == nil {
-		batches, err = r.aborted.filter(AbortedStoreOf(log), batches)
+		batches, err = r.aborted.filter(log.Aborted(), batches)
 	}
 	if err != nil {
 		return err

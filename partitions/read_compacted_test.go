@@ -8,9 +8,17 @@ import (
 	"troupe/partitions/id"
 )
 
+// partialLog is a Log whose methods panic, except those of PlainLog.
+type partialLog struct {
+	PlainLog
+	unimplementedLog
+}
+
+type unimplementedLog struct{ Log }
+
 // compactingLog installs a compaction pass through offset 30 during a read.
 type compactingLog struct {
-	Log
+	partialLog
 	store   manifestStore
 	batches [][]byte
 }
@@ -20,6 +28,12 @@ func (l *compactingLog) Compacted() CompactedStore { return &l.store }
 func (l *compactingLog) ReadBatches(_, _ id.Offset, _ int) ([][]byte, error) {
 	l.store.manifest.Through = 30
 	return l.batches, nil
+}
+
+// LeaseBatches implements partitions.Log. It returns no Lease.
+func (l *compactingLog) LeaseBatches(from, until id.Offset, maxBytes int) ([][]byte, Lease, error) {
+	batches, err := l.ReadBatches(from, until, maxBytes)
+	return batches, nil, err
 }
 
 type manifestStore struct {

@@ -4,12 +4,12 @@ package partitions
 func (r *Replica) connect(now Moment) {
 	r.compactor = compactor{
 		replicaState: &r.replicaState, host: r, trimmer: &r.trimmer, retainer: &r.retainer, peers: &r.peers,
-		store: StoreOf(r.options.Log), manifest: ManifestOf(r.options.Log),
+		store: r.options.Log.Compacted(), manifest: ManifestOf(r.options.Log),
 	}
 	r.queues = queueServer{replicaState: &r.replicaState, host: r, compactor: &r.compactor, aborted: &r.aborted}
 	r.transactions = transactionWriter{replicaState: &r.replicaState, host: r}
 	r.tiering = Tiering{replicaState: &r.replicaState, host: r, retainer: &r.retainer, aborted: &r.aborted}
-	r.summarizer = summarizer{replicaState: &r.replicaState, store: SummariesOf(r.options.Log)}
+	r.summarizer = summarizer{replicaState: &r.replicaState, store: r.options.Log.Summaries()}
 	r.followerReads = followerReads{
 		replicaState: &r.replicaState, host: r, compactor: &r.compactor, peers: &r.peers,
 		lease: readLease{opened: now.Elapsed, now: now.Elapsed},

@@ -11,7 +11,7 @@ import (
 
 // entryLog is a Log of entries from index 1 on. It notes the range of a search by timestamp.
 type entryLog struct {
-	Log
+	partialLog
 	entries  []Entry
 	reads    int
 	searched [2]id.Offset

@@ -26,20 +26,12 @@ type SegmentIndex interface {
 	Build(maxBytes int64) error
 }
 
-// IndexOf returns the segment index of a log, or nil if the log has none.
-func IndexOf(log Log) SegmentIndex {
-	if l, ok := log.(interface{ Index() SegmentIndex }); ok {
-		return l.Index()
-	}
-	return nil
-}
-
 // lookupStepBytes is about how much one step of a lookup by time reads.
 const lookupStepBytes = 8 << 20
 
 // findTimeStep is Log.FindTime, but may return ErrIndexing.
 func findTimeStep(log Log, t id.Timestamp, from, until id.Offset) (id.Offset, id.Timestamp, bool, error) {
-	if index := IndexOf(log); index != nil {
+	if index := log.Index(); index != nil {
 		return index.FindTime(t, from, until, lookupStepBytes)
 	}
 	return log.FindTime(t, from, until)

@@ -2,22 +2,11 @@ package partitions
 
 import "troupe/partitions/id"
 
-// SkippingLog is an optional interface of a Log that can pass over runs of queue entries without
-// reading them.
-type SkippingLog interface {
-	// SkipToOffsets returns an index i ≥ from such that no entry in [from, i) is a batch or a gap
-	// with offsets. It might not skip the first few kilobytes of a run, so call it before each
-	// read.
-	SkipToOffsets(from id.Index) (id.Index, error)
-}
-
 // readOffsets is Log.Entries for a caller that needs only the entries with offsets. It may omit the
 // others, and so return none. next is above lo, and is where the caller continues.
 func readOffsets(log Log, lo, hi id.Index, maxBytes int) (entries []Entry, next id.Index, err error) {
-	if l, ok := log.(SkippingLog); ok {
-		if lo, err = l.SkipToOffsets(lo); err != nil || lo >= hi {
-			return nil, hi, err
-		}
+	if lo, err = log.SkipToOffsets(lo); err != nil || lo >= hi {
+		return nil, hi, err
 	}
 	entries, err = log.Entries(lo, hi, maxBytes)
 	return entries, lo + id.Index(len(entries)), err

@@ -25,14 +25,6 @@ type SummaryStore interface {
 	FindExpiry(t id.Timestamp, from, until id.Offset, maxBytes int64) (id.Offset, id.Timestamp, bool, error)
 }
 
-// SummariesOf returns the store of a log, or nil if it has none.
-func SummariesOf(log Log) SummaryStore {
-	if l, ok := log.(interface{ Summaries() SummaryStore }); ok {
-		return l.Summaries()
-	}
-	return nil
-}
-
 // Summary is a replica's part of the summary of a segment.
 type Summary struct {
 	Last id.Index // the segment's last entry
@@ -99,7 +91,7 @@ func (a *applied) state(stateMachine StateMachine) *Checkpoint {
 
 // findExpiryStep is findTimeStep for retention.
 func findExpiryStep(log Log, t id.Timestamp, from, until id.Offset) (id.Offset, id.Timestamp, bool, error) {
-	if store := SummariesOf(log); store != nil {
+	if store := log.Summaries(); store != nil {
 		return store.FindExpiry(t, from, until, lookupStepBytes)
 	}
 	return findTimeStep(log, t, from, until)

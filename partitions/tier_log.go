@@ -25,19 +25,11 @@ func WithTier(log Log, view tier.View) Log {
 	return &tieredLog{log, view}
 }
 
-// Aborted returns the inner log's AbortedStore.
-func (l *tieredLog) Aborted() AbortedStore { return AbortedStoreOf(l.Log) }
+// Index implements Log. A search in the inner log's index would miss the tiered records.
+func (l *tieredLog) Index() SegmentIndex { return nil }
 
-// SkipToOffsets implements SkippingLog. Entries are only in the inner log.
-func (l *tieredLog) SkipToOffsets(from id.Index) (id.Index, error) {
-	if skipping, ok := l.Log.(SkippingLog); ok {
-		return skipping.SkipToOffsets(from)
-	}
-	return from, nil
-}
-
-// Compacted returns the inner log's CompactedStore.
-func (l *tieredLog) Compacted() CompactedStore { return StoreOf(l.Log) }
+// Summaries implements Log. A search in the inner log's summaries would miss the tiered records.
+func (l *tieredLog) Summaries() SummaryStore { return nil }
 
 // readTier reads below the tier end. If it returns no batches, the read continues in the log at next.
 func (l *tieredLog) readTier(from id.Offset, maxBytes int) (batches [][]byte, _ Lease, next id.Offset, err error) {
@@ -65,10 +57,10 @@ func (l *tieredLog) ReadBatches(from, until id.Offset, maxBytes int) ([][]byte, 
 	return l.Log.ReadBatches(next, until, maxBytes)
 }
 
-// LeaseBatches implements LeasingLog.
+// LeaseBatches implements Log.
 func (l *tieredLog) LeaseBatches(from, until id.Offset, maxBytes int) ([][]byte, Lease, error) {
-	if leasing, ok := l.Log.(LeasingLog); ok && from >= l.view.State.End {
-		return leasing.LeaseBatches(from, until, maxBytes)
+	if from >= l.view.State.End {
+		return l.Log.LeaseBatches(from, until, maxBytes)
 	}
 	batches, lease, next, err := l.readTier(from, maxBytes)
 	if len(batches) > 0 || err != nil || next >= until {

@@ -10,7 +10,7 @@ import (
 // findBase returns the base for a trim that may drop the segments through end. It prefers a state that
 // was kept near there to a replay. It returns the old base if the trim should wait for such a state.
 func (t *Trim) findBase(log Log, end id.Index) (*Checkpoint, error) {
-	if store := SummariesOf(log); store != nil {
+	if store := log.Summaries(); store != nil {
 		switch c := t.nearestState(store, end); {
 		case c == nil:
 		case c.Index <= t.maxIndex && c.NextOffset <= t.limit():

@@ -59,7 +59,7 @@ func (t *Trim) Prepare(log Log) (bytes int64, err error) {
 	if err := t.rollDeleted(log); err != nil {
 		return 0, err
 	}
-	if store := StoreOf(log); store != nil && t.compacted {
+	if store := log.Compacted(); store != nil && t.compacted {
 		if err := store.Roll(t.End); err != nil {
 			return 0, err
 		}

@@ -67,5 +67,5 @@ func (t *Trim) rollDeleted(log Log) error {
 	if !t.roll {
 		return nil
 	}
-	return StoreOf(log).Roll(t.Start)
+	return log.Compacted().Roll(t.Start)
 }

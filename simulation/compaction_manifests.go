@@ -16,12 +16,9 @@ import (
 	"troupe/simulation/oracle"
 )
 
-// Index returns the index of the underlying log, or nil if it has none.
-func (l *recordedLog) Index() partitions.SegmentIndex { return partitions.IndexOf(l.Log) }
-
 // Compacted returns the store of the underlying log, with checks, or nil if it has none.
 func (l *recordedLog) Compacted() partitions.CompactedStore {
-	store := partitions.StoreOf(l.Log)
+	store := l.Log.Compacted()
 	if store == nil {
 		return nil
 	}
@@ -71,7 +68,7 @@ func (f *recordedTempFile) Append(b []byte) error {
 
 // manifest returns the log's manifest, which is empty for the twin.
 func (l *recordedLog) manifest() *compaction.Manifest {
-	if store := partitions.StoreOf(l.Log); store != nil {
+	if store := l.Log.Compacted(); store != nil {
 		return store.Manifest()
 	}
 	return &compaction.Manifest{}

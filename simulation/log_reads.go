@@ -6,21 +6,14 @@ import (
 
 	"troupe/partitions"
 	"troupe/partitions/id"
+	"troupe/simulation/internal/disk"
 )
 
-// SkipToOffsets implements partitions.SkippingLog. The twin skips nothing.
-func (l *recordedLog) SkipToOffsets(from id.Index) (id.Index, error) {
-	if log, ok := l.Log.(partitions.SkippingLog); ok {
-		return log.SkipToOffsets(from)
-	}
-	return from, nil
-}
-
-// LeaseBatches implements partitions.LeasingLog. The batches are poisoned when they are released.
+// LeaseBatches implements partitions.Log. The batches are poisoned when they are released.
 func (l *recordedLog) LeaseBatches(from, until id.Offset, maxBytes int) ([][]byte, partitions.Lease, error) {
 	w := l.checker.world
-	if log, ok := l.Log.(partitions.LeasingLog); ok {
-		batches, lease, err := log.LeaseBatches(from, until, maxBytes)
+	if _, twin := l.Log.(*disk.Twin); !twin {
+		batches, lease, err := l.Log.LeaseBatches(from, until, maxBytes)
 		if lease != nil {
 			lease = w.leases.add(batches, lease, w.trace.Steps())
 		}

@@ -300,12 +300,9 @@ func (l *recordedLog) madeDurable() {
 // Summaries returns the inner log's SummaryStore.
 func (l *recordedLog) Summaries() partitions.SummaryStore { return disk.SummariesOf(l.Log) }
 
-// Aborted returns the store of the underlying log, or nil if it has none.
-func (l *recordedLog) Aborted() partitions.AbortedStore { return partitions.AbortedStoreOf(l.Log) }
-
-// CopiesPayloads implements partitions.CopyingLog, so that replicas use buffers that are poisoned
+// CopiesPayloads implements partitions.Log, so that replicas use buffers that are poisoned
 // when they are released.
-func (l *recordedLog) CopiesPayloads() {}
+func (l *recordedLog) CopiesPayloads() bool { return true }
 
 // copyPayloads returns writes with their own payloads, which the checkers and a Twin keep.
 func copyPayloads(writes []partitions.Write) []partitions.Write {

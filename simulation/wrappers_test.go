@@ -38,8 +38,8 @@ func TestWrappersKeepOptionalInterfaces(t *testing.T) {
 		{inner: &actors.Router{}, wrapper: appcheck.RouterObserver{}},
 		{
 			inner: &wal.Log{}, wrapper: partitions.WithTier(nil, tier.View{State: tier.State{Name: tier.Name{Term: 1}}}),
-			// It is only read, and a search in the index or the summaries would miss the tiered records.
-			hides: []string{"Commit", "CopiesPayloads", "Index", "ReserveReplay", "Summaries", "TryCommit"},
+			// It is only read.
+			hides: []string{"Commit", "ReserveReplay", "TryCommit"},
 		},
 	} {
 		inner, wrapper := reflect.ValueOf(c.inner), reflect.ValueOf(c.wrapper)

@@ -491,5 +491,5 @@ func (l *Log) closeFiles() (err error) {
 	return err
 }
 
-// CopiesPayloads implements partitions.CopyingLog: entries are encoded into the log's own memory.
-func (l *Log) CopiesPayloads() {}
+// CopiesPayloads implements partitions.Log: entries are encoded into the log's own memory.
+func (l *Log) CopiesPayloads() bool { return true }

@@ -100,9 +100,7 @@ func (l *Log) previousWithOffsets(i int) int {
 	return l.times().last(i, anyOffsets)
 }
 
-var _ partitions.SkippingLog = (*Log)(nil)
-
-// SkipToOffsets implements partitions.SkippingLog.
+// SkipToOffsets implements partitions.Log.
 func (l *Log) SkipToOffsets(from id.Index) (id.Index, error) {
 	if err := l.beginRead(); err != nil {
 		return 0, err

@@ -72,7 +72,7 @@ func (l *lease) Release() {
 	}
 }
 
-// LeaseBatches implements partitions.LeasingLog.
+// LeaseBatches implements partitions.Log.
 func (l *Log) LeaseBatches(from, until id.Offset, maxBytes int) ([][]byte, partitions.Lease, error) {
 	buffers := new(lease)
 	batches, err := l.readBatches(from, until, maxBytes, buffers)

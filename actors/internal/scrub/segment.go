@@ -30,7 +30,7 @@ func scrubSegment(log partitions.Log, at *partitions.ScrubPosition) (more bool, 
 	if i := manifest.Find(at.Offset); at.Offset < at.EndOffset && i < len(manifest.Segments) {
 		s := manifest.Segments[i]
 		at.Offset, at.Bytes = s.Next, at.Bytes+s.Size
-		if err := CheckSegment(partitions.StoreOf(log), s, true); !errors.Is(err, compaction.ErrReplaced) {
+		if err := CheckSegment(log.Compacted(), s, true); !errors.Is(err, compaction.ErrReplaced) {
 			return true, err
 		}
 		return true, nil

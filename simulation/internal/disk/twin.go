@@ -17,6 +17,7 @@ import (
 // bytes (with wal's codecs), orders writes and syncs in the same way, and makes the same recovery
 // decisions (with wal.Survey). It implements partitions.Log.
 type Twin struct {
+	partitions.PlainLog
 	device       *Device
 	disk         *Disk
 	directory    string

@@ -99,6 +99,12 @@ func (t *Twin) ReadBatches(from, until id.Offset, maxBytes int) ([][]byte, error
 	return batches, nil
 }
 
+// LeaseBatches implements partitions.Log. It returns no Lease.
+func (t *Twin) LeaseBatches(from, until id.Offset, maxBytes int) ([][]byte, partitions.Lease, error) {
+	batches, err := t.ReadBatches(from, until, maxBytes)
+	return batches, nil, err
+}
+
 // Scrub implements partitions.Log.
 func (t *Twin) Scrub(from id.Index) (next id.Index, bytes int64, err error) {
 	if t.closed {

@@ -8,12 +8,12 @@ import (
 	"troupe/partitions/id"
 )
 
-// SummariesOf is partitions.SummariesOf, but also accepts a Twin.
+// SummariesOf is Log.Summaries, but also gives a Twin a store.
 func SummariesOf(l partitions.Log) partitions.SummaryStore {
 	if t, ok := l.(*Twin); ok {
 		return twinSummaries{t}
 	}
-	return partitions.SummariesOf(l)
+	return l.Summaries()
 }
 
 // twinSummaries implements partitions.SummaryStore in memory, so a Twin loses its summaries when it closes.
