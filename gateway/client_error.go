@@ -81,7 +81,7 @@ func (s *Session) gatewayOf(node id.Node) string {
 	if node == 0 {
 		return ""
 	}
-	for _, n := range exchange.Brokers(s.broker).Nodes {
+	for _, n := range s.broker.Brokers().Nodes {
 		if n.Node == node {
 			return n.Gateway
 		}

@@ -117,7 +117,7 @@ func (q *queueChange) await(done func(error)) {
 		done(nil)
 		return
 	}
-	exchange.QueueBrokerOf(q.session.broker).ChangeQueues(catalog.AwaitTopics{Name: q.settings.Name, Topics: q.awaited}, done)
+	q.session.broker.ChangeQueues(catalog.AwaitTopics{Name: q.settings.Name, Topics: q.awaited}, done)
 }
 
 func (q *queueChange) changesSettings() bool { return len(q.settings.Set)+len(q.settings.Unset) > 0 }
@@ -299,7 +299,7 @@ func (q *queueChange) open(done func(error)) {
 	if q.bare {
 		command := s.queues.OpenCommand(name, topics)
 		command.Mirrors = q.opensMirrors()
-		exchange.QueueBrokerOf(s.broker).ChangeQueues(command, done)
+		s.broker.ChangeQueues(command, done)
 		return
 	}
 	s.queues.Start(name, topics, startTimeout, done)

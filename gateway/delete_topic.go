@@ -32,12 +32,11 @@ func (s *Session) deleteTopic(c call, r *protocol.DeleteTopicRequest, seen excha
 		}
 		c.reply(&protocol.DeleteTopicResponse{TopicID: topic.ID})
 	}
-	broker := exchange.UndeleterOf(s.broker)
-	if !r.Purge || broker == nil {
+	if !r.Purge {
 		s.broker.DeleteTopic(topic.ID, done)
 		return
 	}
-	broker.PurgeTopic(topic.ID, func(err error) {
+	s.broker.PurgeTopic(topic.ID, func(err error) {
 		exchange.AuditChange(s.identity, err, "topic deleted", "topic", r.Topic, "purge", true)
 		done(err)
 	})

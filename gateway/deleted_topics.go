@@ -103,19 +103,19 @@ func (s *Session) measureDeleted(t *protocol.DeletedTopic, compacted bool, done 
 
 // resolveDeleted calls found with the one deleted topic that a request names, or rejects the call.
 func (s *Session) resolveDeleted(c call, seen exchange.CatalogView, name string, topic id.TopicID,
-	found func(exchange.Undeleter, *catalog.DeletedTopic)) {
+	found func(*catalog.DeletedTopic)) {
 	s.findDeleted(c, seen, name, func(deleted []*catalog.DeletedTopic) {
 		deleted = slices.DeleteFunc(deleted, func(d *catalog.DeletedTopic) bool {
 			return name == "" || topic != 0 && d.Topic.ID != topic
 		})
-		switch broker := exchange.UndeleterOf(s.broker); {
-		case len(deleted) == 0 || broker == nil:
+		switch {
+		case len(deleted) == 0:
 			c.reject(notDeleted(s.broker.Catalog(), name, topic))
 		case len(deleted) > 1:
 			c.reject(protocol.NewError(protocol.CodeInvalidRequest, "%d deleted topics are named %s; find the right "+
 				"one with `troupe topic list --deleted`, and select it with --id", len(deleted), quote(name)))
 		default:
-			found(broker, deleted[0])
+			found(deleted[0])
 		}
 	})
 }
@@ -134,12 +134,12 @@ func notDeleted(state *catalog.State, name string, topic id.TopicID) *protocol.E
 }
 
 func (s *Session) purgeDeletedTopic(c call, r *protocol.PurgeDeletedTopicRequest, seen exchange.CatalogView) {
-	s.resolveDeleted(c, seen, r.Topic, r.TopicID, func(broker exchange.Undeleter, d *catalog.DeletedTopic) {
+	s.resolveDeleted(c, seen, r.Topic, r.TopicID, func(d *catalog.DeletedTopic) {
 		if err := s.broker.Catalog().CheckDeletionEnabled(); err != nil {
 			c.reject(s.clientError(subject(r.Topic), err))
 			return
 		}
-		broker.PurgeDeleted(d.Purge(), func(err error) {
+		s.broker.PurgeDeleted(d.Purge(), func(err error) {
 			exchange.AuditChange(s.identity, err, "topic purged", "topic", r.Topic, "id", d.Topic.ID.String())
 			if err != nil {
 				c.reject(s.clientError(subject(r.Topic), err))

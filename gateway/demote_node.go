@@ -18,16 +18,11 @@ var demoteNodeAPI = api{
 
 // demoteNode demotes or promotes a broker.
 func (s *Session) demoteNode(c call, r *protocol.DemoteNodeRequest, _ exchange.CatalogView) {
-	demoter := exchange.DemoterOf(s.broker)
-	if demoter == nil {
-		c.reject(protocol.NewError(protocol.CodeUpgradeNeeded, "this broker does not support demotion"))
-		return
-	}
 	what, respond := "broker demoted", s.nodeCompletion(c, r.Node, &protocol.DemoteNodeResponse{})
 	if !r.On {
 		what = "broker promoted"
 	}
-	demoter.Demote(catalog.Demote{Node: r.Node, On: r.On}, func(err error) {
+	s.broker.Demote(catalog.Demote{Node: r.Node, On: r.On}, func(err error) {
 		exchange.AuditChange(s.identity, err, what, "broker", r.Node.String())
 		respond(err)
 	})

@@ -43,7 +43,7 @@ func (s *Session) describeTopic(c call, r *protocol.DescribeTopicRequest, seen e
 		Compacted:  topic.Compacted(), PartitionCount: int32(len(topic.Partitions)), Mirror: mirrorPhase(topic),
 		DueTimes: string(seen.DueTimesOf(topic)),
 	}
-	if broker := exchange.UndeleterOf(s.broker); broker != nil && seen.Keeps(topic) && broker.HasRoomToKeep(topic) {
+	if seen.Keeps(topic) && s.broker.HasRoomToKeep(topic) {
 		resp.UndeleteMillis = seen.DeletedRetention().Milliseconds()
 	}
 	if s.identity.May(seen.Security, catalog.OperationDescribeConfigs, catalog.ResourceTopic, r.Topic) {

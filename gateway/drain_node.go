@@ -18,12 +18,12 @@ var drainNodeAPI = api{
 // drainNode starts or cancels the draining of a broker.
 func (s *Session) drainNode(c call, r *protocol.DrainNodeRequest, _ exchange.CatalogView) {
 	broker, command := s.broker, catalog.Drain{Node: r.Node, On: r.On}
-	checker, done := exchange.DrainCheckerOf(broker), s.nodeCompletion(c, r.Node, &protocol.DrainNodeResponse{})
-	if checker == nil || !r.On || r.AcceptFullDisks {
+	done := s.nodeCompletion(c, r.Node, &protocol.DrainNodeResponse{})
+	if !r.On || r.AcceptFullDisks {
 		broker.Drain(command, done)
 		return
 	}
-	checker.CheckDrainRoom(r.Node, func(err error) {
+	broker.CheckDrainRoom(r.Node, func(err error) {
 		if err != nil {
 			done(err)
 			return

@@ -26,6 +26,8 @@ const (
 // fakeBroker is an in-memory broker: the catalog's real state machine, and logs that append, park
 // and wake as replicas do. Completions run at once, or after hold, at release.
 type fakeBroker struct {
+	Broker // nil, for the requests that no test sends
+
 	mu        sync.Mutex
 	now       partitions.Moment
 	fold      *catalog.StateMachine

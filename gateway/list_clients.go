@@ -32,7 +32,7 @@ func (s *Session) listClients(c call, r *protocol.ListClientsRequest, seen excha
 	list := &clientList{
 		seen: seen, hold: c.hold, maxBytes: min(activity.MaxReportBytes, s.limits.FrameBytes/2), resp: activity.NewList(),
 	}
-	nodes, reporter := exchange.Brokers(s.broker).Nodes, exchange.ClientReporterOf(s.broker)
+	nodes := s.broker.Brokers().Nodes
 	all := exchange.NewGather(len(nodes), func() {
 		if list.noMemory {
 			c.reject(s.throttled(exchange.ErrBytesInAll))
@@ -49,10 +49,10 @@ func (s *Session) listClients(c call, r *protocol.ListClientsRequest, seen excha
 				all.Done()
 			})
 		}
-		if reporter == nil || !n.Alive {
+		if !n.Alive {
 			done(nil, partitions.ErrNotReady)
 		} else {
-			reporter.ClientReport(n.Node, query, done)
+			s.broker.ClientReport(n.Node, query, done)
 		}
 	}
 }

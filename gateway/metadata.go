@@ -27,7 +27,7 @@ var metadataAPI = api{
 // metadata responds from this broker's own knowledge, without contacting others. Its leaders are
 // only hints: the leader is the best broker to send a request to, but any other forwards it.
 func (s *Session) metadata(c call, r *protocol.MetadataRequest, seen exchange.CatalogView) {
-	view := exchange.Brokers(s.broker)
+	view := s.broker.Brokers()
 	if n := listed(seen.State, r.Topics); n > catalog.MaxPartitionsInAll {
 		c.reject(protocol.NewError(protocol.CodeInvalidRequest,
 			"Metadata: the requested topics have %d partitions in total, which exceeds the limit of %d per request; "+
@@ -54,7 +54,7 @@ func listed(state *catalog.State, names []string) (n int) {
 // metadataBytes estimates the size of the response. A partition has no more replicas than the
 // cluster has brokers.
 func (s *Session) metadataBytes(r *protocol.MetadataRequest, state *catalog.State) int {
-	topics, replicas := len(r.Topics), min(len(exchange.Brokers(s.broker).Nodes), 5)
+	topics, replicas := len(r.Topics), min(len(s.broker.Brokers().Nodes), 5)
 	if topics == 0 {
 		topics, _ = state.Count()
 	}

@@ -66,12 +66,7 @@ func (s *Session) hiddenReplicaError(r *protocol.RecoverPartitionRequest, topic 
 // planRecovery responds with what a recovery would do.
 func (s *Session) planRecovery(c call, r *protocol.RecoverPartitionRequest, topic *catalog.Topic) {
 	subject := subjectPartition(r.Topic, r.Partition)
-	planner := exchange.RecoveryPlannerOf(s.broker)
-	if planner == nil {
-		c.reject(protocol.NewError(protocol.CodeInvalidRequest, "%s: this broker does not support dry_run", subject))
-		return
-	}
-	planner.PlanRecovery(id.Partition{Topic: topic.ID, Number: r.Partition}, r.From, func(found partitions.RecoveryPlan, err error) {
+	s.broker.PlanRecovery(id.Partition{Topic: topic.ID, Number: r.Partition}, r.From, func(found partitions.RecoveryPlan, err error) {
 		if !found.Available {
 			if err := s.hiddenReplicaError(r, topic); err != nil {
 				c.reject(err)

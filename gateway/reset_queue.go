@@ -215,7 +215,7 @@ func (s *Session) deleteQueue(c call, r *protocol.DeleteQueueRequest, seen excha
 			done(err)
 			return
 		}
-		exchange.QueueBrokerOf(s.broker).ChangeQueues(stop, done)
+		s.broker.ChangeQueues(stop, done)
 	}
 	switch {
 	case len(r.Topics) == 0:

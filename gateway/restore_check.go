@@ -164,7 +164,7 @@ func (t *restoreTrial) createTopic(c catalog.CreateTopic) error {
 		}
 	}
 	var err error
-	if c.Placements, err = exchange.PlacerOf(t.session.broker).PlaceTopic(t.state, c); err != nil {
+	if c.Placements, err = t.session.broker.PlaceTopic(t.state, c); err != nil {
 		return err
 	}
 	return t.apply(c)

@@ -65,9 +65,7 @@ func NewServer(broker Broker, limits Limits, log *slog.Logger) *Server {
 	s.senders.limit = sizing.ForThreads(runtime.GOMAXPROCS(0)).ReplySenders
 	now := func() time.Duration { return broker.Now().Elapsed }
 	s.quotas, s.clients = quota.NewLimiter(now), activity.NewTracker(now)
-	if reporter := exchange.ClientReporterOf(broker); reporter != nil {
-		reporter.ServeClientReports(s.reportClients)
-	}
+	broker.ServeClientReports(s.reportClients)
 	s.shared.Bytes.Short = s.shortage.note
 	return s
 }

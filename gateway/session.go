@@ -279,7 +279,7 @@ var helloAPI = api{
 func (s *Session) hello(c call, r *protocol.HelloRequest, _ exchange.CatalogView) {
 	s.greeted, s.client = true, r.Client
 	s.activity.SetSoftware(r.Software, r.Version)
-	view := exchange.Brokers(s.broker)
+	view := s.broker.Brokers()
 	resp := &protocol.HelloResponse{
 		Cluster: view.Cluster, Node: view.Self, APIs: protocol.Versions(), Limits: s.limits.Told(),
 	}

@@ -39,25 +39,24 @@ var abandonPurgesAPI = api{
 	}),
 }
 
-// tierAdmin returns the broker's TierAdmin, or rejects the call and returns nil. takeover is set if the
+// admitsTierRepair reports whether a repair may run, and otherwise rejects the call. takeover is set if the
 // request is part of one, which only the operator may start.
-func (s *Session) tierAdmin(c call, seen exchange.CatalogView, takeover bool) exchange.TierAdmin {
-	switch admin := exchange.TierAdminOf(s.broker); {
-	case admin == nil || seen.Level < catalog.Safeguards:
+func (s *Session) admitsTierRepair(c call, seen exchange.CatalogView, takeover bool) bool {
+	switch {
+	case seen.Level < catalog.Safeguards:
 		c.reject(protocol.NewError(protocol.CodeUpgradeNeeded, "repairs of tiered storage need feature level %d; run "+
 			"`troupe cluster status` to see what blocks the upgrade", catalog.Safeguards))
 	case takeover && s.identity.User() != catalog.Operator:
 		c.reject(protocol.NewError(protocol.CodeNotAuthorized, "a takeover of the bucket requires the cluster secret; "+
 			"use --secret-file"))
 	default:
-		return admin
+		return true
 	}
-	return nil
+	return false
 }
 
 func (s *Session) takeOverBucket(c call, r *protocol.TakeOverBucketRequest, seen exchange.CatalogView) {
-	admin := s.tierAdmin(c, seen, true)
-	if admin == nil {
+	if !s.admitsTierRepair(c, seen, true) {
 		return
 	}
 	done := func(err error) {
@@ -82,12 +81,12 @@ func (s *Session) takeOverBucket(c call, r *protocol.TakeOverBucketRequest, seen
 		done(err)
 		return
 	}
-	admin.ChangeBucket(partitions.BucketChange{URL: set.NewBucket(seen.State), Takeover: true, AcceptLoss: r.AcceptLoss}, done)
+	s.broker.ChangeBucket(partitions.BucketChange{URL: set.NewBucket(seen.State), Takeover: true, AcceptLoss: r.AcceptLoss}, done)
 }
 
 func (s *Session) repairTier(c call, r *protocol.RepairTierRequest, seen exchange.CatalogView) {
-	admin, what := s.tierAdmin(c, seen, r.Action >= protocol.TierAdopt), subjectPartition(r.Topic, r.Partition)
-	if admin == nil {
+	what := subjectPartition(r.Topic, r.Partition)
+	if !s.admitsTierRepair(c, seen, r.Action >= protocol.TierAdopt) {
 		return
 	}
 	topic := seen.State.Topic(id.Topic(r.Topic))
@@ -96,7 +95,7 @@ func (s *Session) repairTier(c call, r *protocol.RepairTierRequest, seen exchang
 		return
 	}
 	req := partitions.TierRepair{ID: uint64(r.ID), Action: partitions.TierAction(r.Action)} // the values are the same
-	admin.RepairTier(id.Partition{Topic: topic.ID, Number: r.Partition}, req, func(a partitions.TierRepairAnswer) {
+	s.broker.RepairTier(id.Partition{Topic: topic.ID, Number: r.Partition}, req, func(a partitions.TierRepairAnswer) {
 		if a.Err != nil {
 			if r.Action != protocol.TierCheck {
 				exchange.AuditChange(s.identity, a.Err, "tiered storage repaired",
@@ -113,11 +112,10 @@ func (s *Session) repairTier(c call, r *protocol.RepairTierRequest, seen exchang
 }
 
 func (s *Session) abandonPurges(c call, _ *protocol.AbandonPurgesRequest, seen exchange.CatalogView) {
-	admin := s.tierAdmin(c, seen, false)
-	if admin == nil {
+	if !s.admitsTierRepair(c, seen, false) {
 		return
 	}
-	admin.AbandonPurges(func(prefixes []string, err error) {
+	s.broker.AbandonPurges(func(prefixes []string, err error) {
 		exchange.AuditChange(s.identity, err, "removal of deleted topics' objects abandoned", "prefixes", prefixes)
 		if err != nil {
 			c.reject(s.clientError("tiered storage", err))

@@ -28,7 +28,6 @@ type undeletion struct {
 	session *Session
 	call    call
 	request *protocol.UndeleteTopicRequest
-	broker  exchange.Undeleter
 
 	command       catalog.UndeleteTopic
 	names         []handover.Name
@@ -43,8 +42,8 @@ func (s *Session) undeleteTopic(c call, r *protocol.UndeleteTopicRequest, seen e
 		c.reject(protocol.NewError(protocol.CodeInvalidRequest, "UndeleteTopic: keep_as needs replace"))
 		return
 	}
-	s.resolveDeleted(c, seen, r.Topic, r.TopicID, func(broker exchange.Undeleter, d *catalog.DeletedTopic) {
-		u := &undeletion{session: s, call: c, request: r, broker: broker, deleted: d}
+	s.resolveDeleted(c, seen, r.Topic, r.TopicID, func(d *catalog.DeletedTopic) {
+		u := &undeletion{session: s, call: c, request: r, deleted: d}
 		if err := u.plan(s.broker.Catalog(), d); err != nil {
 			u.fail(err)
 			return
@@ -94,7 +93,7 @@ func (u *undeletion) propose(searchErr error) {
 	switch consumers := u.reveal(u.consumers.String()); {
 	case u.request.AllowSkips || consumers == "" && searchErr == nil && unknown == nil:
 		u.queues = handover.QueuesLeftBehind(u.session.broker.Catalog(), u.deleted, u.command.Replace)
-		u.broker.UndeleteTopic(u.command, u.applied)
+		u.session.broker.UndeleteTopic(u.command, u.applied)
 	case consumers != "":
 		u.call.reject(protocol.NewError(protocol.CodeTopicHasConsumers, "another topic has had the name, so these "+
 			"consumers could continue at their positions in it, and skip records: %s%s", consumers, u.restartAdvice()))

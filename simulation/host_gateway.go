@@ -108,7 +108,7 @@ func (w memberWatcher) Coordinate(q groups.Request, done func(groups.Answer)) (g
 	return w.CoordinateGuarded(q, nil, done)
 }
 
-// CoordinateGuarded implements exchange.GuardedRouter.
+// CoordinateGuarded implements exchange.Broker.
 func (w memberWatcher) CoordinateGuarded(q groups.Request, g exchange.Guard, done func(groups.Answer)) (giveUp func()) {
 	switch q := q.(type) {
 	case *groups.ClassicSync:

@@ -10,10 +10,8 @@ import (
 	"strings"
 	"testing"
 
-	"troupe/actors"
 	"troupe/partitions"
 	"troupe/partitions/tier"
-	"troupe/simulation/internal/appcheck"
 	"troupe/simulation/internal/disk"
 	"troupe/wal"
 )
@@ -21,8 +19,7 @@ import (
 // A wrapper that embeds an interface hides every other method, and the broker then silently takes its
 // fallback path. So a wrapper must implement each of the broker's interfaces that the wrapped type does.
 func TestWrappersKeepOptionalInterfaces(t *testing.T) {
-	interfaces := declaredInterfaces(t, "partitions", "actors", "actors/internal/*", "gateway", "gateway/exchange",
-		"gateway/internal/*", "gateway/kafka")
+	interfaces := declaredInterfaces(t, "partitions", "actors", "actors/internal/*")
 	for _, c := range []struct {
 		inner, wrapper any
 		hides          []string
@@ -33,9 +30,6 @@ func TestWrappersKeepOptionalInterfaces(t *testing.T) {
 		{inner: new(wal.Log).Compacted(), wrapper: recordedStore{}},
 		{inner: &wal.Directory{}, wrapper: &RealDisk{}},
 		{inner: &wal.Directory{}, wrapper: &logRecorder{}},
-		{inner: &actors.Router{}, wrapper: readRecorder{}},
-		{inner: &actors.Router{}, wrapper: memberWatcher{}},
-		{inner: &actors.Router{}, wrapper: appcheck.RouterObserver{}},
 		{
 			inner: &wal.Log{}, wrapper: partitions.WithTier(nil, tier.View{State: tier.State{Name: tier.Name{Term: 1}}}),
 			// It is only read.

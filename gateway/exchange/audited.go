@@ -4,7 +4,6 @@ import (
 	"slices"
 
 	"troupe/gateway/access"
-	"troupe/gateway/internal/extended"
 	"troupe/gateway/protocol"
 	"troupe/partitions"
 	"troupe/partitions/catalog"
@@ -14,28 +13,17 @@ import (
 
 // Audited returns a broker that writes to the audit log every change that one client makes to
 // users, ACLs, topics, groups, queues and the cluster. It refuses what CheckSecurityChange does.
+//
+// It leaves purges, undeletions, demotions, BucketAdmin and SchemaStore to their callers, which know
+// more about those requests.
 func Audited(b Broker, by *access.Identity) Broker {
-	return &audited{FullBroker: withAllRoles(b), original: b, by: by, groups: groupAudit{broker: b, by: by}}
+	return &audited{Broker: b, by: by, groups: groupAudit{broker: b, by: by}}
 }
 
 type audited struct {
-	FullBroker
-	original Broker // as passed to Audited
-	by       *access.Identity
-	groups   groupAudit
-}
-
-// audited must not embed an extended.Broker, or a new method would pass through without an event.
-var _ extended.Broker = (*audited)(nil)
-
-// optional returns a released interface that b may implement in addition to FullBroker, or nil. It looks
-// through Audited, so calls of that interface bypass the audit log. New requests belong in extended.Broker.
-func optional[T any](b Broker) T {
-	if a, ok := b.(*audited); ok {
-		b = a.original
-	}
-	t, _ := b.(T)
-	return t
+	Broker
+	by     *access.Identity
+	groups groupAudit
 }
 
 // AuditChange logs a change whose request has ended with err, unless err shows that it had no
@@ -86,12 +74,12 @@ func (a *audited) aboutTopic(topic id.TopicID, more ...any) []any {
 }
 
 func (a *audited) CreateTopic(c catalog.CreateTopic, done func(*catalog.Topic, error)) {
-	a.FullBroker.CreateTopic(c, a.topicChange("topic created", done,
+	a.Broker.CreateTopic(c, a.topicChange("topic created", done,
 		[]any{"topic", string(c.Name), "partitions", c.Partitions, "settings", c.Settings}))
 }
 
 func (a *audited) AddPartitions(c catalog.AddPartitions, done func(*catalog.Topic, error)) {
-	a.FullBroker.AddPartitions(c, a.topicChange("partitions added", done, a.aboutTopic(c.Topic)))
+	a.Broker.AddPartitions(c, a.topicChange("partitions added", done, a.aboutTopic(c.Topic)))
 }
 
 func (a *audited) AlterTopic(c catalog.AlterTopic, done func(*catalog.Topic, error)) {
@@ -99,12 +87,12 @@ func (a *audited) AlterTopic(c catalog.AlterTopic, done func(*catalog.Topic, err
 	if t := a.Catalog().Topics.At(c.Topic); t != nil {
 		before = t.Settings
 	}
-	a.FullBroker.AlterTopic(c, a.topicChange("topic settings changed", done,
+	a.Broker.AlterTopic(c, a.topicChange("topic settings changed", done,
 		a.aboutTopic(c.Topic, "set", c.Set, "unset", c.Unset), "before", before))
 }
 
 func (a *audited) AlterSettings(c catalog.AlterSettings, done func(error)) {
-	a.FullBroker.AlterSettings(c, a.change("settings changed", done, "of", c.String(), "set", c.Set, "unset", c.Unset))
+	a.Broker.AlterSettings(c, a.change("settings changed", done, "of", c.String(), "set", c.Set, "unset", c.Unset))
 }
 
 func (a *audited) AdvanceRestore(c catalog.AdvanceRestore, done func(error)) {
@@ -112,7 +100,7 @@ func (a *audited) AdvanceRestore(c catalog.AdvanceRestore, done func(error)) {
 	if c.To == catalog.RestoreConfirmed {
 		what = "topic restore confirmed"
 	}
-	a.FullBroker.AdvanceRestore(c, a.change(what, done, a.aboutTopic(c.Topic)...))
+	a.Broker.AdvanceRestore(c, a.change(what, done, a.aboutTopic(c.Topic)...))
 }
 
 func (a *audited) DeleteTopic(topic id.TopicID, done func(error)) {
@@ -120,26 +108,21 @@ func (a *audited) DeleteTopic(topic id.TopicID, done func(error)) {
 }
 
 func (a *audited) DeleteTopicAs(user string, topic id.TopicID, done func(error)) {
-	done = a.change("topic deleted", done, a.aboutTopic(topic)...)
-	if b, ok := a.original.(extended.Broker); ok {
-		b.DeleteTopicAs(user, topic, done)
-		return
-	}
-	a.FullBroker.DeleteTopic(topic, done)
+	a.Broker.DeleteTopicAs(user, topic, a.change("topic deleted", done, a.aboutTopic(topic)...))
 }
 
 func (a *audited) Assign(c catalog.Assign, done func(*catalog.Topic, error)) {
-	a.FullBroker.Assign(c, a.topicChange("replica assignment changed", done, a.aboutTopic(c.Partition.Topic),
+	a.Broker.Assign(c, a.topicChange("replica assignment changed", done, a.aboutTopic(c.Partition.Topic),
 		"partition", c.Partition.Number, "brokers", nodeNames(c.Nodes)))
 }
 
 func (a *audited) Recover(p id.Partition, from id.Node, done func(*catalog.Topic, error)) {
-	a.FullBroker.Recover(p, from, a.topicChange("partition recovered with possible data loss", done,
+	a.Broker.Recover(p, from, a.topicChange("partition recovered with possible data loss", done,
 		a.aboutTopic(p.Topic), "partition", p.Number, "from", from.String()))
 }
 
 func (a *audited) Compact(p id.Partition, done func(partitions.CompactAnswer)) {
-	a.FullBroker.Compact(p, func(resp partitions.CompactAnswer) {
+	a.Broker.Compact(p, func(resp partitions.CompactAnswer) {
 		about := a.aboutTopic(p.Topic, "partition", p.Number)
 		if resp.Err == nil {
 			about = append(about, "point", int64(resp.Through))
@@ -152,10 +135,10 @@ func (a *audited) Compact(p id.Partition, done func(partitions.CompactAnswer)) {
 func (a *audited) Transact(q transactions.Request, done func(transactions.Answer)) {
 	abort, ok := q.(*transactions.Abort)
 	if !ok {
-		a.FullBroker.Transact(q, done)
+		a.Broker.Transact(q, done)
 		return
 	}
-	a.FullBroker.Transact(q, func(resp transactions.Answer) {
+	a.Broker.Transact(q, func(resp transactions.Answer) {
 		about := []any{"transactional_id", abort.ID}
 		if resp.Refused() == nil {
 			about = append(about, "number", int64(resp.(*transactions.Ended).Number))
@@ -166,7 +149,7 @@ func (a *audited) Transact(q transactions.Request, done func(transactions.Answer
 }
 
 func (a *audited) Mark(p id.Partition, m partitions.Marker, done func(partitions.MarkerAnswer)) {
-	a.FullBroker.Mark(p, m, func(resp partitions.MarkerAnswer) {
+	a.Broker.Mark(p, m, func(resp partitions.MarkerAnswer) {
 		AuditChange(a.by, resp.Err, "orphaned transaction aborted",
 			a.aboutTopic(p.Topic, "partition", p.Number, "producer", int64(m.Producer), "number", int64(m.Number))...)
 		done(resp)
@@ -178,11 +161,11 @@ func (a *audited) Drain(c catalog.Drain, done func(error)) {
 	if !c.On {
 		what = "broker drain cancelled"
 	}
-	a.FullBroker.Drain(c, a.change(what, done, "broker", c.Node.String()))
+	a.Broker.Drain(c, a.change(what, done, "broker", c.Node.String()))
 }
 
 func (a *audited) Dismiss(c catalog.Dismiss, done func(error)) {
-	a.FullBroker.Dismiss(c, a.change("broker decommissioned", done, "broker", c.Node.String()))
+	a.Broker.Dismiss(c, a.change("broker decommissioned", done, "broker", c.Node.String()))
 }
 
 func (a *audited) ChangeSecurity(c catalog.SecurityCommand, done func(error)) {
@@ -197,7 +180,7 @@ func (a *audited) ChangeSecurity(c catalog.SecurityCommand, done func(error)) {
 	case catalog.AlterQuotas:
 		what = "client quotas changed"
 	}
-	a.FullBroker.ChangeSecurity(c, a.change(what, done, "change", c.String()))
+	a.Broker.ChangeSecurity(c, a.change(what, done, "change", c.String()))
 }
 
 // nodeNames formats broker IDs as the commands print them.

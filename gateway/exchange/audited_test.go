@@ -18,9 +18,9 @@ type erringBroker struct{ *offsetBroker }
 
 type topicDone = func(*catalog.Topic, error)
 
-func (b erringBroker) CreateTopic(_ catalog.CreateTopic, done topicDone) { done(nil, b.commitErr) }
-func (b erringBroker) AlterTopic(_ catalog.AlterTopic, done topicDone)   { done(nil, b.commitErr) }
-func (b erringBroker) DeleteTopic(_ id.TopicID, done func(error))        { done(b.commitErr) }
+func (b erringBroker) CreateTopic(_ catalog.CreateTopic, done topicDone)      { done(nil, b.commitErr) }
+func (b erringBroker) AlterTopic(_ catalog.AlterTopic, done topicDone)        { done(nil, b.commitErr) }
+func (b erringBroker) DeleteTopicAs(_ string, _ id.TopicID, done func(error)) { done(b.commitErr) }
 
 func (b erringBroker) Compact(_ id.Partition, done func(partitions.CompactAnswer)) {
 	done(partitions.CompactAnswer{Err: b.commitErr})
@@ -36,18 +36,18 @@ func (b erringBroker) Transact(q transactions.Request, done func(transactions.An
 
 func TestFailedChangeIsAuditedIfItsOutcomeIsUnknown(t *testing.T) {
 	ignore := func(*catalog.Topic, error) {}
-	for event, change := range map[string]func(FullBroker){
-		"topic created":          func(b FullBroker) { b.CreateTopic(catalog.CreateTopic{Name: "orders"}, ignore) },
-		"topic settings changed": func(b FullBroker) { b.AlterTopic(catalog.AlterTopic{Topic: 16}, ignore) },
-		"topic deleted":          func(b FullBroker) { b.DeleteTopic(16, func(error) {}) },
-		"compaction requested":   func(b FullBroker) { b.Compact(auditedPartition, func(partitions.CompactAnswer) {}) },
-		"orphaned transaction aborted": func(b FullBroker) {
+	for event, change := range map[string]func(Broker){
+		"topic created":          func(b Broker) { b.CreateTopic(catalog.CreateTopic{Name: "orders"}, ignore) },
+		"topic settings changed": func(b Broker) { b.AlterTopic(catalog.AlterTopic{Topic: 16}, ignore) },
+		"topic deleted":          func(b Broker) { b.DeleteTopic(16, func(error) {}) },
+		"compaction requested":   func(b Broker) { b.Compact(auditedPartition, func(partitions.CompactAnswer) {}) },
+		"orphaned transaction aborted": func(b Broker) {
 			b.Mark(auditedPartition, partitions.Marker{}, func(partitions.MarkerAnswer) {})
 		},
-		"transaction aborted": func(b FullBroker) {
+		"transaction aborted": func(b Broker) {
 			b.Transact(&transactions.Abort{ID: "orders"}, func(transactions.Answer) {})
 		},
-		"group member removed": func(b FullBroker) {
+		"group member removed": func(b Broker) {
 			b.Coordinate(&groups.Leave{Group: "orders", Members: []groups.Leaving{{Instance: "a"}}}, func(groups.Answer) {})
 		},
 	} {
@@ -57,7 +57,7 @@ func TestFailedChangeIsAuditedIfItsOutcomeIsUnknown(t *testing.T) {
 			b, _ := newOffsetBroker("orders")
 			b.commitErr = err
 			policy := &access.Policy{Audit: access.NewAudit(slog.New(slog.NewTextHandler(&b.log, nil)))}
-			change(Audited(erringBroker{b}, policy.Begin(access.Peer{})).(FullBroker))
+			change(Audited(erringBroker{b}, policy.Begin(access.Peer{})))
 			b.flush()
 			for _, part := range []string{event, "=orders", "outcome=unknown"} {
 				if got := strings.Contains(b.log.String(), part); got != want {

@@ -8,12 +8,12 @@ import (
 	"troupe/partitions/groups"
 	"troupe/partitions/id"
 	"troupe/partitions/queues"
+	"troupe/partitions/schemas"
 	"troupe/partitions/transactions"
 )
 
 // Broker is the gateway's interface to the rest of the broker. It is composed of roles; code that
-// needs only some of them takes those. Other programs implement Broker, so neither it nor its roles
-// may gain a method: add it to the internal extended.Broker instead.
+// needs only some of them takes those. actors.Router implements it.
 //
 // No method blocks. A method with a completion calls it exactly once, on any goroutine, possibly
 // before the method returns. A completion must not block. Callers leave the Request numbers inside
@@ -24,19 +24,16 @@ type Broker interface {
 	Topology
 	TopicAdmin
 	ClusterAdmin
+	DryRuns
+	BucketAdmin
+	ClientReports
 	PartitionLogs
 	PartitionAdmin
 	Coordinators
-}
-
-// FullBroker is a Broker with every role that the gateway uses. actors.Router implements it.
-//
-// A Broker without these roles still works, but its fetches read every partition each time, and its
-// queue requests fail with catalog.ErrLevel. To avoid that, a wrapper should embed FullBroker.
-type FullBroker interface {
-	Broker
+	Routing
 	Watcher
 	QueueBroker
+	SchemaStore
 }
 
 // CatalogReader reads this broker's copy of the catalog.
@@ -60,6 +57,11 @@ type Clock interface {
 type Topology interface {
 	// Cluster describes the cluster as this broker sees it.
 	Cluster() partitions.ClusterView
+	// Brokers is Cluster for routing requests: it may lack problems and usage, and its cost does not
+	// grow with the number of partitions.
+	Brokers() partitions.ClusterView
+	// Self returns this broker's ID.
+	Self() id.Node
 	// Down returns the number of brokers that are down, and the total. Unlike Cluster it visits no
 	// partitions, because it is called for each error, and one request can fail for a thousand partitions.
 	Down() (down, of int)
@@ -77,6 +79,12 @@ type TopicAdmin interface {
 	AddPartitions(c catalog.AddPartitions, done func(*catalog.Topic, error))
 	AlterTopic(c catalog.AlterTopic, done func(*catalog.Topic, error))
 	DeleteTopic(topic id.TopicID, done func(error))
+	// DeleteTopicAs is DeleteTopic with a user for the catalog to record.
+	DeleteTopicAs(user string, topic id.TopicID, done func(error))
+	// PurgeTopic deletes a live topic without keeping it.
+	PurgeTopic(topic id.TopicID, done func(error))
+	PurgeDeleted(c catalog.PurgeDeleted, done func(error))
+	UndeleteTopic(c catalog.UndeleteTopic, done func(*catalog.Topic, error))
 	// AdvanceRestore moves a restored topic to its next phase.
 	AdvanceRestore(c catalog.AdvanceRestore, done func(error))
 	// Assign sets a partition's replicas. They move after it completes.
@@ -86,6 +94,19 @@ type TopicAdmin interface {
 	Recover(p id.Partition, from id.Node, done func(*catalog.Topic, error))
 }
 
+// DryRuns tells what a change would do, and changes nothing.
+type DryRuns interface {
+	// PlaceTopic and PlacePartitions return the placements that CreateTopic and AddPartitions would propose.
+	PlaceTopic(*catalog.State, catalog.CreateTopic) ([][]id.Node, error)
+	PlacePartitions(*catalog.State, catalog.AddPartitions) ([][]id.Node, error)
+	// PlanRecovery returns what Recover would do.
+	PlanRecovery(p id.Partition, from id.Node, done func(partitions.RecoveryPlan, error))
+	// CheckDrainRoom fails if a broker's replicas do not fit on the other brokers' disks.
+	CheckDrainRoom(n id.Node, done func(error))
+	// HasRoomToKeep reports false if a disk is so short of space that a deleted topic may be purged at once.
+	HasRoomToKeep(t *catalog.Topic) bool
+}
+
 // ClusterAdmin changes brokers, settings, users and ACLs. Changes complete as those of TopicAdmin do.
 type ClusterAdmin interface {
 	// AlterSettings changes settings of the cluster, a broker or a group. Its error is catalog.ErrLevel
@@ -93,6 +114,8 @@ type ClusterAdmin interface {
 	AlterSettings(c catalog.AlterSettings, done func(error))
 	// Drain starts or cancels the draining of a broker. Replicas move after it completes.
 	Drain(c catalog.Drain, done func(error))
+	// Demote demotes or promotes a broker.
+	Demote(c catalog.Demote, done func(error))
 	// Dismiss decommissions a broker permanently. Replicas move after it completes.
 	Dismiss(c catalog.Dismiss, done func(error))
 	// ChangeSecurity changes users or ACLs. Below catalog.Access its error is catalog.ErrLevel, and
@@ -100,6 +123,21 @@ type ClusterAdmin interface {
 	ChangeSecurity(c catalog.SecurityCommand, done func(error))
 	// Plan returns the planned replica moves.
 	Plan(done func(partitions.MovePlan, error))
+}
+
+// BucketAdmin repairs tiered storage.
+type BucketAdmin interface {
+	ChangeBucket(c partitions.BucketChange, done func(error))
+	RepairTier(p id.Partition, q partitions.TierRepair, done func(partitions.TierRepairAnswer))
+	AbandonPurges(done func(prefixes []string, err error))
+}
+
+// ClientReports lets gateways query each other's clients. Queries and reports are opaque to it.
+type ClientReports interface {
+	// ServeClientReports sets the function that responds to the queries for this broker.
+	ServeClientReports(report func(query []byte) ([]byte, error))
+	// ClientReport sends a query to a broker, which may be this one.
+	ClientReport(node id.Node, query []byte, done func(report []byte, err error))
 }
 
 // PartitionLogs writes and reads records. Requests about a partition go to its leader, and errors
@@ -150,6 +188,19 @@ type Coordinators interface {
 	Transact(q transactions.Request, done func(transactions.Answer))
 }
 
+// Routing lets a request choose the broker that serves it.
+type Routing interface {
+	// These three are Produce, Coordinate and Transact with a guard, which may be nil.
+	ProduceGuarded(p id.Partition, r partitions.Produce, g Guard, done func(partitions.ProduceAnswer))
+	CoordinateGuarded(q groups.Request, g Guard, done func(groups.Answer)) (giveUp func())
+	TransactGuarded(q transactions.Request, g Guard, done func(transactions.Answer))
+	// Follows reports whether this broker's replica serves fetches that have partitions.Fetch.Follower set.
+	Follows(p id.Partition) bool
+	// ReadReplicas returns the brokers whose followers serve fetches, and reports whether this
+	// broker leads the partition. Only then are they known.
+	ReadReplicas(p id.Partition) (followers []id.Node, leads bool)
+}
+
 // Watcher lets a fetch skip idle partitions.
 //
 // These methods, and the functions that they return, never call back before they return. So they
@@ -159,6 +210,8 @@ type Watcher interface {
 	// when the bounds or the leader change. That call precedes every response that shows the change,
 	// such as the acknowledgement of a produce. It may still come shortly after cancel.
 	Watch(p id.Partition, o partitions.Observer) (bounds partitions.Bounds, local bool, cancel func())
+	// WatchFollower is Watch, for which a partition is also local while Follows is true.
+	WatchFollower(p id.Partition, o partitions.Observer) (bounds partitions.Bounds, local bool, cancel func())
 	// Timer is Clock.After with a function that cancels the call. If the timer is already firing, f
 	// may still be called after cancel.
 	Timer(d time.Duration, f func()) (cancel func())
@@ -170,4 +223,9 @@ type QueueBroker interface {
 	Queue(p id.Partition, q queues.Request, done func(queues.Answer)) (giveUp func())
 	// ChangeQueues completes when this broker's Catalog shows the change.
 	ChangeQueues(c catalog.QueueCommand, done func(error))
+}
+
+// SchemaStore reaches the schema registry's coordinator. It checks no ACLs.
+type SchemaStore interface {
+	Schemas(req schemas.Request, done func(schemas.Response))
 }

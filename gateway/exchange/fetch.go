@@ -363,7 +363,7 @@ func (f *Fetch) beginWait() []partRead {
 	f.Reserved = f.total
 	f.endLarge()
 	f.stage = fetchWaiting
-	if s := f.set; !s.untimed && f.Until != 0 && !s.closed {
+	if s := f.set; f.Until != 0 && !s.closed {
 		s.waiting.Store(true)
 		f.stopTimer = s.broker.Timer(max(f.Until-s.broker.Now().Elapsed, 0), f.timeUp)
 	}

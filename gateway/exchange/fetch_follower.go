@@ -1,28 +1,13 @@
 package exchange
 
 import (
-	"troupe/partitions"
 	"troupe/partitions/catalog"
 	"troupe/partitions/id"
 )
 
-// FollowerRouter is an optional interface of a Broker whose followers serve fetches that have
-// partitions.Fetch.Follower set. actors.Router implements it. No method blocks or calls back.
-type FollowerRouter interface {
-	// Self returns this broker's ID.
-	Self() id.Node
-	// Follows reports whether this broker's replica serves fetches as a follower.
-	Follows(p id.Partition) bool
-	// ReadReplicas returns the brokers whose followers serve fetches, and reports whether this
-	// broker leads the partition. Only then are they known.
-	ReadReplicas(p id.Partition) (followers []id.Node, leads bool)
-	// WatchFollower is Watcher.Watch, for which a partition is also local while Follows is true.
-	WatchFollower(p id.Partition, o partitions.Observer) (bounds partitions.Bounds, local bool, cancel func())
-}
-
 // RackReader is a consumer that wants to read from a replica in its own rack, for one fetch.
 type RackReader struct {
-	router FollowerRouter
+	broker Broker
 	state  *catalog.State
 	rack   string
 }
@@ -32,12 +17,11 @@ func NewRackReader(b Broker, state *catalog.State, rack string) (RackReader, boo
 	if rack == "" || state.Level < catalog.FollowerReads {
 		return RackReader{}, false
 	}
-	router := optional[FollowerRouter](b)
-	return RackReader{router: router, state: state, rack: rack}, router != nil
+	return RackReader{broker: b, state: state, rack: rack}, true
 }
 
 // Local reports whether this broker is in the consumer's rack.
-func (r RackReader) Local() bool { return r.InRack(r.router.Self()) }
+func (r RackReader) Local() bool { return r.InRack(r.broker.Self()) }
 
 // InRack reports whether a broker is in the consumer's rack.
 func (r RackReader) InRack(n id.Node) bool {
@@ -47,17 +31,17 @@ func (r RackReader) InRack(n id.Node) bool {
 
 // Serves reports whether this broker serves a partition from its own replica.
 func (r RackReader) Serves(p id.Partition) bool {
-	if r.router.Follows(p) {
+	if r.broker.Follows(p) {
 		return true
 	}
-	_, leads := r.router.ReadReplicas(p)
+	_, leads := r.broker.ReadReplicas(p)
 	return leads
 }
 
 // Follower returns a broker in the consumer's rack that serves a partition which this broker leads,
 // or 0. It considers those that reachable accepts, and spreads a topic's partitions over them.
 func (r RackReader) Follower(p id.Partition, reachable func(id.Node) bool) id.Node {
-	followers, _ := r.router.ReadReplicas(p)
+	followers, _ := r.broker.ReadReplicas(p)
 	var buffer [8]id.Node
 	candidates := buffer[:0]
 	for _, n := range followers {

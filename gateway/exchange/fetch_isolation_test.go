@@ -12,7 +12,7 @@ import (
 
 // scriptedBroker responds to each read with the result of a function, and records the requests.
 type scriptedBroker struct {
-	Broker
+	unwatched
 	resp     func(partitions.Fetch) partitions.FetchAnswer
 	requests []partitions.Fetch
 }

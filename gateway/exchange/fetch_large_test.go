@@ -13,7 +13,7 @@ import (
 
 // endlessBroker responds to every read with the partition's batch.
 type endlessBroker struct {
-	Broker
+	unwatched
 	state   *catalog.State
 	batches [][]byte // by partition number
 	read    int      // bytes
@@ -27,6 +27,11 @@ func (b *endlessBroker) After(d time.Duration, f func()) {
 	} else {
 		b.timers = append(b.timers, f)
 	}
+}
+
+func (b *endlessBroker) Timer(d time.Duration, f func()) (cancel func()) {
+	b.After(d, f)
+	return func() {}
 }
 
 // fire calls and forgets a broker's functions.

@@ -12,7 +12,7 @@ import (
 // compactingBroker has offsets 0 to 3. It serves the first two as they were written, and then all
 // four as one batch, as if a compaction pass had ended between the reads.
 type compactingBroker struct {
-	Broker
+	unwatched
 	original, compacted []byte
 }
 

@@ -25,10 +25,8 @@ type fetchBroker interface {
 //
 // Its methods, and those of its entries, may be called on any goroutine.
 type FetchSet struct {
-	broker    fetchBroker
-	followers FollowerRouter // nil if the broker has none
-	untimed   bool           // see usesFallbackWatcher
-	waiting   atomic.Bool    // the current fetch waits for records
+	broker  fetchBroker
+	waiting atomic.Bool // the current fetch waits for records
 
 	mu        sync.Mutex // also guards the entries, and every Fetch of this set
 	deferred  []func()   // calls of the broker that unlock makes
@@ -72,7 +70,7 @@ type FetchEntry struct {
 // NewFetchSet returns an empty set. The caller must close it.
 func NewFetchSet(broker Broker) *FetchSet {
 	return &FetchSet{
-		broker: withAllRoles(broker), followers: optional[FollowerRouter](broker), untimed: usesFallbackWatcher(broker),
+		broker: broker,
 	}
 }
 
@@ -182,8 +180,8 @@ func (e *FetchEntry) watch() {
 		return
 	}
 	var bounds partitions.Bounds
-	if s := e.set; s.follower && s.followers != nil {
-		bounds, e.local, e.unwatch = s.followers.WatchFollower(e.partition, (*entryObserver)(e))
+	if s := e.set; s.follower {
+		bounds, e.local, e.unwatch = s.broker.WatchFollower(e.partition, (*entryObserver)(e))
 	} else {
 		bounds, e.local, e.unwatch = s.broker.Watch(e.partition, (*entryObserver)(e))
 	}

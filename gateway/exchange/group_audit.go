@@ -28,7 +28,7 @@ type groupAudit struct {
 
 func (a *audited) Coordinate(q groups.Request, done func(groups.Answer)) (giveUp func()) {
 	if !a.by.Audited() {
-		return a.FullBroker.Coordinate(q, done)
+		return a.Broker.Coordinate(q, done)
 	}
 	return a.groups.coordinate(q, done)
 }

@@ -17,7 +17,7 @@ import (
 
 // offsetBroker stores one offset of one group. Commits apply as they arrive, and responses wait for flush.
 type offsetBroker struct {
-	FullBroker
+	Broker
 	state              catalog.State
 	now                time.Duration
 	commits            []id.Offset

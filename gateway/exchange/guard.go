@@ -22,41 +22,21 @@ var (
 	ErrDisconnected = fmt.Errorf("the connection is closing: %w", partitions.ErrNotReady)
 )
 
-// GuardedRouter is an optional interface of a Broker that forwards requests to other brokers.
-// actors.Router implements it.
-type GuardedRouter interface {
-	// Self returns this broker's ID.
-	Self() id.Node
-	// The other methods are those of Broker, with a guard that may be nil.
-	ProduceGuarded(p id.Partition, r partitions.Produce, g Guard, done func(partitions.ProduceAnswer))
-	CoordinateGuarded(q groups.Request, g Guard, done func(groups.Answer)) (giveUp func())
-	TransactGuarded(q transactions.Request, g Guard, done func(transactions.Answer))
-}
-
-// GuardedRouterOf returns the broker's GuardedRouter, or nil.
-func GuardedRouterOf(b Broker) GuardedRouter { return optional[GuardedRouter](b) }
-
 // WithGuard returns a broker that applies g to requests to coordinators. Those requests bypass
 // the audit log.
-func WithGuard(b Broker, g Guard) Broker {
-	if r := GuardedRouterOf(b); r != nil {
-		return &guarded{Broker: b, router: r, guard: g}
-	}
-	return b
-}
+func WithGuard(b Broker, g Guard) Broker { return &guarded{Broker: b, guard: g} }
 
 type guarded struct {
 	Broker
-	router GuardedRouter
-	guard  Guard
+	guard Guard
 }
 
 func (b *guarded) Coordinate(q groups.Request, done func(groups.Answer)) (giveUp func()) {
-	return b.router.CoordinateGuarded(q, b.guard, done)
+	return b.CoordinateGuarded(q, b.guard, done)
 }
 
 func (b *guarded) Transact(q transactions.Request, done func(transactions.Answer)) {
-	b.router.TransactGuarded(q, b.guard, done)
+	b.TransactGuarded(q, b.guard, done)
 }
 
 // WhileConnected returns a guard that rejects a request with ErrDisconnected once closed is set, or

@@ -59,8 +59,8 @@ type Pipeline struct {
 		CatalogReader
 		Clock
 		PartitionLogs
+		Routing
 	}
-	router GuardedRouter // nil if the broker has none
 
 	mu       sync.Mutex
 	stream   uint64 // assigned with the first batch
@@ -102,7 +102,7 @@ type queuedBatch struct {
 
 // NewPipeline returns an empty pipeline.
 func NewPipeline(broker Broker) *Pipeline {
-	return &Pipeline{broker: broker, router: GuardedRouterOf(broker)}
+	return &Pipeline{broker: broker}
 }
 
 // Append queues a batch behind the earlier ones for its partition. It does not block.
@@ -168,8 +168,8 @@ func (p *Pipeline) advanceAndUnlock(l *lane) {
 // send makes one attempt to append a batch. The caller does not hold mu.
 func (p *Pipeline) send(l *lane, b *queuedBatch) {
 	done := func(a partitions.ProduceAnswer) { p.onResponse(l, b, a) }
-	if b.Guard != nil && p.router != nil {
-		p.router.ProduceGuarded(b.Partition, b.Produce, b.Guard, done)
+	if b.Guard != nil {
+		p.broker.ProduceGuarded(b.Partition, b.Produce, b.Guard, done)
 		return
 	}
 	p.broker.Produce(b.Partition, b.Produce, done)

@@ -19,25 +19,25 @@ func (a *audited) ChangeQueues(c catalog.QueueCommand, done func(error)) {
 		}
 		done = a.change(what, done, "queue", c.Name, "topics", c.Topics)
 	}
-	a.FullBroker.ChangeQueues(c, done)
+	a.Broker.ChangeQueues(c, done)
 }
 
 func (a *audited) Queue(p id.Partition, r queues.Request, done func(queues.Answer)) (giveUp func()) {
 	if r.Op != queues.OpReset && r.Op != queues.OpRedrive || !a.by.Audited() {
-		return a.FullBroker.Queue(p, r, done)
+		return a.Broker.Queue(p, r, done)
 	}
 	state := a.Catalog()
 	config, _ := state.QueueConfig(r.Queue)
 	topic := state.Topics.At(p.Topic)
 	if config == nil || topic == nil || state.Queue(config.Name).Internal() {
-		return a.FullBroker.Queue(p, r, done)
+		return a.Broker.Queue(p, r, done)
 	}
 	about := []any{"queue", config.Name, "topic", string(topic.Name), "partition", p.Number}
 	if r.Op == queues.OpReset {
 		a.resetQueue(p, r, about, done)
 		return func() {} // a reset does not wait for other clients
 	}
-	return a.FullBroker.Queue(p, r, func(resp queues.Answer) {
+	return a.Broker.Queue(p, r, func(resp queues.Answer) {
 		if resp.Err != nil {
 			AuditChange(a.by, resp.Err, "dead letters redriven", about...)
 		} else if len(resp.Redriven) > 0 {
@@ -49,7 +49,7 @@ func (a *audited) Queue(p id.Partition, r queues.Request, done func(queues.Answe
 
 // resetQueue reads the lowest unfinished offset, sends a reset, and logs both positions.
 func (a *audited) resetQueue(p id.Partition, r queues.Request, about []any, done func(queues.Answer)) {
-	a.FullBroker.Queue(p, queues.Request{Op: queues.OpDescribe, Queue: r.Queue}, func(old queues.Answer) {
+	a.Broker.Queue(p, queues.Request{Op: queues.OpDescribe, Queue: r.Queue}, func(old queues.Answer) {
 		if old.Err != nil {
 			done(queues.Answer{Err: nothingDone(old.Err)})
 			return
@@ -57,7 +57,7 @@ func (a *audited) resetQueue(p id.Partition, r queues.Request, about []any, done
 		if old.Status.Started {
 			about = append(about, "previous_offset", int64(old.Status.Start))
 		}
-		a.FullBroker.Queue(p, r, func(resp queues.Answer) {
+		a.Broker.Queue(p, r, func(resp queues.Answer) {
 			if resp.Err == nil {
 				about = append(about, "offset", int64(resp.Status.Next))
 			}

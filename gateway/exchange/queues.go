@@ -12,13 +12,10 @@ import (
 	"troupe/partitions/queues"
 )
 
-// QueueBrokerOf returns the broker's QueueBroker. If it has none, all requests fail with catalog.ErrLevel.
-func QueueBrokerOf(b Broker) QueueBroker { return withAllRoles(b) }
-
 // Queues performs the operations on queues that both protocols need. It has no state, and checks no
 // permissions. Its completions follow the rules of Broker.
 type Queues struct {
-	broker  FullBroker
+	broker  Broker
 	start   queues.StartPolicy
 	retries bool // see WithRetries
 }
@@ -27,7 +24,7 @@ type Queues struct {
 // they have share.auto.offset.reset. Both protocols pass StartEarliest, with which a new queue also reads
 // only committed records by default.
 func NewQueues(b Broker, defaultStart queues.StartPolicy) *Queues {
-	return &Queues{broker: withAllRoles(b), start: defaultStart}
+	return &Queues{broker: b, start: defaultStart}
 }
 
 // WithRetries returns the operations for a native client, whose new queues get catalog.OpenQueue.Retries.

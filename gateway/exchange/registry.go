@@ -10,5 +10,11 @@ type Registry interface {
 	CallRegistry(client *access.Identity, method, path string, body []byte, done func(status int, body []byte))
 }
 
-// RegistryOf returns the broker's Registry, or nil.
-func RegistryOf(b Broker) Registry { return optional[Registry](b) }
+// RegistryOf returns the broker's Registry, or nil. It looks through Audited.
+func RegistryOf(b Broker) Registry {
+	if a, ok := b.(*audited); ok {
+		b = a.Broker
+	}
+	r, _ := b.(Registry)
+	return r
+}

@@ -81,7 +81,7 @@ func (c *schemaIDCache) load(b Broker, subject subjectKey, id wire.ID, done func
 			done(slices.Contains(live, schemas.ID(id.Number)), err)
 			return
 		}
-		SchemaStoreOf(b).Schemas(&schemas.FindGUID{GUID: schemas.GUID(id.GUID)}, func(resp schemas.Response) {
+		b.Schemas(&schemas.FindGUID{GUID: schemas.GUID(id.GUID)}, func(resp schemas.Response) {
 			if resp.Err != nil && !errors.Is(resp.Err, schemas.ErrSchemaNotFound) {
 				done(false, resp.Err)
 				return
@@ -95,16 +95,10 @@ func (c *schemaIDCache) load(b Broker, subject subjectKey, id wire.ID, done func
 	})
 }
 
-var errNoSchemaStore = errors.New("this broker has no schema registry")
-
 // loadSubject reads and caches the IDs of a subject's live versions, in ascending order.
 func (c *schemaIDCache) loadSubject(b Broker, subject subjectKey, done func([]schemas.ID, error)) {
-	store, sent := SchemaStoreOf(b), b.Now().Elapsed
-	if store == nil {
-		done(nil, errNoSchemaStore)
-		return
-	}
-	store.Schemas(&schemas.GetSubject{Subject: subject.String()}, func(resp schemas.Response) {
+	sent := b.Now().Elapsed
+	b.Schemas(&schemas.GetSubject{Subject: subject.String()}, func(resp schemas.Response) {
 		var live []schemas.ID
 		for _, v := range resp.Versions {
 			if !v.Deleted {

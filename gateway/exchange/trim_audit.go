@@ -10,10 +10,10 @@ import (
 func (a *audited) DeleteRecords(p id.Partition, r partitions.DeleteRecords, done func(partitions.DeleteAnswer)) {
 	t := a.Catalog().Topics.At(p.Topic)
 	if t == nil {
-		a.FullBroker.DeleteRecords(p, r, done)
+		a.Broker.DeleteRecords(p, r, done)
 		return
 	}
-	a.FullBroker.DeleteRecords(p, r, func(resp partitions.DeleteAnswer) {
+	a.Broker.DeleteRecords(p, r, func(resp partitions.DeleteAnswer) {
 		const what = "records deleted"
 		about := []any{"topic", string(t.Name), "partition", p.Number}
 		switch {

@@ -60,7 +60,7 @@ func (s *Session) createPartitions(c *call, r *kmsg.CreatePartitionsRequest) {
 
 // tryAddPartitions returns the error with which the command would be rejected.
 func (s *Session) tryAddPartitions(state *catalog.State, command catalog.AddPartitions) (err error) {
-	if command.Placements, err = exchange.PlacerOf(s.cfg.Broker).PlacePartitions(state, command); err == nil {
+	if command.Placements, err = s.cfg.Broker.PlacePartitions(state, command); err == nil {
 		_, err = state.Try(command)
 	}
 	return err

@@ -17,6 +17,8 @@ type restarted struct {
 	startups map[id.Node]partitions.Startup
 }
 
+func (b restarted) Brokers() partitions.ClusterView { return b.Cluster() }
+
 func (b restarted) Cluster() partitions.ClusterView {
 	v := b.numbered.Cluster()
 	for i, n := range v.Nodes {

@@ -54,6 +54,8 @@ func TestMetadataNamesOnlyListedLeaders(t *testing.T) {
 // disconnected is a cluster in which this broker's link to the first node has just ended.
 type disconnected struct{ *numbered }
 
+func (b disconnected) Brokers() partitions.ClusterView { return b.Cluster() }
+
 func (b disconnected) Cluster() partitions.ClusterView {
 	v := b.numbered.Cluster()
 	v.Nodes[0].Disconnected = true
@@ -91,6 +93,8 @@ func TestLeaderWithoutATermHasNoEpoch(t *testing.T) {
 
 // cutOff is a cluster in which this broker reaches no other, and knows no leader.
 type cutOff struct{ *numbered }
+
+func (b cutOff) Brokers() partitions.ClusterView { return b.Cluster() }
 
 func (b cutOff) Cluster() partitions.ClusterView {
 	v := b.numbered.Cluster()

@@ -168,7 +168,7 @@ type OneAddress struct {
 }
 
 // Look returns the single broker.
-func (a OneAddress) Look(b exchange.Broker) View { return a.view(exchange.Brokers(b)) }
+func (a OneAddress) Look(b exchange.Broker) View { return a.view(b.Brokers()) }
 
 func (a OneAddress) view(cluster partitions.ClusterView) View {
 	return View{ClusterView: cluster, Brokers: []Broker{{Host: a.Host, Port: a.Port}}}
@@ -190,7 +190,7 @@ type Advertised struct {
 //
 // A broker that was removed, or is not registered yet, lists only the others, even if none seems alive.
 func (a Advertised) Look(b exchange.Broker) View {
-	state, cluster := b.Catalog(), exchange.Brokers(b)
+	state, cluster := b.Catalog(), b.Brokers()
 	own := a.endpoint(state, cluster.Self)
 	single := OneAddress{Host: own.Host, Port: int32(own.Port)}.view(cluster)
 	if state.Level < catalog.NodeLevels || !own.PerBroker {

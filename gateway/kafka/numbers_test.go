@@ -21,6 +21,8 @@ type numbered struct {
 
 func (b *numbered) Catalog() *catalog.State { return b.machine.State() }
 
+func (b *numbered) Brokers() partitions.ClusterView { return b.Cluster() }
+
 func (b *numbered) Cluster() partitions.ClusterView {
 	v := partitions.ClusterView{Cluster: 1, Self: 7}
 	for _, n := range b.machine.State().NodeIDs() {

@@ -20,6 +20,8 @@ type movableBroker struct {
 	others   int // brokers beside it
 }
 
+func (b *movableBroker) Brokers() partitions.ClusterView { return b.Cluster() }
+
 func (b *movableBroker) Cluster() partitions.ClusterView {
 	return partitions.ClusterView{Cluster: 1, Self: 1, Nodes: make([]partitions.NodeView, 1+b.others)}
 }

@@ -40,9 +40,7 @@ type advertisedPeers struct {
 
 func newRedirector(b exchange.Broker, numbers Numbers) *redirector {
 	r := &redirector{broker: b, numbers: numbers}
-	if router := exchange.GuardedRouterOf(b); router != nil {
-		r.self, r.guard = router.Self(), r.check
-	}
+	r.self, r.guard = b.Self(), r.check
 	return r
 }
 

@@ -42,6 +42,9 @@ func newStubBroker(t testing.TB, err error) stubBroker {
 
 func (m stubBroker) Catalog() *catalog.State  { return m.state }
 func (m stubBroker) Refresh(done func(error)) { done(m.err) }
+
+func (m stubBroker) Brokers() partitions.ClusterView { return m.Cluster() }
+
 func (m stubBroker) Cluster() partitions.ClusterView {
 	return partitions.ClusterView{Cluster: 1, Self: 1}
 }
@@ -116,6 +119,9 @@ func (m stubBroker) Transact(q transactions.Request, done func(transactions.Answ
 func newTestSession(b exchange.Broker) (*Session, *exchange.Shared, *[]protocol.Frame) {
 	limits, frames := exchange.Limits{}.WithDefaults(), new([]protocol.Frame)
 	shared := exchange.NewShared(limits, 1)
+	if _, forwards := b.(interface{ route(exchange.Guard) error }); !forwards {
+		b = unguarded{b}
+	}
 	return NewSession(exchange.ConnConfig{
 		Broker: b, Limits: limits, Shared: shared, Identity: access.Anybody(), Run: func(f func()) { f() },
 		Send: func(r exchange.Reply) { *frames = append(*frames, r.Frame()); r.Done() },

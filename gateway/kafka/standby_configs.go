@@ -6,7 +6,6 @@ import (
 
 	"github.com/twmb/franz-go/pkg/kmsg"
 
-	"troupe/gateway/exchange"
 	"troupe/partitions/catalog"
 )
 
@@ -19,7 +18,7 @@ func (s *Session) standbyConfigs(state *catalog.State) (all []config) {
 		all = append(all, o)
 	}
 	var addresses []string
-	for _, n := range exchange.Brokers(s.cfg.Broker).Nodes {
+	for _, n := range s.cfg.Broker.Brokers().Nodes {
 		if n.Gateway != "" {
 			addresses = append(addresses, n.Gateway)
 		}

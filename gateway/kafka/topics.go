@@ -87,7 +87,7 @@ func (s *Session) createTopic(c *call, r *kmsg.CreateTopicsRequestTopic, validat
 
 // previewTopic returns the topic that a valid command would create, or why it would be rejected.
 func (s *Session) previewTopic(command catalog.CreateTopic, state *catalog.State) (*catalog.Topic, error) {
-	placements, err := exchange.PlacerOf(s.cfg.Broker).PlaceTopic(state, command)
+	placements, err := s.cfg.Broker.PlaceTopic(state, command)
 	if err != nil {
 		return nil, err
 	}
@@ -178,7 +178,7 @@ func (s *Session) placeAsAssigned(command *catalog.CreateTopic, r *kmsg.CreateTo
 
 // created describes a new topic, or one that would be.
 func (s *Session) created(result *kmsg.CreateTopicsResponseTopic, t *catalog.Topic) {
-	result.TopicID, result.NumPartitions = topicUUID(exchange.Brokers(s.cfg.Broker).Cluster, t), int32(len(t.Partitions))
+	result.TopicID, result.NumPartitions = topicUUID(s.cfg.Broker.Brokers().Cluster, t), int32(len(t.Partitions))
 	security := s.cfg.Broker.Catalog().Security
 	if !s.cfg.Identity.May(security, catalog.OperationDescribeConfigs, catalog.ResourceTopic, string(t.Name)) {
 		// As in Kafka, the partition count and the replication factor are hidden with the settings.
@@ -280,7 +280,7 @@ func (s *Session) deleteTopic(c *call, seen exchange.CatalogView, result *kmsg.D
 		done(err)
 		return
 	}
-	result.Topic, result.TopicID = &name, topicUUID(exchange.Brokers(s.cfg.Broker).Cluster, t)
+	result.Topic, result.TopicID = &name, topicUUID(s.cfg.Broker.Brokers().Cluster, t)
 	if err := c.admitMutation(len(t.Partitions), deleteTopicsQuotaVersion); err != nil {
 		done(err)
 		return

@@ -15,7 +15,6 @@ import (
 	"time"
 
 	"troupe/gateway/client"
-	"troupe/gateway/exchange"
 	"troupe/gateway/troupetest"
 )
 
@@ -121,7 +120,7 @@ func TestAcquireDuringARename(t *testing.T) {
 			t.Error(err)
 		}
 	}()
-	hooked := &hookedBroker{FullBroker: b.Inside().(exchange.FullBroker), acquired: sync.OnceFunc(func() {
+	hooked := &hookedBroker{Broker: b.Inside(), acquired: sync.OnceFunc(func() {
 		close(locked)
 		<-renamed
 	})}

@@ -309,13 +309,13 @@ func FuzzCursor(f *testing.F) {
 
 // lateFetchBroker calls before ahead of each fetch.
 type lateFetchBroker struct {
-	exchange.FullBroker
+	exchange.Broker
 	before func()
 }
 
 func (b lateFetchBroker) Fetch(p id.Partition, r partitions.Fetch, done func(partitions.FetchAnswer)) func() {
 	b.before()
-	return b.FullBroker.Fetch(p, r, done)
+	return b.Broker.Fetch(p, r, done)
 }
 
 func TestReadDuringARename(t *testing.T) {
@@ -335,11 +335,11 @@ func TestReadDuringARename(t *testing.T) {
 			t.Error(err)
 		}
 	})
-	listen(t, lateFetchBroker{b.Inside().(exchange.FullBroker), rename}).want(404, "", "GET /v1/topics/t/records?from=start", "")
+	listen(t, lateFetchBroker{b.Inside(), rename}).want(404, "", "GET /v1/topics/t/records?from=start", "")
 }
 
 // endedBroker answers fetches as a partition does whose topic was deleted after the request was checked.
-type endedBroker struct{ exchange.FullBroker }
+type endedBroker struct{ exchange.Broker }
 
 func (endedBroker) Fetch(p id.Partition, _ partitions.Fetch, done func(partitions.FetchAnswer)) func() {
 	done(partitions.FetchAnswer{Err: fmt.Errorf("partition %v: %w", p, partitions.ErrUnknownTopic)})
@@ -349,32 +349,32 @@ func (endedBroker) Fetch(p id.Partition, _ partitions.Fetch, done func(partition
 func TestReadDuringADeletion(t *testing.T) {
 	t.Parallel()
 	b := troupetest.Start(t, troupetest.WithTopic("t", 1))
-	p := listen(t, endedBroker{b.Inside().(exchange.FullBroker)})
+	p := listen(t, endedBroker{b.Inside()})
 	p.want(200, "", post, "so that the read needs a fetch")
 	p.want(404, `topic \"t\" no longer exists`, get, "")
 }
 
 // skippingBroker has a catalog that has skipped some topic IDs.
 type skippingBroker struct {
-	exchange.FullBroker
+	exchange.Broker
 	skipped, afterRefresh atomic.Uint64
 }
 
 func (b *skippingBroker) Catalog() *catalog.State {
-	state := *b.FullBroker.Catalog()
+	state := *b.Broker.Catalog()
 	state.NextTopic += id.TopicID(b.skipped.Load())
 	return &state
 }
 
 func (b *skippingBroker) Refresh(done func(error)) {
 	b.skipped.Add(b.afterRefresh.Swap(0))
-	b.FullBroker.Refresh(done)
+	b.Broker.Refresh(done)
 }
 
 func TestReadAcrossAReadmission(t *testing.T) {
 	t.Parallel()
-	inside := troupetest.Start(t, troupetest.WithTopic("t", 1)).Inside().(exchange.FullBroker)
-	current, behind := &skippingBroker{FullBroker: inside}, &skippingBroker{FullBroker: inside}
+	inside := troupetest.Start(t, troupetest.WithTopic("t", 1)).Inside()
+	current, behind := &skippingBroker{Broker: inside}, &skippingBroker{Broker: inside}
 	p := listen(t, current)
 	s := p.stream("from=start")
 	s.next("cursor")
@@ -458,16 +458,16 @@ func (b *cutOffBroker) Fetch(_ id.Partition, _ partitions.Fetch, done func(parti
 
 func TestStreamLeavesABrokerThatIsCutOff(t *testing.T) {
 	t.Parallel()
-	inside := troupetest.Start(t, troupetest.WithTopic("t", 1)).Inside().(exchange.FullBroker)
+	inside := troupetest.Start(t, troupetest.WithTopic("t", 1)).Inside()
 	listen(t, inside).want(200, "", post, "so that the read needs a fetch")
-	s := listen(t, &cutOffBroker{hookedBroker{FullBroker: inside}}).stream("from=start")
+	s := listen(t, &cutOffBroker{hookedBroker{Broker: inside}}).stream("from=start")
 	s.next("cursor")
 	s.fails("NOT_READY")
 }
 
 func TestReadWaitsUntilABrokerHasRejoined(t *testing.T) {
 	t.Parallel()
-	b := &skippingBroker{FullBroker: troupetest.Start(t, troupetest.WithTopic("t", 1)).Inside().(exchange.FullBroker)}
+	b := &skippingBroker{Broker: troupetest.Start(t, troupetest.WithTopic("t", 1)).Inside()}
 	var rejoining atomic.Bool
 	p := listen(t, b, func(o *Options) {
 		o.Rejoining = func() bool { // the broker rejoins once a request has had to wait

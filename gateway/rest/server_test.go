@@ -65,21 +65,21 @@ func start(t *testing.T, partitions int32, with ...troupetest.Option) (*port, *c
 
 // hookedBroker has a clock that can be advanced, and can replace the answers to writes.
 type hookedBroker struct {
-	exchange.FullBroker
+	exchange.Broker
 	ahead    atomic.Int64
 	acquired func()                                                // is called when records have been locked; may be nil
 	produce  func(p id.Partition, proceed func(after error)) error // an error is answered without a write
 }
 
 func (b *hookedBroker) Now() partitions.Moment {
-	now := b.FullBroker.Now()
+	now := b.Broker.Now()
 	now.Elapsed += time.Duration(b.ahead.Load())
 	return now
 }
 
 func (b *hookedBroker) Produce(p id.Partition, r partitions.Produce, done func(partitions.ProduceAnswer)) {
 	err := b.produce(p, func(after error) {
-		b.FullBroker.Produce(p, r, func(a partitions.ProduceAnswer) {
+		b.Broker.Produce(p, r, func(a partitions.ProduceAnswer) {
 			if after != nil {
 				a = partitions.ProduceAnswer{Err: after}
 			}
@@ -92,7 +92,7 @@ func (b *hookedBroker) Produce(p id.Partition, r partitions.Produce, done func(p
 }
 
 func (b *hookedBroker) Queue(p id.Partition, q queues.Request, done func(queues.Answer)) func() {
-	return b.FullBroker.Queue(p, q, func(a queues.Answer) {
+	return b.Broker.Queue(p, q, func(a queues.Answer) {
 		if b.acquired != nil && len(a.Acquired) > 0 {
 			go func() {
 				b.acquired()

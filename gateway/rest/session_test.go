@@ -5,7 +5,6 @@ import (
 	"testing"
 
 	"troupe/gateway/client"
-	"troupe/gateway/exchange"
 	"troupe/gateway/tools/oidctest"
 	"troupe/gateway/troupetest"
 	"troupe/partitions/catalog"
@@ -91,7 +90,7 @@ func TestTokenExpires(t *testing.T) {
 	rules, err := client.ParseRules("ann", "read topic:t group:q")
 	check(t, err)
 	check(t, b.Client(t).PutRules(t.Context(), rules))
-	broker := &hookedBroker{FullBroker: b.Inside().(exchange.FullBroker)}
+	broker := &hookedBroker{Broker: b.Inside()}
 	p, ann := listen(t, broker), "Authorization: Bearer "+provider.Token(oidctest.Claims{"sub": "ann"})
 	p.want(200, "", get, "", ann)
 	p.want(403, "bob", get, "", "Authorization: Bearer "+provider.Token(oidctest.Claims{"sub": "bob"}))
@@ -102,7 +101,7 @@ func TestTokenExpires(t *testing.T) {
 	s.fails("token expired")
 
 	const acquire = "POST /v1/queues/q/acquire?topic=t"
-	slow := &hookedBroker{FullBroker: broker.FullBroker}
+	slow := &hookedBroker{Broker: broker.Broker}
 	slow.acquired = func() { slow.ahead.Store(int64(2 * provider.Lifetime)) }
 	listen(t, slow).want(401, "token expired", acquire, "", ann)
 	listen(t, b.Inside()).want(200, `"deliveries":1,`, acquire, "", ann)

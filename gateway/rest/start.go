@@ -9,7 +9,6 @@ import (
 	"strings"
 	"time"
 
-	"troupe/gateway/exchange"
 	"troupe/gateway/protocol"
 	"troupe/gateway/tools/origin"
 	"troupe/gateway/tools/position"
@@ -104,7 +103,7 @@ func parseStart(text string, now time.Time) (protocol.OffsetPartition, bool) {
 	return protocol.OffsetPartition{At: protocol.OffsetAtTime, Time: id.Timestamp(max(t.UnixMilli(), 0))}, err == nil
 }
 
-func (c *call) cluster() id.Cluster { return exchange.Brokers(c.Broker).Cluster }
+func (c *call) cluster() id.Cluster { return c.Broker.Brokers().Cluster }
 
 // checkCursor returns an error unless a cursor is for the topic in the path.
 func (c *call) checkCursor(at *cursor) error {

@@ -157,7 +157,7 @@ func (w *write) keylessPartition() int32 {
 	if down, _ := w.Broker.Down(); down == 0 {
 		return int32(first)
 	}
-	nodes := exchange.Brokers(w.Broker).Nodes
+	nodes := w.Broker.Brokers().Nodes
 	for _, partition := range rand.Perm(len(all)) {
 		up := 0
 		for _, r := range all[partition].Replicas {

@@ -210,7 +210,7 @@ func TestFailedWrites(t *testing.T) {
 	b := troupetest.Start(t, troupetest.WithTopic("t", 2))
 	var attempts atomic.Int32
 	var fault atomic.Pointer[error] // of partition 1
-	p := listen(t, &hookedBroker{FullBroker: b.Inside().(exchange.FullBroker), produce: func(at id.Partition, proceed func(error)) error {
+	p := listen(t, &hookedBroker{Broker: b.Inside(), produce: func(at id.Partition, proceed func(error)) error {
 		switch err := *fault.Load(); {
 		case at.Number == 0 || attempts.Add(1) > 3:
 			proceed(nil)
@@ -250,7 +250,7 @@ func TestWriteFinishesDuringShutdown(t *testing.T) {
 	t.Parallel()
 	b := troupetest.Start(t, troupetest.WithTopic("t", 1))
 	var p atomic.Pointer[port]
-	p.Store(listen(t, &hookedBroker{FullBroker: b.Inside().(exchange.FullBroker), produce: func(_ id.Partition, proceed func(error)) error {
+	p.Store(listen(t, &hookedBroker{Broker: b.Inside(), produce: func(_ id.Partition, proceed func(error)) error {
 		server := p.Load().server
 		if stopping := server.Handler.(*handler).stopping; stopping.Err() == nil {
 			go server.Shutdown(t.Context())

@@ -15,7 +15,6 @@ import (
 	"github.com/twmb/franz-go/pkg/kmsg"
 
 	"troupe/gateway/client"
-	"troupe/gateway/exchange"
 	"troupe/gateway/troupetest"
 	"troupe/partitions"
 	"troupe/partitions/catalog"
@@ -60,7 +59,7 @@ func (c rackCluster) roles() (leader, follower int) {
 		if leader = c.Leader("orders", 0); leader < 0 {
 			return false
 		}
-		followers, _ := c.Broker(leader).Inside().(exchange.FollowerRouter).ReadReplicas(p)
+		followers, _ := c.Broker(leader).Inside().ReadReplicas(p)
 		return len(followers) == 2
 	})
 	return leader, (leader + 1) % 3

@@ -12,7 +12,7 @@ import (
 	"troupe/partitions/id"
 )
 
-// From feature level 26 on, brokers send these queries through exchange.ClientReporter. Like the query
+// From feature level 26 on, brokers send these queries through exchange.ClientReports. Like the query
 // for all clients, they are payloads of the native protocol:
 //
 //	UndeleteTopic {topic, topic_id}  ──►  ListClients: the readers of another topic under that name
@@ -50,10 +50,10 @@ func Respond(api protocol.API, body protocol.Body, clients *activity.Tracker, st
 
 // running returns a lane for each running broker, or none if brokers cannot be queried.
 func running(b exchange.Broker) (lanes [][]id.Node) {
-	if exchange.ClientReporterOf(b) == nil || b.Catalog().Level < catalog.SafeDeletion {
+	if b.Catalog().Level < catalog.SafeDeletion {
 		return nil
 	}
-	for _, n := range exchange.Brokers(b).Nodes {
+	for _, n := range b.Brokers().Nodes {
 		if n.Alive {
 			lanes = append(lanes, []id.Node{n.Node})
 		}
@@ -66,7 +66,7 @@ const restartReaders = "stop all consumers of the name that are not members of a
 
 // CheckBrokers returns an error if a broker is down. Its readers may be running, but cannot be found.
 func CheckBrokers(b exchange.Broker) error {
-	for _, n := range exchange.Brokers(b).Nodes {
+	for _, n := range b.Brokers().Nodes {
 		if !n.Alive {
 			return fmt.Errorf("broker %v is down, so its readers are unknown; %s", n.Node, restartReaders)
 		}
@@ -81,7 +81,7 @@ const readerTimeout = 90 * time.Second
 // CheckRecentFailures returns an error if a broker has gone down since a deletion, and so recently that
 // no other broker may have seen its readers yet.
 func CheckRecentFailures(b exchange.Broker, deleted id.Timestamp) error {
-	for _, n := range exchange.Brokers(b).Nodes {
+	for _, n := range b.Brokers().Nodes {
 		left := readerTimeout - time.Duration(n.AgeMillis)*time.Millisecond
 		if !n.Alive && n.AgeMillis >= 0 && left > 0 && n.AgeMillis < int64(b.Now().Time-deleted) {
 			return unknownReaders(n.Node, "gone down", left)
@@ -98,7 +98,7 @@ func unknownReaders(node id.Node, event string, left time.Duration) error {
 // query sends a query to a broker, and decodes its report into resp. A broker without a gateway leaves
 // resp unchanged.
 func query(b exchange.Broker, node id.Node, q, resp protocol.Message, done func(error)) {
-	exchange.ClientReporterOf(b).ClientReport(node, protocol.EncodeRequest(0, q).Payload(), func(report []byte, err error) {
+	b.ClientReport(node, protocol.EncodeRequest(0, q).Payload(), func(report []byte, err error) {
 		if err != nil || len(report) == 0 {
 			done(err)
 			return

@@ -36,6 +36,8 @@ func (c *cluster) Now() partitions.Moment                        { return partit
 func (c *cluster) After(d time.Duration, f func())               { c.timers[c.now+d] = append(c.timers[c.now+d], f) }
 func (*cluster) ServeClientReports(func([]byte) ([]byte, error)) {}
 
+func (b *cluster) Brokers() partitions.ClusterView { return b.Cluster() }
+
 func (*cluster) Cluster() partitions.ClusterView {
 	return partitions.ClusterView{Nodes: []partitions.NodeView{{Node: 1, Alive: true}, {Node: 2, Alive: true}, {Node: 3}}}
 }
@@ -124,6 +126,8 @@ type oneBroker struct {
 	*cluster
 	node partitions.NodeView
 }
+
+func (c oneBroker) Brokers() partitions.ClusterView { return c.Cluster() }
 
 func (c oneBroker) Cluster() partitions.ClusterView {
 	return partitions.ClusterView{Nodes: []partitions.NodeView{c.node}}

@@ -6,9 +6,7 @@ import (
 	"testing"
 	"time"
 
-	"troupe/gateway/exchange"
 	"troupe/partitions"
-	"troupe/partitions/id"
 	"troupe/simulation/internal/appcheck"
 	"troupe/simulation/timeline"
 )
@@ -312,13 +310,5 @@ func TestReportsOfRecordsThatDoNotExist(t *testing.T) {
 		if err == nil || !strings.Contains(err.Error(), want) {
 			t.Errorf("got %v, want an error with %q", err, want)
 		}
-	}
-}
-
-func TestObserverKeepsRedirects(t *testing.T) {
-	c := newWorld(t).start("shop")
-	router := exchange.GuardedRouterOf(c.broker)
-	if router == nil || router.Self() == id.Node(0) {
-		t.Fatal("sessions would forward the requests that they redirect in production")
 	}
 }

@@ -115,7 +115,7 @@ type client struct {
 	*appcheck.Process
 	w      *world
 	name   string
-	broker exchange.FullBroker
+	broker exchange.Broker
 
 	index         int32
 	group, member string
@@ -140,15 +140,15 @@ func (c *client) inGroup(group string) *client {
 // opener is the handler of a connection that carries no frames.
 type opener struct {
 	hosting.Handler
-	opened func(exchange.FullBroker)
+	opened func(exchange.Broker)
 }
 
-func (o opener) Observe(b exchange.FullBroker) exchange.FullBroker { o.opened(b); return b }
-func (opener) Opened()                                             {}
+func (o opener) Observe(b exchange.Broker) exchange.Broker { o.opened(b); return b }
+func (opener) Opened()                                     {}
 
 func (c *client) connect() {
 	c.w.dials++
-	c.broker = c.Observe(await(c.w, func(done func(exchange.FullBroker)) {
+	c.broker = c.Observe(await(c.w, func(done func(exchange.Broker)) {
 		c.w.cluster.Dial(&hosting.Machine{Name: c.name}, fmt.Sprint(c.w.dials), 0, hosting.Kafka, opener{opened: done})
 	}))
 }

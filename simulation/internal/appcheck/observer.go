@@ -14,22 +14,14 @@ import (
 // observer is the broker of one connection. It records each request before the broker gets it, and
 // each response before the session does.
 type observer struct {
-	exchange.FullBroker
+	exchange.Broker
 	process *Process
 }
 
 // Observe returns the broker for the session of a new connection of the process.
-func (p *Process) Observe(b exchange.FullBroker) exchange.FullBroker {
+func (p *Process) Observe(b exchange.Broker) exchange.Broker {
 	p.checker.learn(b.Catalog())
-	o := &observer{b, p}
-	if router := exchange.GuardedRouterOf(b); router != nil {
-		guarded := guardedObserver{o, router}
-		if rest, ok := b.(unobserved); ok {
-			return RouterObserver{guarded, rest}
-		}
-		return guarded
-	}
-	return o
+	return &observer{b, p}
 }
 
 // checker returns the checker, with a catalog that has every topic that the session can name.
@@ -40,7 +32,7 @@ func (o *observer) checker() *Checker {
 
 // Produce implements exchange.Broker.
 func (o *observer) Produce(p id.Partition, q partitions.Produce, done func(partitions.ProduceAnswer)) {
-	o.FullBroker.Produce(p, q, o.produce(p, &q, done))
+	o.Broker.Produce(p, q, o.produce(p, &q, done))
 }
 
 // produce records a request, and returns done with a call that records the response.
@@ -61,7 +53,7 @@ func (o *observer) Fetch(p id.Partition, q partitions.Fetch, done func(partition
 	if q.Offset <= log.end {
 		o.process.position(log).extend(run{q.Offset, q.Offset, c.now()})
 	}
-	return o.FullBroker.Fetch(p, q, func(a partitions.FetchAnswer) {
+	return o.Broker.Fetch(p, q, func(a partitions.FetchAnswer) {
 		log.start = max(log.start, a.LogStart)
 		next := max(q.Offset, a.Skip)
 		if n := len(a.Batches); n > 0 {
@@ -82,12 +74,12 @@ func (o *observer) Fetch(p id.Partition, q partitions.Fetch, done func(partition
 // ListOffsets implements exchange.Broker.
 func (o *observer) ListOffsets(p id.Partition, q partitions.ListOffsets, done func(partitions.OffsetAnswer)) {
 	if q.At == partitions.OffsetAppended { // the gateway's own question, whose answer the process does not see
-		o.FullBroker.ListOffsets(p, q, done)
+		o.Broker.ListOffsets(p, q, done)
 		return
 	}
 	c := o.checker()
 	log := c.log(p)
-	o.FullBroker.ListOffsets(p, q, func(a partitions.OffsetAnswer) {
+	o.Broker.ListOffsets(p, q, func(a partitions.OffsetAnswer) {
 		if a.Err == nil || a.Verified {
 			log.start = max(log.start, a.LogStart)
 			s := o.process.position(log)
@@ -104,7 +96,7 @@ func (o *observer) ListOffsets(p id.Partition, q partitions.ListOffsets, done fu
 
 // Coordinate implements exchange.Broker.
 func (o *observer) Coordinate(q groups.Request, done func(groups.Answer)) (giveUp func()) {
-	return o.FullBroker.Coordinate(q, o.coordinate(q, done))
+	return o.Broker.Coordinate(q, o.coordinate(q, done))
 }
 
 // coordinate is like produce.
@@ -122,7 +114,7 @@ func (o *observer) coordinate(q groups.Request, done func(groups.Answer)) func(g
 
 // Transact implements exchange.Broker.
 func (o *observer) Transact(q transactions.Request, done func(transactions.Answer)) {
-	o.FullBroker.Transact(q, o.transact(q, done))
+	o.Broker.Transact(q, o.transact(q, done))
 }
 
 // transact is like produce.
@@ -140,62 +132,26 @@ func (o *observer) transact(q transactions.Request, done func(transactions.Answe
 func (o *observer) Queue(p id.Partition, q queues.Request, done func(queues.Answer)) (giveUp func()) {
 	answered := o.checker().queueRequest(o.process, p, &q)
 	if answered == nil {
-		return o.FullBroker.Queue(p, q, done)
+		return o.Broker.Queue(p, q, done)
 	}
-	return o.FullBroker.Queue(p, q, func(a queues.Answer) {
+	return o.Broker.Queue(p, q, func(a queues.Answer) {
 		answered(&a)
 		done(a)
 	})
 }
 
-// guardedObserver also implements exchange.GuardedRouter. Without that, a session would forward the
-// requests that it redirects in production.
-type guardedObserver struct {
-	*observer
-	router exchange.GuardedRouter
-}
-
-// Self implements exchange.GuardedRouter.
-func (o guardedObserver) Self() id.Node { return o.router.Self() }
-
-// ProduceGuarded implements exchange.GuardedRouter.
-func (o guardedObserver) ProduceGuarded(p id.Partition, q partitions.Produce, g exchange.Guard,
+// ProduceGuarded implements exchange.Broker.
+func (o *observer) ProduceGuarded(p id.Partition, q partitions.Produce, g exchange.Guard,
 	done func(partitions.ProduceAnswer)) {
-	o.router.ProduceGuarded(p, q, g, o.produce(p, &q, done))
+	o.Broker.ProduceGuarded(p, q, g, o.produce(p, &q, done))
 }
 
-// CoordinateGuarded implements exchange.GuardedRouter.
-func (o guardedObserver) CoordinateGuarded(q groups.Request, g exchange.Guard, done func(groups.Answer)) (giveUp func()) {
-	return o.router.CoordinateGuarded(q, g, o.coordinate(q, done))
+// CoordinateGuarded implements exchange.Broker.
+func (o *observer) CoordinateGuarded(q groups.Request, g exchange.Guard, done func(groups.Answer)) (giveUp func()) {
+	return o.Broker.CoordinateGuarded(q, g, o.coordinate(q, done))
 }
 
-// TransactGuarded implements exchange.GuardedRouter.
-func (o guardedObserver) TransactGuarded(q transactions.Request, g exchange.Guard, done func(transactions.Answer)) {
-	o.router.TransactGuarded(q, g, o.transact(q, done))
+// TransactGuarded implements exchange.Broker.
+func (o *observer) TransactGuarded(q transactions.Request, g exchange.Guard, done func(transactions.Answer)) {
+	o.Broker.TransactGuarded(q, g, o.transact(q, done))
 }
-
-// unobserved has the other optional interfaces of a production router. The checker needs none of their calls.
-type unobserved interface {
-	exchange.BrokerLister
-	exchange.ClientReporter
-	exchange.Demoter
-	exchange.FollowerRouter
-	exchange.Placer
-	exchange.RecoveryPlanner
-	exchange.SchemaStore
-	exchange.TierAdmin
-	exchange.Undeleter
-	exchange.DrainChecker
-
-	// The methods of the gateway's extended.Broker, which this package may not import.
-	DeleteTopicAs(user string, topic id.TopicID, done func(error))
-}
-
-// RouterObserver is the observer of a production router. It hides none of its optional interfaces.
-type RouterObserver struct {
-	guardedObserver
-	unobserved
-}
-
-// Self implements exchange.GuardedRouter and exchange.FollowerRouter.
-func (o RouterObserver) Self() id.Node { return o.router.Self() }

@@ -27,7 +27,7 @@ func (c *client) attempt(value string, sequence int32) {
 
 // deposed is a leader that answers writes without replicating them.
 type deposed struct {
-	exchange.FullBroker
+	exchange.Broker
 	err error
 }
 

@@ -109,9 +109,8 @@ type Conn interface {
 
 // A Handler is the client's side of a connection. Its methods must not call the Conn.
 type Handler interface {
-	// Observe may wrap the broker that the connection's session uses. A wrapper must also implement
-	// exchange.GuardedRouter, or the broker forwards the requests that it would redirect.
-	Observe(exchange.FullBroker) exchange.FullBroker
+	// Observe may wrap the broker that the connection's session uses.
+	Observe(exchange.Broker) exchange.Broker
 	// Opened is called when the broker has accepted the connection.
 	Opened()
 	// Sent is called when a frame of the given size has left the client's send buffer.

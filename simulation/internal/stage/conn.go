@@ -279,7 +279,7 @@ func (h *handler) change(f func()) {
 }
 
 // Observe implements hosting.Handler.
-func (h *handler) Observe(b exchange.FullBroker) exchange.FullBroker {
+func (h *handler) Observe(b exchange.Broker) exchange.Broker {
 	return h.process.observer.Observe(b)
 }
 
