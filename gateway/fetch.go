@@ -63,7 +63,6 @@ func (s *Session) fetch(c call, r *protocol.FetchRequest, seen exchange.CatalogV
 	}
 	s.fetches++
 	s.routeByRack(&f, seen.State, r.Rack)
-	limitHoles := c.version < isolationVersion && r.Form == protocol.FormBatch
 	for i := range r.Partitions {
 		w, p := &r.Partitions[i], &f.Parts[i]
 		p.Offset, p.MostBytes = w.Offset, f.MaxBytes
@@ -76,9 +75,6 @@ func (s *Session) fetch(c call, r *protocol.FetchRequest, seen exchange.CatalogV
 			continue
 		}
 		p.Partition = id.Partition{Topic: topic.ID, Number: w.Partition}
-		if limitHoles {
-			p.Offset = s.holes.start(p.Partition, w.Offset)
-		}
 	}
 	exchange.Start(s.broker, s.parking, f, func(f *exchange.Fetch, err error) {
 		if limit := (*exchange.LimitError)(nil); errors.As(err, &limit) {
@@ -86,9 +82,7 @@ func (s *Session) fetch(c call, r *protocol.FetchRequest, seen exchange.CatalogV
 			return
 		}
 		f.Recheck(seen, func(part int) string { return r.Partitions[part].Topic })
-		result := fetchResult{
-			Fetch: f, session: s, request: r, hold: c.hold, quota: c.quota, began: began, limitHoles: limitHoles,
-		}
+		result := fetchResult{Fetch: f, session: s, request: r, hold: c.hold, quota: c.quota, began: began}
 		c.replyWith(result.response)
 	})
 }

@@ -154,3 +154,9 @@ func isCompressed(b []byte) bool {
 	h, err := batch.ParseHeader(b)
 	return err != nil || h.Codec() != batch.None
 }
+
+// baseOffset returns the first offset of a batch whose header is valid.
+func baseOffset(b []byte) id.Offset {
+	h, _ := batch.ParseHeader(b)
+	return h.BaseOffset
+}

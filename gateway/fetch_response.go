@@ -17,8 +17,6 @@ type fetchResult struct {
 	hold    *exchange.Hold
 	quota   *quota.Request
 	began   time.Duration // monotonic
-
-	limitHoles bool // see holeLimiter
 }
 
 // response builds the response, cut to max_bytes and in the requested form. Decoded records need
@@ -43,9 +41,6 @@ func (f fetchResult) response() (protocol.Message, *protocol.Error) {
 		}
 		if p.Partition.Topic != 0 {
 			resp.Partitions[i].TopicID = p.Partition.Topic
-		}
-		if f.limitHoles {
-			f.session.holes.limit(p, req.Offset, &resp.Partitions[i])
 		}
 		if f.request.Form == protocol.FormRecords && len(p.Batches) == 0 && p.Next > p.Offset {
 			resp.Partitions[i].Gaps = []id.Gap{{First: p.Offset, Next: p.Next}}

@@ -33,7 +33,6 @@ type Session struct {
 	queues       *exchange.Queues
 	address      string // the client's, without its port
 	coordination exchange.Waits
-	holes        holeLimiter
 	send         func(Reply)
 	run          func(func())     // runs work that would block a broker completion
 	began        func() time.Time // when the first byte of the current frame arrived; may be nil

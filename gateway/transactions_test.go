@@ -58,41 +58,6 @@ func TestHideMarkers(t *testing.T) {
 	}
 }
 
-func TestOlderClientsGetFewHoles(t *testing.T) {
-	b := newFakeBroker(t, topic("orders", 1))
-	c := newSessionClient(t, b, Limits{})
-	log := b.log(id.Partition{Topic: b.Catalog().Topic("orders").ID})
-	req := fetchOf("orders", 0, 0)
-	fetch := func() string {
-		c.next++
-		n := correlation(c.next, req.API())
-		if _, err := c.session.Receive(protocol.EncodeTracedRequest(1, n, req, "").Payload()); err != nil {
-			t.Fatal(err)
-		}
-		p := as[*protocol.FetchResponse](t, c.must(n)).Partitions[0]
-		req.Partitions[0].Offset = p.NextOffset
-		return spans(t, p.Batches)
-	}
-	holes := 0
-	for range 100 {
-		log.append(markerAt(0))
-		if fetch() != "" {
-			holes++
-		}
-	}
-	if last := b.fetched[len(b.fetched)-1]; holes != maxHoleResponses || last.Offset != 99 {
-		t.Errorf("%d responses had a hole, and the last read began at %d", holes, last.Offset)
-	}
-	log.append(batchOf(t, "v", 2, testStart))
-	if got := fetch(); got != "8-100:0 100-102:2" {
-		t.Errorf("the next record comes as %s", got)
-	}
-	log.append(markerAt(0))
-	if got := fetch(); got != "102-103:0" {
-		t.Errorf("the next marker comes as %q", got)
-	}
-}
-
 func transactionalProduce(t *testing.T) *protocol.ProduceRequest {
 	builder := batch.NewBuilder(batch.None)
 	builder.Append(testStart, nil, []byte("v"), nil)

@@ -2,7 +2,6 @@ package client
 
 import (
 	"context"
-	"errors"
 	"fmt"
 	"slices"
 	"strings"
@@ -20,7 +19,7 @@ func (c *Client) ListTransactions(ctx context.Context, states ...string) ([]Tran
 	for req := (&protocol.ListTransactionsRequest{States: states}); ; req.After = all[len(all)-1].ID {
 		resp := new(protocol.ListTransactionsResponse)
 		if err := c.cluster.query(ctx, "list transactions", req, resp); err != nil {
-			return nil, explainOldBroker(err)
+			return nil, err
 		}
 		all = append(all, resp.Transactions...)
 		if !resp.More || len(resp.Transactions) == 0 {
@@ -38,7 +37,7 @@ func (c *Client) DescribeTransaction(ctx context.Context, transactionalID string
 	req := &protocol.DescribeTransactionRequest{TransactionalID: transactionalID}
 	resp := new(protocol.DescribeTransactionResponse)
 	if err := c.cluster.query(ctx, "describe transaction", req, resp); err != nil {
-		return nil, explainOldBroker(err)
+		return nil, err
 	}
 	return &resp.Transaction, nil
 }
@@ -53,7 +52,7 @@ func (c *Client) AbortTransaction(ctx context.Context, transactionalID string,
 	req := &protocol.AbortTransactionRequest{TransactionalID: transactionalID, Number: number}
 	resp := new(protocol.AbortTransactionResponse)
 	if err := c.cluster.callWithRetry(ctx, "abort transaction "+transactionalID, req, resp, retryIfNotDone); err != nil {
-		return nil, explainOldBroker(err)
+		return nil, err
 	}
 	return &resp.AbortedTransaction, nil
 }
@@ -73,18 +72,7 @@ func (c *Client) AbortPartitionTransaction(ctx context.Context, topic string, pa
 	resp := new(protocol.AbortPartitionTransactionResponse)
 	action := fmt.Sprintf("abort the oldest transaction in %s/%d", topic, partition)
 	if err := c.cluster.callWithRetry(ctx, action, req, resp, retryIfNotDone); err != nil {
-		return nil, explainOldBroker(err)
+		return nil, err
 	}
 	return &resp.AbortedTransaction, nil
-}
-
-// explainOldBroker turns the error of a broker that predates transactions into UPGRADE_NEEDED, which
-// a newer broker of the same cluster would return.
-func explainOldBroker(err error) error {
-	var e *Error
-	if !errors.As(err, &e) || e.Code() != CodeUnknownAPI && e.Code() != CodeUnsupportedVersion {
-		return err
-	}
-	return wrapError(e.Action, protocol.NewError(CodeUpgradeNeeded,
-		"the broker runs a version of Troupe without transactions; upgrade all brokers of the cluster"))
 }

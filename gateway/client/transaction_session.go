@@ -163,7 +163,7 @@ func (s *txSession) init(ctx context.Context) error {
 	default:
 		s.fenced = true
 	}
-	return explainOldBroker(err)
+	return err
 }
 
 // repeatable is retryIdempotent for a request that is also safe to repeat after an unknown outcome.

@@ -213,10 +213,10 @@ func TestTransactAgainstAnOlderBroker(t *testing.T) {
 	withFakeClock(t, func(t *testing.T) {
 		c := newFakeBroker("t", 1).client(t)
 		err := c.Transact(t.Context(), func(*Tx) error { panic("called") })
-		if !errors.Is(err, CodeUpgradeNeeded) || Retriable(err) || !strings.Contains(err.Error(), "upgrade all brokers") {
+		if !errors.Is(err, CodeUnknownAPI) || Retriable(err) {
 			t.Errorf("Transact: %v", err)
 		}
-		if _, err := c.ListTransactions(t.Context()); !errors.Is(err, CodeUpgradeNeeded) {
+		if _, err := c.ListTransactions(t.Context()); !errors.Is(err, CodeUnknownAPI) {
 			t.Errorf("ListTransactions: %v", err)
 		}
 	})

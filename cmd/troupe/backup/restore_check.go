@@ -2,7 +2,6 @@ package backup
 
 import (
 	"context"
-	"errors"
 	"fmt"
 	"math"
 	"slices"
@@ -68,9 +67,7 @@ func (r *restoration) checkCatalog(ctx context.Context, req *protocol.CheckResto
 		return fallBack("the backup's metadata is too large for one request")
 	}
 	resp, err := r.client.CheckRestore(ctx, req)
-	if errors.Is(err, protocol.CodeUnknownAPI) {
-		return fallBack("the broker runs an older version")
-	} else if err != nil {
+	if err != nil {
 		return explainReplicas(err)
 	}
 	r.limits = batch.Limits{

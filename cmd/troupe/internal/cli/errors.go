@@ -169,10 +169,14 @@ func queueIn(message string) string {
 	return "QUEUE"
 }
 
+const olderRelease = "the broker runs an older release; upgrade it, or use that release's troupe"
+
 // nextSteps maps the broker's error codes to advice.
 var nextSteps = map[protocol.Code]string{
-	protocol.CodeUnknownTopic: "list topics with `troupe topic list`, or create one with `troupe topic create`",
-	protocol.CodeTopicExists:  "use --if-not-exists to ignore this error",
+	protocol.CodeUnknownAPI:         olderRelease,
+	protocol.CodeUnsupportedVersion: olderRelease,
+	protocol.CodeUnknownTopic:       "list topics with `troupe topic list`, or create one with `troupe topic create`",
+	protocol.CodeTopicExists:        "use --if-not-exists to ignore this error",
 	protocol.CodeBatchTooLarge: "raise the limit (max 64MiB) with " +
 		"`troupe topic alter TOPIC --set max.message.bytes=SIZE`, or try --compression",
 	protocol.CodeTooFewBrokers:     "list the brokers with `troupe cluster status`",

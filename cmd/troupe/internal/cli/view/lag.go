@@ -74,10 +74,6 @@ func GroupLags(ctx context.Context, s *cli.Session, broker *client.Client,
 	req protocol.GroupLagRequest) (lags []protocol.GroupLag, complete bool) {
 	resp, err := broker.GroupLag(ctx, req)
 	switch {
-	case errors.Is(err, protocol.CodeUnknownAPI):
-		fmt.Fprintln(s.Hints(s.Problems),
-			"warning: this broker is too old to list consumer lag; use `troupe group describe GROUP`")
-		return nil, false
 	case err != nil:
 		fmt.Fprintf(s.Problems, "warning: %v\n", err)
 		return nil, false
@@ -94,13 +90,13 @@ func PartitionLags(ctx context.Context, broker *client.Client, group string,
 	switch {
 	case err == nil && len(resp.Groups) == 1:
 		return &resp.Groups[0], nil
-	case err != nil && !errors.Is(err, protocol.CodeUnknownAPI) && !errors.Is(err, protocol.CodeInvalidRequest):
+	case err != nil && !errors.Is(err, protocol.CodeInvalidRequest):
 		return nil, err
 	}
 	return PartitionLagsByTopic(ctx, broker, group, members)
 }
 
-// PartitionLagsByTopic is PartitionLags without GroupLag: for an older broker, a group that exceeds
+// PartitionLagsByTopic is PartitionLags without GroupLag: for a group that exceeds
 // protocol.MaxLagRows, or a coordinator that is changing. It waits for partitions that are offline.
 func PartitionLagsByTopic(ctx context.Context, broker *client.Client, group string,
 	members []protocol.GroupMember) (*protocol.GroupLag, error) {

@@ -239,7 +239,7 @@ func ListQueues(ctx context.Context, broker *client.Client, topic string) ([]Que
 // OtherQueues is ListQueues for commands that have other things to show, so an error is only a warning.
 func OtherQueues(ctx context.Context, s *cli.Session, broker *client.Client, topic string) []QueueRow {
 	rows, err := ListQueues(ctx, broker, topic)
-	if err != nil && !errors.Is(err, client.CodeUnknownAPI) && !errors.Is(err, client.CodeNotAuthorized) {
+	if err != nil && !errors.Is(err, client.CodeNotAuthorized) {
 		fmt.Fprintf(s.Problems, "warning: %v\n", err)
 	}
 	return rows

@@ -14,7 +14,6 @@ import (
 	"troupe/cmd/troupe/backup"
 	"troupe/cmd/troupe/internal/cli"
 	"troupe/cmd/troupe/terminal"
-	"troupe/gateway/protocol"
 	"troupe/gateway/tools/display"
 )
 
@@ -31,11 +30,8 @@ func transferFlags(command *cobra.Command, topics *backup.Selection, rate *strin
 
 // explainBackup adds the remedy to errors that backup and restore share.
 func explainBackup(ctx context.Context, err error) error {
-	switch {
-	case ctx.Err() != nil:
+	if ctx.Err() != nil {
 		return errors.New("interrupted; run the same command again to resume")
-	case errors.Is(err, protocol.CodeUnknownAPI):
-		return errors.New("the broker runs a version that does not support backups; upgrade the cluster")
 	}
 	return err
 }

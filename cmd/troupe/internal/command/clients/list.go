@@ -35,9 +35,7 @@ You need the permission to describe the cluster. Topics that you may not describ
 		Args: cobra.NoArgs,
 		RunE: s.Connected(func(c *cobra.Command, _ []string, broker *client.Client) error {
 			list, err := broker.ListClients(c.Context(), filter)
-			if errors.Is(err, protocol.CodeUnknownAPI) {
-				return errors.New("this broker is too old to list its clients; upgrade the cluster")
-			} else if err != nil {
+			if err != nil {
 				return err
 			}
 			if filter.Topic != "" && len(list.Clients) == 0 { // a misspelled topic must not look unused

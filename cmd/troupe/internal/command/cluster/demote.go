@@ -54,19 +54,9 @@ status is 1. The broker then stays demoted, and hands them over as soon as it ca
 	return command
 }
 
-// setDemoted demotes or promotes a broker.
-func setDemoted(ctx context.Context, broker *client.Client, node id.Node, on bool) error {
-	err := broker.DemoteNode(ctx, node, on)
-	if errors.Is(err, protocol.CodeUnknownAPI) {
-		return fmt.Errorf("demoting or promoting a broker needs feature level %d, which the broker that you "+
-			"connect to does not support; upgrade all brokers", catalog.Demotions)
-	}
-	return err
-}
-
 // demote demotes a broker, and waits until it has handed over what it can.
 func demote(ctx context.Context, s *cli.Session, broker *client.Client, node id.Node, timeout time.Duration) error {
-	if err := setDemoted(ctx, broker, node, true); err != nil {
+	if err := broker.DemoteNode(ctx, node, true); err != nil {
 		return err
 	}
 	var h handover
@@ -224,7 +214,7 @@ says if one remains.`,
 
 // promote ends a broker's demotion, and prints what still keeps it from leading.
 func promote(ctx context.Context, s *cli.Session, broker *client.Client, node id.Node) error {
-	if err := setDemoted(ctx, broker, node, false); err != nil {
+	if err := broker.DemoteNode(ctx, node, false); err != nil {
 		return err
 	}
 	cluster, err := broker.DescribeCluster(ctx)

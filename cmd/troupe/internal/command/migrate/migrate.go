@@ -18,7 +18,6 @@ import (
 	"troupe/cmd/troupe/login"
 	"troupe/cmd/troupe/terminal"
 	"troupe/gateway/client"
-	"troupe/gateway/protocol"
 )
 
 const migrateHelp = `Copy a running Kafka or Troupe cluster into this one. Records keep their offsets, timestamps and headers.
@@ -155,8 +154,6 @@ func (f *migrateFlags) withTarget(c *cobra.Command, s *cli.Session, use func(*mi
 		return errors.New("interrupted; run the same command again to continue")
 	case errors.As(err, new(*migrate.SourceError)):
 		return errors.New(cli.OneLine(err))
-	case errors.Is(err, protocol.CodeUnknownAPI), errors.Is(err, protocol.CodeUnsupportedVersion):
-		return fmt.Errorf("%w; upgrade the target's brokers to a version that supports migrations", err)
 	}
 	return err
 }

@@ -27,9 +27,6 @@ func jsonClientsOf(ctx context.Context, broker *client.Client, topic string) top
 // describeClients prints the clients of a topic. It does not fail if they are unknown.
 func describeClients(ctx context.Context, s *cli.Session, broker *client.Client, topic string) error {
 	list, err := broker.ListClients(ctx, client.ClientFilter{Topic: topic})
-	if errors.Is(err, client.CodeUnknownAPI) {
-		return nil // an older broker
-	}
 	fmt.Fprintln(s.Out)
 	switch {
 	case errors.Is(err, client.CodeNotAuthorized):

@@ -2,7 +2,6 @@ package topic
 
 import (
 	"context"
-	"errors"
 	"fmt"
 	"io"
 	"slices"
@@ -68,8 +67,6 @@ func compactTopic(ctx context.Context, s *cli.Session, broker *client.Client, to
 	switch {
 	case err != nil && ctx.Err() != nil && last != nil:
 		return fmt.Errorf("interrupted; compaction continues, and `troupe topic describe %s` shows its progress", topic)
-	case errors.Is(err, client.CodeUnknownAPI):
-		return errors.New("this broker's version does not support compaction; upgrade all brokers of the cluster")
 	case err != nil:
 		return err
 	}

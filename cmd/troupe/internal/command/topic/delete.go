@@ -116,9 +116,7 @@ func deleteDescribed(ctx context.Context, s *cli.Session, broker *client.Client,
 func deletedIDs(ctx context.Context, broker *client.Client, name string) ([]string, error) {
 	ids := []string{}
 	listed, err := broker.ListDeletedTopics(ctx, name)
-	if errors.Is(err, protocol.CodeUnknownAPI) {
-		return ids, nil
-	} else if err != nil {
+	if err != nil {
 		return nil, err
 	}
 	for _, t := range listed.Topics {

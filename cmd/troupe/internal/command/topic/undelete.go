@@ -146,13 +146,8 @@ func explainUndelete(req client.UndeleteTopicRequest, err error) error {
 
 // explainDeleted replaces the usual advice for a broker's error, which is about live topics.
 func explainDeleted(err error) error {
-	if e, ok := errors.AsType[*protocol.Error](err); ok {
-		switch e.Code {
-		case protocol.CodeUnknownTopic:
-			return cli.Exitf(cli.ExitFailed, "%v", err)
-		case protocol.CodeUnknownAPI:
-			return cli.Exitf(cli.ExitFailed, "the broker runs an older release, which erases deleted topics at once")
-		}
+	if errors.Is(err, protocol.CodeUnknownTopic) {
+		return cli.Exitf(cli.ExitFailed, "%v", err)
 	}
 	return err
 }
