@@ -33,7 +33,7 @@ func TestScenarioEncodings(t *testing.T) {
 	for name, saved := range map[string]string{
 		"BOM": "\ufeff" + text, "CRLF": windows, "CR": strings.ReplaceAll(text, "\n", "\r"),
 		"UTF-16LE": asUTF16("\ufeff"+windows, binary.LittleEndian), "UTF-16BE": asUTF16("\ufeff"+text, binary.BigEndian),
-		"UTF-16 without BOM": asUTF16(windows, binary.LittleEndian), "Latin-1": strings.ReplaceAll(text, "é", "\xe9"),
+		"Latin-1":         strings.ReplaceAll(text, "é", "\xe9"),
 		"no-break spaces": strings.ReplaceAll(text, " ", "\u00a0"),
 	} {
 		s, err := ParseScenario("x", saved)

@@ -1,6 +1,7 @@
 package charset
 
 import (
+	"bufio"
 	"bytes"
 	"encoding/binary"
 	"errors"
@@ -32,16 +33,15 @@ func TestDecode(t *testing.T) {
 		{"a mark alone", "\xef\xbb\xbf", ""},
 		{"little end first", "\xff\xfe" + wide(little, text), text},
 		{"big end first", "\xfe\xff" + wide(big, text), text},
-		{"without a mark", wide(little, text), text},
-		{"the same, big end first", wide(big, text), text},
-		{"Russian without a mark", wide(little, "Привет, мир\n"), "Привет, мир\n"},
 		{"a mark and one character", "\xff\xfe" + wide(little, "上"), "上"},
-		{"longer than what is looked at", "\xff\xfe" + wide(little, strings.Repeat(text, 9999)), strings.Repeat(text, 9999)},
+		{"longer than the buffers", "\xff\xfe" + wide(little, strings.Repeat(text, 9999)), strings.Repeat(text, 9999)},
 		{"a code page", "z\xfcrich\r\n", "z\xfcrich\r\n"},
 		{"the beginning of a mark", "\xef\xbb\n", "\xef\xbb\n"},
 		{"data", "bin\x00\xff\r\nlast\r", "bin\x00\xff\r\nlast\r"},
-		{"words with zeros between them", "HOME=/root\x00PATH=/bin\x00a\x00für\x00", "HOME=/root\x00PATH=/bin\x00a\x00für\x00"},
-		{"numbers", "\x01\x00\x02\x00\n\x00", "\x01\x00\x02\x00\n\x00"},
+		{"words with zeros between them", "HOME=/root\x00PATH=/bin\x00a\x00für", "HOME=/root\x00PATH=/bin\x00a\x00für"},
+		{"a log file with a hole", "first\n\x00\x00\x00\x00\x00b\n", "first\n\x00\x00\x00\x00\x00b\n"},
+		{"cut off", "\xff\xfe" + wide(little, "ab") + "c", "ab\ufffd"},
+		{"half of a character", "\xff\xfe\x00\xdea\x00", "\ufffda"},
 	} {
 		t.Run(c.name, func(t *testing.T) {
 			if got, err := Decode([]byte(c.saved)); string(got) != c.want || err != nil {
@@ -58,27 +58,44 @@ func TestDecode(t *testing.T) {
 	}
 }
 
-// TestDecodeRefuses checks the errors for invalid and ambiguous encodings.
+// TestDecodeRefuses checks that a text in an unsupported encoding is refused before its first wide
+// line is returned.
 func TestDecodeRefuses(t *testing.T) {
-	little := binary.LittleEndian
-	for _, c := range []struct{ name, saved, want string }{
-		{"UTF-32", "\xff\xfe\x00\x00a\x00\x00\x00", "the text is UTF-32"},
-		{"UTF-32, big end first", "\x00\x00\xfe\xff\x00\x00\x00a", "the text is UTF-32"},
-		{"hardly a sign of UTF-16", wide(little, "上下\n"), "may be UTF-16 without a byte-order mark"},
-		{"Chinese without a mark", wide(little, "日志: 第一条记录\n"), "may be UTF-16 without a byte-order mark"},
-		{"cut off", "\xff\xfe" + wide(little, "ab") + "c", "an odd trailing byte near byte 4"},
-		{"cut off in a character", "\xff\xfea\x00\x3d\xd8", "an unpaired surrogate near byte"},
-		{"appended by PowerShell", "first\n" + wide(little, "second\r\n"),
-			"line 2: this line is UTF-16 but earlier lines are not"},
-		{"the other half alone", "\xff\xfe\x00\xdea\x00", "an unpaired surrogate near byte"},
+	little, big := binary.LittleEndian, binary.BigEndian
+	for name, saved := range map[string]string{
+		"UTF-32":                  "\xff\xfe\x00\x00a\x00\x00\x00",
+		"UTF-32, big end first":   "\x00\x00\xfe\xff\x00\x00\x00a",
+		"UTF-32 without a mark":   "a\x00\x00\x00\n\x00\x00\x00",
+		"without a mark":          wide(little, "ann:fürst 😀\r\nben:上\n"),
+		"the same, big end first": wide(big, "上\n"),
+		"without a line feed":     wide(little, "secret"),
+		"big end first, likewise": wide(big, "secret"),
+		"Russian without a mark":  wide(little, "Привет, мир\n"),
+		"Chinese without a mark":  wide(little, "日志: 第一条记录\n"),
 	} {
-		t.Run(c.name, func(t *testing.T) {
-			_, err := Decode([]byte(c.saved))
-			var wrong *Error
-			if !errors.As(err, &wrong) || !strings.Contains(err.Error(), c.want) || !strings.HasSuffix(err.Error(), "as UTF-8") {
-				t.Errorf("%v, want %q", err, c.want)
-			}
-		})
+		if _, err := Decode([]byte(saved)); !errors.Is(err, ErrWide) {
+			t.Errorf("%s: got %v", name, err)
+		}
+		from, err := NewReader(strings.NewReader(saved))
+		if err == nil {
+			line, _ := bufio.NewReader(from).ReadBytes('\n')
+			err = CheckLine(TrimLine(line))
+		}
+		if !errors.Is(err, ErrWide) {
+			t.Errorf("%s, as a stream: got %v", name, err)
+		}
+	}
+	_, err := Decode([]byte("first\n" + wide(little, "second\r\n")))
+	if !errors.Is(err, ErrWide) || !strings.HasPrefix(err.Error(), "line 2: ") {
+		t.Errorf("appended by PowerShell: got %v", err)
+	}
+}
+
+// The HTTP API reserves memory on the assumption that a body in UTF-8 is not copied.
+func TestDecodeDoesNotCopyUTF8(t *testing.T) {
+	file := []byte("\ufeffa\nb\n")
+	if text, err := Decode(file); err != nil || &text[0] != &file[3] {
+		t.Errorf("got a copy or an error: %q, %v", text, err)
 	}
 }
 
@@ -88,7 +105,7 @@ func TestReaderWaitsForNoMoreThanALine(t *testing.T) {
 	const line, data = "first\n", "data\x00\xff\x00\xff\n"
 	for saved, want := range map[string]string{
 		line: line, "\xef\xbb\xbf" + line: line, data: data,
-		"\xff\xfe" + wide(binary.LittleEndian, line): line, wide(binary.LittleEndian, line): line,
+		"\xff\xfe" + wide(binary.LittleEndian, line): line,
 	} {
 		in, writer := io.Pipe()
 		go io.WriteString(writer, saved)
@@ -108,8 +125,8 @@ func TestReaderWaitsForNoMoreThanALine(t *testing.T) {
 func TestCheckLine(t *testing.T) {
 	for line, want := range map[string]bool{
 		"h\x00i\x00\r\x00": true, "\x00h\x00i\x00\r\x00": true,
-		"": false, "hi there": false, "\x00": false, "a\x00": false, "\x01\x00\x02\x00": false, "hi\x00\x00": false, "h\x00\x07\x00": false,
-		"h\x00\xfc\x00\r\x00": true, wide(binary.LittleEndian, "Привет, мир\r"): true, "name\x00value": false, "a\x00b\x00c": false,
+		"h\x00\xfc\x00\r\x00": true, wide(binary.LittleEndian, "Привет, мир\r"): true, "\x00": true,
+		"": false, "hi there": false, "name\x00value": false, "a\x00b\x00c": false, "hi\x00\x00\x00\x00": false,
 	} {
 		if err := CheckLine([]byte(line)); (err != nil) != want {
 			t.Errorf("%q: %v", line, err)
@@ -126,8 +143,7 @@ func FuzzDecode(f *testing.F) {
 	f.Add([]byte("\xfe\xff\xd8\x3d\xde\x00"))
 	f.Fuzz(func(t *testing.T, saved []byte) {
 		got, err := Decode(saved)
-		var wrong *Error
-		if err != nil && !errors.As(err, &wrong) {
+		if err != nil && !errors.Is(err, ErrWide) {
 			t.Fatal(err)
 		}
 		if err == nil && !bytes.HasSuffix(saved, got) && !utf8.Valid(got) {

@@ -9,6 +9,7 @@ import (
 	"strings"
 	"time"
 
+	"troupe/gateway/charset"
 	"troupe/gateway/protocol"
 )
 
@@ -43,7 +44,10 @@ func TokenFile(path string) TokenSource {
 		}
 		defer f.Close()
 		text, err := io.ReadAll(io.LimitReader(f, maxTokenFileBytes))
-		token := strings.TrimSpace(strings.TrimPrefix(string(text), "\uFEFF"))
+		if err == nil {
+			text, err = charset.Decode(text)
+		}
+		token := strings.TrimSpace(string(text))
 		if err == nil {
 			err = checkToken(token)
 		}

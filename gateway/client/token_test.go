@@ -57,7 +57,10 @@ func TestClientCredentialsNeedHTTPS(t *testing.T) {
 func TestTokenFileIsReadAgain(t *testing.T) {
 	path := filepath.Join(t.TempDir(), "token")
 	source := TokenFile(path)
-	for text, want := range map[string]string{"a.b.c\r\n": "a.b.c", "d.e.f": "d.e.f", "\n": "", "Bearer hunter2": ""} {
+	for text, want := range map[string]string{
+		"a.b.c\r\n": "a.b.c", "d.e.f": "d.e.f", "\n": "", "Bearer hunter2": "",
+		"\ufeffa.b": "a.b", "\xff\xfea\x00.\x00b\x00": "a.b", "\xfe\xff\x00a\x00.\x00b": "a.b", "a\x00.\x00b\x00": "",
+	} {
 		if err := os.WriteFile(path, []byte(text), 0o600); err != nil {
 			t.Fatal(err)
 		}

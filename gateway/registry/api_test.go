@@ -18,6 +18,9 @@ func TestEqualSchemasShareAnID(t *testing.T) {
 	f.ok("POST /subjects/a/versions", body(` {"type": "string"}`), first)
 	f.ok("POST /subjects/b%2Fc.proto/versions", body(`{"type":"string"}`), `"id":1`, `"subject":"b/c.proto"`)
 	f.ok("POST /subjects/:.:a", "\ufeff"+body(`"string"`), first)
+	spaced := strings.Join(strings.Split(body(`"string"`), ""), "\x00")
+	f.ok("POST /subjects/a", "\xff\xfe"+spaced+"\x00", first) // UTF-16
+	f.ok("POST /subjects/a", "\xfe\xff\x00"+spaced, first)
 	f.returns("GET //subjects/", `["a","b/c.proto"]`)
 	f.returns("GET /schemas/ids/1/schema?subject=other", `"string"`)
 	f.ok("GET /schemas/guids/"+decodeStored[schemaResponse](first).GUID, "", `"id":1`)
@@ -249,7 +252,7 @@ func TestInvalidRequests(t *testing.T) {
 		{register, body(`"int"`, `"schemaTagsToAdd":[{"tags":["PII"]}]`), codeInvalidSchema, "schemaTagsToAdd"},
 		{register, "", 422, "body"},
 		{register, `{"schema":`, 400, "JSON"},
-		{register, "\xff\xfe{\x00}\x00", 400, "UTF-16"},
+		{register, "{\x00}\x00", 400, "UTF-16"},
 		{register, `{"schema":{"type":"int"}}`, 400, "must be a string"},
 		{register, record(), codeInvalidSchema, `"schema"`},
 		{register, body(`"nothing"`), codeInvalidSchema, "nothing"},

@@ -9,6 +9,7 @@ import (
 	"strings"
 	"unicode/utf8"
 
+	"troupe/gateway/charset"
 	"troupe/partitions/schemas"
 )
 
@@ -83,14 +84,14 @@ func paginate[T any](c *call, all []T) ([]T, error) {
 
 // decode reads the request's body. It ignores unknown fields, which newer clients send.
 func (c *call) decode(v any) error {
-	body := bytes.TrimSpace(bytes.TrimPrefix(c.body, []byte("\xef\xbb\xbf")))
-	if len(body) == 0 {
-		return errorf(http.StatusUnprocessableEntity, "the request needs a JSON body")
-	}
-	if !utf8.Valid(body) || bytes.IndexByte(body, 0) >= 0 {
+	body, err := charset.Decode(c.body)
+	if err != nil || !utf8.Valid(body) {
 		return errorf(http.StatusBadRequest, "the request body is not UTF-8 text; if it is UTF-16, convert it")
 	}
-	err := json.Unmarshal(body, v)
+	if body = bytes.TrimSpace(body); len(body) == 0 {
+		return errorf(http.StatusUnprocessableEntity, "the request needs a JSON body")
+	}
+	err = json.Unmarshal(body, v)
 	var mismatch *json.UnmarshalTypeError
 	switch {
 	case err == nil:

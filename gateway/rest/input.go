@@ -76,9 +76,18 @@ func (in *input) format(body []byte) (string, error) {
 	return formatRaw, nil
 }
 
+// outline returns a body's text well enough to see its structure. It is never stored.
+func outline(body []byte) []byte {
+	text, err := charset.Decode(body)
+	if err != nil {
+		return bytes.ReplaceAll(body, []byte{0}, nil)
+	}
+	return text
+}
+
 // ambiguous reports whether a body looks like lines, or like the description of a record.
 func ambiguous(body []byte) bool {
-	text := bytes.TrimSpace(bytes.TrimPrefix(body, []byte("\ufeff")))
+	text := bytes.TrimSpace(outline(body))
 	if !json.Valid(text) {
 		return bytes.ContainsAny(text, "\r\n") || bytes.HasPrefix(text, []byte("{"))
 	}
@@ -91,7 +100,7 @@ func ambiguous(body []byte) bool {
 
 // severalDocuments reports whether a body starts with two JSON values.
 func severalDocuments(body []byte) bool {
-	text, _ := charset.Decode(body)
+	text := outline(body)
 	d := jsontext.NewDecoder(bytes.NewBuffer(text), jsontext.AllowDuplicateNames(true), jsontext.AllowInvalidUTF8(true))
 	if d.SkipValue() != nil {
 		return false

@@ -95,6 +95,7 @@ func TestRefusedRequestsWriteNothing(t *testing.T) {
 		{400, "its list twice", "POST /topics/t", `{"records":[{"value":1}],"records":[{"value":2}]}`, v2JSON},
 		{400, "but the path has 0", "POST /topics/t/partitions/0", `{"records":[{"value":1,"partition":1}]}`, v2JSON},
 		{415, "several JSON documents", post, good + good, plainJSON},
+		{415, "several JSON documents", post, "{\x00}\x00\n\x00{\x00}\x00", plainJSON}, // UTF-16 without a mark
 		{415, "binary.v2+json for base64", "POST /topics/t", `{"records":[{"value":"shipped"}]}`, plainJSON},
 		{415, "binary.v2+json for base64", "POST /topics/t", `{"records":[{"value":"shipped"}]}`, "Content-Type: " + v2Type},
 		{422, "record 2: invalid key", "POST /topics/t", v2Good + `{"key":"\ud83d"}]}`, v2JSON},

@@ -7,6 +7,7 @@ import (
 	"strings"
 
 	"troupe/cmd/troupe/terminal"
+	"troupe/gateway/charset"
 	"troupe/gateway/console"
 )
 
@@ -43,7 +44,11 @@ func readClientSecret(path string) (string, error) {
 	if err != nil {
 		return "", err
 	}
-	secret := strings.TrimSpace(strings.TrimPrefix(string(text), "\ufeff"))
+	plain, err := charset.Decode(text)
+	if err != nil {
+		return "", fmt.Errorf("%s: %w", path, err)
+	}
+	secret := strings.TrimSpace(string(plain))
 	if secret == "" || len(text) > maxClientSecretBytes || strings.ContainsAny(secret, "\r\n\x00") {
 		return "", fmt.Errorf("%s must hold only the secret, as one line of at most %d bytes", path, maxClientSecretBytes)
 	}

@@ -11,6 +11,7 @@ func TestReadClientSecret(t *testing.T) {
 	path := filepath.Join(t.TempDir(), "secret")
 	for text, want := range map[string]string{
 		"private\n": "private", "\ufeffprivate\r\n": "private",
+		"\xff\xfep\x00w\x00\n\x00": "pw", "\xfe\xff\x00p\x00w": "pw", "p\x00w\x00": "",
 		"\n": "", "private\nmore": "", strings.Repeat("private", maxClientSecretBytes): "",
 	} {
 		if err := os.WriteFile(path, []byte(text), 0o600); err != nil {

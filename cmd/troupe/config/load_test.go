@@ -128,7 +128,8 @@ func TestWrongFile(t *testing.T) {
 		{"copied with its fence", "```yaml\nlog:\n  level: warn\n```\n", "troupe.yaml:1: invalid YAML: a value that starts with @"},
 		{"an open quotation mark", "cluster:\n  rack: \"a\n", "unclosed quote"},
 		{"a code page", "# a comment\ncluster:\n  rack: z\xfcrich\n", ":3: invalid UTF-8 byte 0xfc; save the file as UTF-8"},
-		{"UTF-32", "\xff\xfe\x00\x00#\x00\x00\x00", "the text is UTF-32, which is not supported; save it as UTF-8"},
+		{"UTF-32", "\xff\xfe\x00\x00#\x00\x00\x00", "UTF-32"},
+		{"UTF-16 without its mark", "#\x00\n\x00", "UTF-16 without a byte-order mark"},
 		{"a list", "- gateway\n", ":1: the file must contain sections"},
 		{"two documents", "log: {level: warn}\n---\nlog: {level: info}\n", "only one YAML document"},
 		{"no level", "log:\n  level: loud\n", `:2: invalid value "loud" for log.level: must be one of debug, info, warn, error`},
@@ -178,7 +179,7 @@ func TestEncodings(t *testing.T) {
 		little, big = binary.LittleEndian.AppendUint16(little, unit), binary.BigEndian.AppendUint16(big, unit)
 	}
 	for name, saved := range map[string]string{"UTF-8": text, "with its mark": "\ufeff" + text, "UTF-16": string(little),
-		"the other UTF-16": string(big), "UTF-16 without its mark": string(little[2:])} {
+		"the other UTF-16": string(big)} {
 		if rack := load(t, Sources{File: write(t, saved)}).Cluster.Rack; rack != "zürich" {
 			t.Errorf("%s: rack %q", name, rack)
 		}

@@ -10,6 +10,7 @@ import (
 	"strings"
 
 	"troupe/cmd/troupe/internal/smallfile"
+	"troupe/gateway/charset"
 )
 
 // profile is one named section of the AWS CLI's config and credentials files.
@@ -40,8 +41,11 @@ func loadProfile(o Options) (profile, error) {
 		if errors.Is(err, fs.ErrNotExist) || errors.Is(err, fs.ErrPermission) && !explicit && named == "" {
 			continue
 		}
+		if err == nil {
+			text, err = charset.Decode(text)
+		}
 		if err != nil {
-			return p, fmt.Errorf("cannot read the AWS %s file: %v", file.name, err)
+			return p, fmt.Errorf("cannot read the AWS %s file: %w", file.name, err)
 		}
 		sections, err := parseSections(string(text), path)
 		if err != nil {
@@ -66,7 +70,7 @@ func loadProfile(o Options) (profile, error) {
 func parseSections(text, path string) (map[string]map[string]setting, error) {
 	sections := map[string]map[string]setting{}
 	var heading, parent string
-	for i, raw := range strings.Split(strings.TrimPrefix(text, "\ufeff"), "\n") {
+	for i, raw := range strings.Split(text, "\n") {
 		line := strings.TrimSpace(raw)
 		if line == "" || line[0] == '#' || line[0] == ';' {
 			continue

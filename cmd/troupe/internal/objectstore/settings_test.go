@@ -1,10 +1,13 @@
 package objectstore
 
 import (
+	"errors"
 	"os"
 	"path/filepath"
 	"strings"
 	"testing"
+
+	"troupe/gateway/charset"
 )
 
 const (
@@ -100,6 +103,22 @@ func TestInvalidSettings(t *testing.T) {
 		_, err := openWith(t, c.url, c.variables, Options{})
 		if err == nil || !strings.Contains(err.Error(), c.want) || strings.Contains(err.Error(), "hidden") {
 			t.Errorf("%s with %s: got %v, want %q", c.url, c.variables, err, c.want)
+		}
+	}
+}
+
+func TestCredentialsFileEncodings(t *testing.T) {
+	path, spaced := filepath.Join(t.TempDir(), "credentials"), strings.Join(strings.Split(credentialsFile, ""), "\x00")
+	environment := map[string]string{"AWS_SHARED_CREDENTIALS_FILE": path}
+	for text, wantErr := range map[string]error{
+		"\ufeff" + credentialsFile: nil, "\xff\xfe" + spaced + "\x00": nil, "\xfe\xff\x00" + spaced: nil, spaced: charset.ErrWide,
+	} {
+		if err := os.WriteFile(path, []byte(text), 0o600); err != nil {
+			t.Fatal(err)
+		}
+		p, err := loadProfile(Options{Getenv: func(name string) string { return environment[name] }})
+		if !errors.Is(err, wantErr) || err == nil && p.values["aws_access_key_id"].value != "DEFAULT" {
+			t.Errorf("%.8q: got %v, %v", text, p.values, err)
 		}
 	}
 }

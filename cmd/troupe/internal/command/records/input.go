@@ -184,8 +184,7 @@ func (i *input) parseJSONRecord(line []byte, r *client.Record) (recordjson.Parse
 // readError adds the location to a read error. For an encoding error it suggests --raw, since the
 // input may be binary.
 func readError(where string, err error) error {
-	var charsetErr *charset.Error
-	if errors.As(err, &charsetErr) {
+	if errors.Is(err, charset.ErrWide) {
 		return fmt.Errorf("%s: %w, or use --raw to send the bytes unchanged", where, err)
 	}
 	return fmt.Errorf("%s: %w", where, err)

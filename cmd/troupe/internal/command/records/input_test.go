@@ -50,7 +50,7 @@ func TestInput(t *testing.T) {
 		{"from Windows", input{}, []string{windows}, want},
 		{"a byte-order mark", input{}, []string{"\ufeff" + windows}, want},
 		{"UTF-16", input{}, []string{wide(windows)}, want},
-		{"UTF-16 without its mark", input{}, []string{wide(windows)[2:]}, want},
+		{"UTF-16 that is cut off", input{}, []string{wide("a:b\nc:d") + "e"}, []string{"a=b", "c=d\ufffd"}},
 		{"each file has its own mark", input{}, []string{"\ufeff" + plain, wide(plain), plain}, append(append(want, want...), want...)},
 		{"files joined with their marks", input{}, []string{"\ufeff" + plain + "\ufeff" + plain}, append(want, want...)},
 		{"a carriage return that ends no line", input{}, []string{"a:b\rc\r\r\nlast:\r"}, []string{"a=b\rc\r", "last=\r"}},
@@ -92,10 +92,9 @@ func TestInputRefuses(t *testing.T) {
 		name, text, want string
 		records          int
 	}{
-		{"UTF-32", "\xff\xfe\x00\x00a\x00\x00\x00\n\x00\x00\x00", "lines: the text is UTF-32", 0},
-		{"cut off", wide("a\nb") + "c", "lines, after line 1: the UTF-16 text has an odd trailing byte", 1},
-		{"appended by PowerShell", "first\n" + wide("second\r\n")[2:],
-			"lines, line 2: this line is UTF-16 but earlier lines are not", 1},
+		{"UTF-32", "\xff\xfe\x00\x00a\x00\x00\x00\n\x00\x00\x00", "UTF-32", 0},
+		{"UTF-16 without its mark", wide("a\r\nb\r\n")[2:], "UTF-16 without a byte-order mark", 0},
+		{"appended by PowerShell", "first\n" + wide("second\r\n")[2:], "lines, line 2: zero bytes", 1},
 	} {
 		t.Run(c.name, func(t *testing.T) {
 			got, err := records(t, input{}, c.text)
