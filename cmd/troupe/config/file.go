@@ -2,7 +2,6 @@ package config
 
 import (
 	"bytes"
-	"cmp"
 	"errors"
 	"fmt"
 	"io"
@@ -24,17 +23,7 @@ func readFile(name string) ([]Assignment, error) {
 	if err != nil {
 		return nil, errorAt(name, "%v", err)
 	}
-	found, err := parseFile(name, text)
-	if err != nil {
-		parse := func(text []byte) error {
-			_, err := parseFile(name, text)
-			return err
-		}
-		if line, cause := yamltext.BlameSpace(text, parse); line > 0 {
-			return nil, errorAt(fmt.Sprintf("%s:%d", name, line), "%s", cause)
-		}
-	}
-	return found, err
+	return parseFile(name, text)
 }
 
 // parseFile returns the settings in a file's text, if all their names and values are valid. It walks
@@ -46,7 +35,7 @@ func parseFile(name string, text []byte) ([]Assignment, error) {
 	case errors.Is(err, io.EOF):
 		return nil, nil // empty, or nothing but comments
 	case err != nil:
-		return nil, syntaxError(name, text, err)
+		return nil, errorAt(name, "%v", err)
 	}
 	if err := decoder.Decode(&second); !errors.Is(err, io.EOF) {
 		return nil, errorAt(name, "the file must contain only one YAML document")
@@ -61,15 +50,6 @@ func parseFile(name string, text []byte) ([]Assignment, error) {
 		}
 	}
 	return f.found, nil
-}
-
-// syntaxError explains an error of the YAML parser.
-func syntaxError(name string, text []byte, err error) error {
-	line, cause := yamltext.Explain(text, err)
-	if line > 0 {
-		name = fmt.Sprintf("%s:%d", name, line)
-	}
-	return errorAt(name, "%s", cmp.Or(cause, "invalid YAML: "+yamltext.ParserMessage(err)))
 }
 
 // file is a document being walked.

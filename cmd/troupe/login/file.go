@@ -2,7 +2,6 @@ package login
 
 import (
 	"bytes"
-	"cmp"
 	"context"
 	"errors"
 	"fmt"
@@ -100,8 +99,8 @@ func shareAddress(a, b string) bool {
 	return slices.ContainsFunc(splitAddresses(a), func(one string) bool { return slices.Contains(theirs, one) })
 }
 
-// unknownKey matches the YAML decoder's error for an unknown key.
-var unknownKey = regexp.MustCompile(`line (\d+): field (\S+) not found`)
+// errorLine matches the line number in an error of the YAML library.
+var errorLine = regexp.MustCompile(`^yaml: (?:unmarshal errors:\s+)?line (\d+):`)
 
 // ReadFile reads a login file. what names it in errors.
 func ReadFile(what, name string) (*Login, error) {
@@ -115,7 +114,7 @@ func ReadFile(what, name string) (*Login, error) {
 	}
 	s, err := parseLogin(text)
 	if err != nil {
-		return nil, explainLogin(what+" "+name, text, err)
+		return nil, explainLogin(what+" "+name, err)
 	}
 	if remedy := permissionRemedy(name, info); remedy != "" && (s.Password != "" || s.Certificate != "") {
 		return nil, terminal.Usagef("%s %s contains credentials and is accessible to other users; %s, and replace "+
@@ -148,23 +147,12 @@ func parseLogin(text []byte) (s loginFile, err error) {
 
 // explainLogin returns the error for a file that parseLogin rejected. It never includes the parser's
 // message, which may quote a password.
-func explainLogin(file string, text []byte, err error) error {
-	line, cause := yamltext.BlameSpace(text, func(text []byte) error {
-		_, err := parseLogin(text)
-		return err
-	})
-	if parts := unknownKey.FindStringSubmatch(err.Error()); line == 0 && parts != nil {
-		return terminal.Usagef("%s:%s: unknown key %q; valid keys are broker, user, password, authority "+
-			"and certificate", file, parts[1], parts[2])
+func explainLogin(file string, err error) error {
+	if line := errorLine.FindStringSubmatch(err.Error()); line != nil {
+		file += ":" + line[1]
 	}
-	if line == 0 {
-		line, cause = yamltext.Explain(text, err)
-	}
-	if line > 0 {
-		file = fmt.Sprintf("%s:%d", file, line)
-	}
-	return terminal.Usagef("%s: %s", file,
-		cmp.Or(cause, "not valid YAML; write each key once, on its own line, such as `user: ann`"))
+	return terminal.Usagef("%s: not valid YAML, or an unknown key; write each of broker, user, password, authority "+
+		"and certificate at most once, on its own line, such as `user: ann`", file)
 }
 
 // WriteFile writes a login file that only its owner can read. It fails if the file exists.

@@ -7,11 +7,12 @@ import (
 
 func TestLoginFileErrorsNameTheLine(t *testing.T) {
 	for text, want := range map[string]string{
-		"user: ann\npassword:\u00a0hush\n":       ":2: the line contains a no-break space (U+00A0)",
-		"user:\u00a0ann\npassword: hush\n":       ":1: the line contains a no-break space (U+00A0)",
-		"user: ann\npassword\u00a0: hush\n":      ":2: the line contains a no-break space (U+00A0)",
-		"user: ann\n\tpassword: hush\n":          ":2: the line is indented with a tab",
-		"user: ann\npassword: *hush\n":           ":2: invalid YAML: a value that starts with * must be quoted",
+		"user: ann\npassword:\u00a0hush\n":       ":2: not valid YAML",
+		"user: ann\npassword:\u00a0hush: x\n":    ":2: not valid YAML",
+		"user:\u00a0ann\npassword: hush\n":       ":2: not valid YAML",
+		"user: ann\npassword\u00a0: hush\n":      ":2: not valid YAML",
+		"user: ann\n\tpassword: hush\n":          ":2: not valid YAML",
+		"user: ann\npassword: *hush\n":           "login.yaml: not valid YAML",
 		"user: ann\npassword: [hush]\n":          ":2: not valid YAML",
 		"user: ann\npassword: hush\nuser: ben\n": ":3: not valid YAML",
 		"user: ann\nbroker: {a: b}\n":            ":2: not valid YAML",

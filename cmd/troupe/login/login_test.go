@@ -164,8 +164,8 @@ func TestLoginFilesThatAreRefused(t *testing.T) {
 	}
 	for name, test := range map[string]struct{ file, want string }{
 		"others can read it": {open, "chmod 600"},
-		"a key misspelt":     {write(t, "login.yaml", "user: ann\npasword: hush\n"), `:2: unknown key "pasword"`},
-		"no YAML":            {write(t, "login.yaml", "user: ann\n\tpassword: hush\n"), "indented with a tab"},
+		"a key misspelt":     {write(t, "login.yaml", "user: ann\npasword: hush\n"), ":2: not valid YAML, or an unknown key"},
+		"no YAML":            {write(t, "login.yaml", "user: ann\n\tpassword: hush\n"), ":2: not valid YAML"},
 		"a password alone":   {write(t, "login.yaml", "hush\n"), "not valid YAML"},
 		"empty":              {write(t, "login.yaml", "# user: ann\n"), "is empty"},
 		"no user":            {write(t, "login.yaml", "user:\npassword: hush\n"), "no user"},

@@ -1,7 +1,3 @@
-// Package yamltext explains why a YAML file that a person edited cannot be read. The configuration
-// file and the login file share it.
-//
-// No explanation quotes the file, which may contain a password.
-//
-// Start reading at syntax.go.
+// Package yamltext reads the values of a YAML file that a person edited: lists, and values with an
+// invisible character at an end. The configuration file and the login file share it.
 package yamltext
