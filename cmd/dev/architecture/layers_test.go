@@ -277,7 +277,7 @@ var layers = []layer{
 		tests: []string{"gateway/troupetest"}, banned: []string{"os", "net"}},
 	{folder: "gateway/tools/quotatext", imports: []string{"partitions", "gateway/protocol", "partitions/catalog"},
 		libraries: []string{"github.com/dustin/go-humanize"}, banned: []string{"os", "net"}},
-	{folder: "gateway/tools/jsontext", banned: []string{"os", "net"}, clockless: true, sequential: true},
+	{folder: "gateway/tools/jsontext", libraries: []string{"github.com/vmihailenco/msgpack/v5"}, banned: []string{"os", "net"}, clockless: true, sequential: true},
 	{folder: "gateway/tools/recordfilter", banned: []string{"os", "net"}, clockless: true, sequential: true,
 		imports: []string{"gateway/tools/jsontext", "gateway/tools/schemaclient", "partitions/batch"}},
 	{folder: "gateway/tools/recordjson", imports: []string{"gateway/tools/display", "gateway/client", "gateway/schema"},
