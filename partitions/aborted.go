@@ -10,6 +10,7 @@ import (
 
 	"troupe/partitions/batch"
 	"troupe/partitions/id"
+	"troupe/partitions/internal/fixed"
 )
 
 // ErrAbortedFile means that a file of aborted ranges is missing or corrupt. No record is lost: the
@@ -52,8 +53,8 @@ type AbortedStore interface {
 
 func (a *AbortedRanges) empty() bool { return len(a.Files) == 0 && len(a.Recent) == 0 }
 
-// seal turns the recent ranges into an unsaved file, after the entry at index.
-func (a *AbortedRanges) seal(index id.Index, stable id.Offset) {
+// Seal turns the recent ranges into an unsaved file, after the entry at index.
+func (a *AbortedRanges) Seal(index id.Index, stable id.Offset) {
 	f := AbortedFile{Index: index, First: math.MaxInt64, Stable: stable, Unsaved: a.Recent}
 	for _, r := range a.Recent {
 		f.First, f.Last = min(f.First, r.First), r.Last
@@ -62,8 +63,8 @@ func (a *AbortedRanges) seal(index id.Index, stable id.Offset) {
 	a.Files, a.Recent = append(a.Files, f), nil
 }
 
-// saved releases the ranges of the files that the checkpoint at index has made durable.
-func (a *AbortedRanges) saved(index id.Index) {
+// Saved releases the ranges of the files that the checkpoint at index has made durable.
+func (a *AbortedRanges) Saved(index id.Index) {
 	written := func(f AbortedFile) bool { return f.Unsaved != nil && f.Index <= index }
 	if !slices.ContainsFunc(a.Files, written) {
 		return
@@ -76,15 +77,15 @@ func (a *AbortedRanges) saved(index id.Index) {
 	}
 }
 
-// trim drops the ranges whose batches are not in a log that continues from base.
-func (a *AbortedRanges) trim(base *Checkpoint) {
+// Trim drops the ranges whose batches are not in a log that continues from base.
+func (a *AbortedRanges) Trim(base *Checkpoint) {
 	files := sort.Search(len(a.Files), func(i int) bool { return a.Files[i].Index > base.Index })
-	a.Files = nilIfEmpty(slices.Clone(a.Files[files:]))
-	a.Recent = nilIfEmpty(slices.Clone(endingAfter(a.Recent, base.NextOffset)))
+	a.Files = fixed.NilIfEmpty(slices.Clone(a.Files[files:]))
+	a.Recent = fixed.NilIfEmpty(slices.Clone(endingAfter(a.Recent, base.NextOffset)))
 }
 
-// clipped returns a copy that does not share spare capacity with a, so that both can grow.
-func (a *AbortedRanges) clipped() AbortedRanges {
+// Clipped returns a copy that does not share spare capacity with a, so that both can grow.
+func (a *AbortedRanges) Clipped() AbortedRanges {
 	return AbortedRanges{Files: slices.Clip(a.Files), Recent: slices.Clip(a.Recent)}
 }
 
@@ -95,10 +96,10 @@ func endingAfter(ranges []AbortedRange, offset id.Offset) []AbortedRange {
 // errNoAbortedStore means that a lookup without a store needs a file.
 var errNoAbortedStore = fmt.Errorf("this log has no index files of aborted transactions: %w", ErrAbortedFile)
 
-// overlapping returns the ranges that overlap [from, until). It reads only the files that may have
+// Overlapping returns the ranges that overlap [from, until). It reads only the files that may have
 // one. The store may be nil.
-func (a *AbortedRanges) overlapping(store AbortedStore, from, until id.Offset) (abortedSet, error) {
-	var found abortedSet
+func (a *AbortedRanges) Overlapping(store AbortedStore, from, until id.Offset) (AbortedSet, error) {
+	var found AbortedSet
 	collect := func(ranges []AbortedRange) {
 		for _, r := range endingAfter(ranges, from) {
 			if r.First < until {
@@ -133,11 +134,11 @@ func (a *AbortedRanges) overlapping(store AbortedStore, from, until id.Offset) (
 	return found, nil
 }
 
-// abortedSet holds ranges in the order of producer and Last. Those of one producer do not overlap.
-type abortedSet []AbortedRange
+// AbortedSet holds ranges in the order of producer and Last. Those of one producer do not overlap.
+type AbortedSet []AbortedRange
 
-// covers reports whether a batch holds aborted records. It is false for markers.
-func (s abortedSet) covers(h *batch.Header) bool {
+// Covers reports whether a batch holds aborted records. It is false for markers.
+func (s AbortedSet) Covers(h *batch.Header) bool {
 	if !h.Transactional() || h.Control() {
 		return false
 	}
@@ -147,9 +148,9 @@ func (s abortedSet) covers(h *batch.Header) bool {
 	return i < len(s) && s[i].Producer == h.Producer && s[i].First <= h.BaseOffset
 }
 
-// filter returns stable batches with a hole in place of each run of aborted ones, so that offsets
+// Filter returns stable batches with a hole in place of each run of aborted ones, so that offsets
 // stay contiguous. It returns batches itself if none is aborted. The store may be nil.
-func (a *AbortedRanges) filter(store AbortedStore, batches [][]byte) ([][]byte, error) {
+func (a *AbortedRanges) Filter(store AbortedStore, batches [][]byte) ([][]byte, error) {
 	if a.empty() {
 		return batches, nil
 	}
@@ -169,7 +170,7 @@ func (a *AbortedRanges) filter(store AbortedStore, batches [][]byte) ([][]byte, 
 	if until == 0 {
 		return batches, nil
 	}
-	aborted, err := a.overlapping(store, from, until)
+	aborted, err := a.Overlapping(store, from, until)
 	switch {
 	case err != nil:
 		return nil, err
@@ -179,8 +180,8 @@ func (a *AbortedRanges) filter(store AbortedStore, batches [][]byte) ([][]byte, 
 	return aborted.replace(batches), nil
 }
 
-// replace does the work of filter on batches whose headers are valid.
-func (s abortedSet) replace(batches [][]byte) [][]byte {
+// replace does the work of Filter on batches whose headers are valid.
+func (s AbortedSet) replace(batches [][]byte) [][]byte {
 	kept := make([][]byte, 0, len(batches))
 	var hole Span
 	flush := func() {
@@ -190,7 +191,7 @@ func (s abortedSet) replace(batches [][]byte) [][]byte {
 	}
 	for _, b := range batches {
 		switch h, _ := batch.ParseHeader(b); {
-		case !s.covers(&h):
+		case !s.Covers(&h):
 			flush()
 			kept = append(kept, b)
 		case h.BaseOffset == hole.Next && h.NextOffset()-hole.First <= math.MaxInt32:
@@ -204,13 +205,13 @@ func (s abortedSet) replace(batches [][]byte) [][]byte {
 	return kept
 }
 
-// index adds the ranges that the last applied entry aborted. Once there are limit of them, it seals
+// indexAborted adds the ranges that the last applied entry aborted. Once there are limit of them, it seals
 // them and returns true: the caller must then request a checkpoint, which writes their file.
-func (a *AbortedRanges) index(state *applied, limit int, log Log) (sealed bool) {
+func indexAborted(a *AbortedRanges, state *applied, limit int, log Log) (sealed bool) {
 	a.Recent = append(a.Recent, state.aborted...)
 	if len(a.Recent) < limit || log.Aborted() == nil {
 		return false
 	}
-	a.seal(state.index, state.stable())
+	a.Seal(state.index, state.stable())
 	return true
 }

@@ -6,6 +6,7 @@ import (
 	"hash/crc32"
 
 	"troupe/partitions/id"
+	"troupe/partitions/internal/fixed"
 )
 
 // The checkpoint's section of aborted ranges, little endian:
@@ -49,9 +50,9 @@ func (f *AbortedFile) Parse(b []byte) ([]AbortedRange, error) {
 	if err := f.Verify(b); err != nil {
 		return nil, err
 	}
-	d := decoder{rest: b}
-	magic, index, ranges := string(d.take(len(abortedMagic))), id.Index(d.u64()), d.abortedRanges()
-	if d.short || len(d.rest) > 0 || magic != abortedMagic || index != f.Index {
+	d := fixed.Decoder{Rest: b}
+	magic, index, ranges := string(d.Take(len(abortedMagic))), id.Index(d.U64()), decodeAbortedRanges(&d)
+	if d.Short || len(d.Rest) > 0 || magic != abortedMagic || index != f.Index {
 		return nil, fmt.Errorf("cannot decode %d bytes: %w", len(b), ErrAbortedFile)
 	}
 	return ranges, nil
@@ -66,14 +67,14 @@ func appendAbortedRanges(dst []byte, ranges []AbortedRange) []byte {
 	return dst
 }
 
-func (d *decoder) abortedRanges() []AbortedRange {
-	ranges := make([]AbortedRange, d.count(abortedRangeBytes))
+func decodeAbortedRanges(d *fixed.Decoder) []AbortedRange {
+	ranges := make([]AbortedRange, d.Count(abortedRangeBytes))
 	for i := range ranges {
-		r := AbortedRange{Producer: id.Producer(d.u64()), First: id.Offset(d.u64()), Last: id.Offset(d.u64())}
-		d.short = d.short || r.First > r.Last || i > 0 && r.Last < ranges[i-1].Last
+		r := AbortedRange{Producer: id.Producer(d.U64()), First: id.Offset(d.U64()), Last: id.Offset(d.U64())}
+		d.Short = d.Short || r.First > r.Last || i > 0 && r.Last < ranges[i-1].Last
 		ranges[i] = r
 	}
-	return nilIfEmpty(ranges)
+	return fixed.NilIfEmpty(ranges)
 }
 
 func encodeAborted(c *Checkpoint, dst []byte) []byte {
@@ -89,13 +90,13 @@ func encodeAborted(c *Checkpoint, dst []byte) []byte {
 	return appendAbortedRanges(dst, c.Aborted.Recent)
 }
 
-func decodeAborted(c *Checkpoint, d *decoder) {
-	for range d.count(abortedFileBytes) {
+func decodeAborted(c *Checkpoint, d *fixed.Decoder) {
+	for range d.Count(abortedFileBytes) {
 		c.Aborted.Files = append(c.Aborted.Files, AbortedFile{
-			Index: id.Index(d.u64()), First: id.Offset(d.u64()), Last: id.Offset(d.u64()), Stable: id.Offset(d.u64()),
-			CRC: d.u32(),
+			Index: id.Index(d.U64()), First: id.Offset(d.U64()), Last: id.Offset(d.U64()), Stable: id.Offset(d.U64()),
+			CRC: d.U32(),
 		})
 	}
-	c.Aborted.Recent = d.abortedRanges()
-	d.short = d.short || c.Aborted.empty()
+	c.Aborted.Recent = decodeAbortedRanges(d)
+	d.Short = d.Short || c.Aborted.empty()
 }

@@ -23,9 +23,9 @@ func (s *countingStore) ReadAborted(f AbortedFile) ([]AbortedRange, error) {
 
 // store seals the recent ranges and saves them.
 func (s *countingStore) store(a *AbortedRanges, index id.Index, stable id.Offset) {
-	a.seal(index, stable)
+	a.Seal(index, stable)
 	s.files[index] = a.Files[len(a.Files)-1].AppendTo(nil)
-	a.saved(index)
+	a.Saved(index)
 }
 
 func TestAbortedLookupFindsOverlappingRanges(t *testing.T) {
@@ -53,7 +53,7 @@ func TestAbortedLookupFindsOverlappingRanges(t *testing.T) {
 	}
 	for from := range id.Offset(end) {
 		until := from + 1 + id.Offset(random.IntN(20))
-		got, err := a.overlapping(store, from, until)
+		got, err := a.Overlapping(store, from, until)
 		want := slices.DeleteFunc(slices.Clone(all), func(r AbortedRange) bool { return r.Last <= from || r.First >= until })
 		slices.SortFunc(got, func(a, b AbortedRange) int { return int(a.Last - b.Last) })
 		if err != nil || !slices.Equal(got, want) {
@@ -78,7 +78,7 @@ func TestAbortedRangesStayFlat(t *testing.T) {
 	if slices.ContainsFunc(c.Aborted.Files, func(f AbortedFile) bool { return f.Unsaved != nil }) {
 		t.Error("the ranges of a saved file are still in memory")
 	}
-	if got, err := c.Aborted.overlapping(store, 1000, 1010); err != nil || len(got) != 3 || store.reads != 1 {
+	if got, err := c.Aborted.Overlapping(store, 1000, 1010); err != nil || len(got) != 3 || store.reads != 1 {
 		t.Errorf("got %v after %d reads: %v", got, store.reads, err)
 	}
 }

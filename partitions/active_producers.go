@@ -36,7 +36,7 @@ func (r *Replica) ScanProducers() (ProducerScan, error) {
 	}
 	s := ProducerScan{states: r.applied.producers.snapshot(), open: map[id.Producer]OpenTransaction{}, end: r.applied.next}
 	for _, o := range r.applied.transactions.open {
-		s.open[o.Producer] = o.describe()
+		s.open[o.Producer] = describeTransaction(o)
 		if r.applied.producers.find(o.Producer) == nil { // only its EntryBegin has committed
 			s.states = append(s.states, ProducerState{Producer: o.Producer, Epoch: o.Epoch})
 		}

@@ -163,8 +163,8 @@ func (r *Replica) serving() error {
 // propose appends an admitted batch, unless it is a duplicate or fails a precondition or limit.
 func (r *Replica) propose(p Produce, h batch.Header, now Moment) (err error) {
 	restarts := false
-	if reuse := r.applied.reuse.or(r.leading.reuse); reuse.Reused != 0 {
-		if restarts, err = reuse.check(r.producer(h.Producer), &p, &h); err != nil {
+	if reuse := r.applied.reuse.Or(r.leading.reuse); reuse.Reused != 0 {
+		if restarts, err = checkReuse(reuse, r.producer(h.Producer), &p, &h); err != nil {
 			return err
 		}
 	}
@@ -181,7 +181,7 @@ func (r *Replica) propose(p Produce, h batch.Header, now Moment) (err error) {
 			return err
 		}
 	default:
-		v, err := r.producer(h.Producer).checkSequence(h)
+		v, err := checkSequence(r.producer(h.Producer), h)
 		if err != nil {
 			return err
 		}
@@ -247,8 +247,8 @@ func (r *Replica) append(p Produce, h batch.Header, begin *Begin, now Moment) (e
 	r.leading.bytes += q.bytes
 	if h.Idempotent() {
 		f := r.addInFlight(h.Producer)
-		r.applied.reuse.or(r.leading.reuse).dropStale(&f.state, &h)
-		f.state.note(h)
+		dropStale(r.applied.reuse.Or(r.leading.reuse), &f.state, &h)
+		noteBatch(&f.state, h)
 		f.open = cmp.Or(begin, f.open)
 		r.transactions.proposed(h.Producer, begin)
 	}

@@ -6,6 +6,7 @@ import (
 	"slices"
 
 	"troupe/partitions/id"
+	"troupe/partitions/internal/fixed"
 )
 
 // Inherited retention counts from the time of a record's append, which compacted and tiered segments do not
@@ -30,8 +31,8 @@ type AppendDate struct {
 	Time id.Timestamp
 }
 
-// appendDates ascend in both fields. The slice is shared with checkpoints and never modified.
-type appendDates []AppendDate
+// AppendDates ascend in both fields. The slice is shared with checkpoints and never modified.
+type AppendDates []AppendDate
 
 // stepDate applies an EntryDate.
 func (a *applied) stepDate(e Entry) error {
@@ -39,32 +40,32 @@ func (a *applied) stepDate(e Entry) error {
 		return fmt.Errorf("entry %d dates the records, but has a payload: %w", e.Index, ErrDamaged)
 	}
 	dates := slices.DeleteFunc(slices.Clone(a.dates), func(d AppendDate) bool { return d.Next <= a.logStart })
-	if a.next > dates.last().Next {
+	if a.next > dates.Last().Next {
 		dates = append(dates, AppendDate{a.next, a.clock})
 	}
-	a.dates = nilIfEmpty(dates[max(0, len(dates)-maxAppendDates):])
+	a.dates = fixed.NilIfEmpty(dates[max(0, len(dates)-maxAppendDates):])
 	return nil
 }
 
-// last returns the newest date, or zero.
-func (d appendDates) last() AppendDate {
+// Last returns the newest date, or zero.
+func (d AppendDates) Last() AppendDate {
 	if len(d) == 0 {
 		return AppendDate{}
 	}
 	return d[len(d)-1]
 }
 
-// redated returns the dates after an EntryRedate.
-func (d appendDates) redated(at id.Timestamp) appendDates {
+// Redated returns the dates after an EntryRedate.
+func (d AppendDates) Redated(at id.Timestamp) AppendDates {
 	if len(d) == 0 {
 		return nil
 	}
-	return appendDates{{d.last().Next, at}}
+	return AppendDates{{d.Last().Next, at}}
 }
 
-// before returns an offset below which every record was appended before a time, and the dates that are
+// Before returns an offset below which every record was appended before a time, and the dates that are
 // not that old.
-func (d appendDates) before(t id.Timestamp) (next id.Offset, rest appendDates) {
+func (d AppendDates) Before(t id.Timestamp) (next id.Offset, rest AppendDates) {
 	for len(d) > 0 && d[0].Time < t {
 		next, d = d[0].Next, d[1:]
 	}
@@ -78,7 +79,7 @@ func (k *retainer) datesRecords() bool {
 
 // dateRecords proposes an EntryDate if one is due.
 func (k *retainer) dateRecords(now Moment) {
-	a, settings, last := &k.applied, &k.options.Settings, k.applied.dates.last()
+	a, settings, last := &k.applied, &k.options.Settings, k.applied.dates.Last()
 	losesEntries := settings.Tiering.Used || settings.Compaction.Enabled || k.host.segmentsEnd() > a.logStart
 	if !losesEntries || a.next <= max(last.Next, a.logStart) || k.dated > a.index || !k.datesRecords() ||
 		last.Next > 0 && k.host.Believe(now).Time < after(last.Time, settings.Retention.Millis/datesPerPeriod) {
@@ -102,11 +103,11 @@ func encodeDates(c *Checkpoint, dst []byte) []byte {
 	return dst
 }
 
-func decodeDates(c *Checkpoint, d *decoder) {
-	for range d.count(16) {
-		date := AppendDate{id.Offset(d.u64()), id.Timestamp(d.u64())}
-		d.short = d.short || date.Next <= appendDates(c.Dates).last().Next
+func decodeDates(c *Checkpoint, d *fixed.Decoder) {
+	for range d.Count(16) {
+		date := AppendDate{id.Offset(d.U64()), id.Timestamp(d.U64())}
+		d.Short = d.Short || date.Next <= AppendDates(c.Dates).Last().Next
 		c.Dates = append(c.Dates, date)
 	}
-	d.short = d.short || len(c.Dates) == 0
+	d.Short = d.Short || len(c.Dates) == 0
 }

@@ -26,7 +26,7 @@ type applied struct {
 	redating      Redating
 	renamed       id.Timestamp // of the last EntryRename
 	reuse         NameReuse
-	dates         appendDates
+	dates         AppendDates
 	configuration Configuration
 	nodes         []Placed  // the nodes of the members of configuration, ordered by replica
 	assignment    id.Offset // the newest Assignment.Version that a change of the configuration followed
@@ -56,7 +56,7 @@ func (a *applied) restore(c *Checkpoint) {
 	a.queues = restoreQueues(c)
 	a.gaps, a.extended = c.Gaps, c.TracksGaps
 	a.tier, a.dates = c.Tier, c.Dates
-	a.history = c.history()
+	a.history = historyOf(c)
 }
 
 // checkpoint copies the state. The result does not include the StateMachine's.
@@ -74,11 +74,11 @@ func (a *applied) checkpoint() *Checkpoint {
 func (a *applied) step(e Entry) (err error) {
 	base := a.next
 	a.aborted = a.aborted[:0]
-	if a.next, err = e.advance(a.next); err != nil {
+	if a.next, err = e.Advance(a.next); err != nil {
 		return err
 	}
 	a.index, a.term, a.clock = e.Index, e.Term, max(a.clock, e.AppendTime)
-	a.history.step(e)
+	stepHistory(&a.history, e)
 	switch e.Type {
 	case EntryBatch:
 		return a.stepBatch(e)
@@ -124,7 +124,7 @@ func (a *applied) stepBatch(e Entry) (err error) {
 	if h.Idempotent() {
 		if !h.Control() {
 			if a.reuse.Reused != 0 {
-				a.reuse.dropStale(a.producers.find(h.Producer), &h)
+				dropStale(a.reuse, a.producers.find(h.Producer), &h)
 			}
 			a.producers.apply(h, e.Index)
 		}
@@ -177,7 +177,7 @@ func (r *Replica) applyEntry(e Entry) {
 	if err := a.step(e); err != nil {
 		panic(&InvariantError{"a committed entry must apply without error", err, nil})
 	}
-	if len(a.aborted) > 0 && r.aborted.index(a, r.limits.AbortedRanges, r.options.Log) {
+	if len(a.aborted) > 0 && indexAborted(&r.aborted, a, r.limits.AbortedRanges, r.options.Log) {
 		r.checkpoint.wanted = true
 	}
 	switch e.Type {
@@ -270,7 +270,7 @@ func (r *Replica) CheckpointSaved(index id.Index) {
 	}
 	r.checkpoint.saved, r.checkpoint.pending = max(index, r.checkpoint.saved), 0 // a snapshot may have been installed meanwhile
 	r.counts.Checkpoints++
-	r.aborted.saved(index)
+	r.aborted.Saved(index)
 	r.tiering.durable = r.tiering.durable.Newer(r.tiering.saving)
 	r.trimmer.considerTrim()
 	r.considerCheckpoint()
@@ -303,7 +303,7 @@ func (r *Replica) considerCheckpoint() {
 func (r *Replica) appliedCheckpoint() *Checkpoint {
 	c := r.applied.checkpoint()
 	if r.extendsCheckpoints() {
-		c.setGaps(r.applied.gaps)
+		c.SetGaps(r.applied.gaps)
 		r.applied.producers.saveTimes(c)
 	}
 	if !r.integrity() {

@@ -195,7 +195,7 @@ func (s *reconfiguration) proposeNextChange() {
 		}
 	}
 	for _, w := range want {
-		if !c.holds(w.Replica) {
+		if !c.Holds(w.Replica) {
 			s.reconfigure(pb.ConfChangeTransitionAuto, change(pb.ConfChangeAddLearnerNode, w.Replica))
 			return
 		}

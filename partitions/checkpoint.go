@@ -74,14 +74,14 @@ type Configuration struct {
 	AutoLeave    bool
 }
 
-// votes reports whether a replica is a voter, including an outgoing one.
-func (c *Configuration) votes(r id.Replica) bool {
+// Votes reports whether a replica is a voter, including an outgoing one.
+func (c *Configuration) Votes(r id.Replica) bool {
 	return slices.Contains(c.Voters, r) || slices.Contains(c.Outgoing, r)
 }
 
-// holds reports whether a replica is a voter or a learner.
-func (c *Configuration) holds(r id.Replica) bool {
-	return c.votes(r) || slices.Contains(c.Learners, r) || slices.Contains(c.LearnersNext, r)
+// Holds reports whether a replica is a voter or a learner.
+func (c *Configuration) Holds(r id.Replica) bool {
+	return c.Votes(r) || slices.Contains(c.Learners, r) || slices.Contains(c.LearnersNext, r)
 }
 
 // Placed is a replica with the node that hosts it.

@@ -5,6 +5,7 @@ import (
 	"fmt"
 
 	"troupe/partitions/id"
+	"troupe/partitions/internal/fixed"
 )
 
 // The supported checkpoint versions. Any other is ErrNewer. Version 2 is written only if there is
@@ -53,7 +54,7 @@ func (c *Checkpoint) AppendTo(dst []byte) []byte {
 	dst = le.AppendUint64(dst, uint64(c.Index))
 	dst = le.AppendUint64(dst, uint64(c.Term))
 	dst = appendBool(dst, c.Configuration.AutoLeave)
-	for _, list := range c.Configuration.lists() {
+	for _, list := range c.Configuration.Lists() {
 		dst = le.AppendUint32(dst, uint32(len(*list)))
 		for _, r := range *list {
 			dst = le.AppendUint64(dst, uint64(r))
@@ -82,8 +83,8 @@ func (c *Checkpoint) AppendTo(dst []byte) []byte {
 	return append(dst, sections...)
 }
 
-// lists returns the four lists in encoding order.
-func (c *Configuration) lists() [4]*[]id.Replica {
+// Lists returns the four lists in encoding order.
+func (c *Configuration) Lists() [4]*[]id.Replica {
 	return [4]*[]id.Replica{&c.Voters, &c.Outgoing, &c.Learners, &c.LearnersNext}
 }
 
@@ -111,55 +112,48 @@ func appendBool(dst []byte, b bool) []byte {
 // ParseCheckpoint decodes the output of AppendTo. The result shares no memory with b. It returns
 // ErrMalformed for invalid input, and ErrNewer for an unknown version.
 func ParseCheckpoint(b []byte) (*Checkpoint, error) {
-	d := decoder{rest: b}
-	version := d.u8()
-	if !d.short && (version < checkpointVersion || version > checkpointSectionsVersion) {
+	d := fixed.Decoder{Rest: b}
+	version := d.U8()
+	if !d.Short && (version < checkpointVersion || version > checkpointSectionsVersion) {
 		return nil, fmt.Errorf("unsupported checkpoint version %d: this broker supports up to %d: %w",
 			version, checkpointSectionsVersion, ErrNewer)
 	}
-	c := &Checkpoint{Index: id.Index(d.u64()), Term: id.Term(d.u64())}
-	c.Configuration.AutoLeave = d.bool()
-	for _, list := range c.Configuration.lists() {
-		*list = make([]id.Replica, d.count(8))
+	c := &Checkpoint{Index: id.Index(d.U64()), Term: id.Term(d.U64())}
+	c.Configuration.AutoLeave = d.Bool()
+	for _, list := range c.Configuration.Lists() {
+		*list = make([]id.Replica, d.Count(8))
 		for i := range *list {
-			(*list)[i] = id.Replica(d.u64())
+			(*list)[i] = id.Replica(d.U64())
 		}
-		*list = nilIfEmpty(*list)
+		*list = fixed.NilIfEmpty(*list)
 	}
-	c.Nodes = make([]Placed, d.count(16))
+	c.Nodes = make([]Placed, d.Count(16))
 	for i := range c.Nodes {
-		c.Nodes[i] = Placed{Replica: id.Replica(d.u64()), Node: id.Node(d.u64())}
+		c.Nodes[i] = Placed{Replica: id.Replica(d.U64()), Node: id.Node(d.U64())}
 	}
-	c.Nodes = nilIfEmpty(c.Nodes)
+	c.Nodes = fixed.NilIfEmpty(c.Nodes)
 	if version >= checkpointAssignedVersion {
-		c.Assignment = id.Offset(d.u64())
-		d.short = d.short || c.Assignment < 0 || c.Assignment == 0 && version == checkpointAssignedVersion
+		c.Assignment = id.Offset(d.U64())
+		d.Short = d.Short || c.Assignment < 0 || c.Assignment == 0 && version == checkpointAssignedVersion
 	}
-	c.NextOffset, c.LogStart, c.Clock = id.Offset(d.u64()), id.Offset(d.u64()), id.Timestamp(d.u64())
-	c.Producers = make([]ProducerState, d.count(producerBytes))
+	c.NextOffset, c.LogStart, c.Clock = id.Offset(d.U64()), id.Offset(d.U64()), id.Timestamp(d.U64())
+	c.Producers = make([]ProducerState, d.Count(producerBytes))
 	for i := range c.Producers {
-		c.Producers[i] = d.producer()
+		c.Producers[i] = decodeProducer(&d)
 	}
-	c.Producers = nilIfEmpty(c.Producers)
-	if d.bool() {
-		c.Fold = append([]byte{}, d.take(d.count(1))...)
+	c.Producers = fixed.NilIfEmpty(c.Producers)
+	if d.Bool() {
+		c.Fold = append([]byte{}, d.Take(d.Count(1))...)
 	}
 	if version == checkpointSectionsVersion {
 		if err := c.decodeSections(&d); err != nil {
 			return nil, err
 		}
 	}
-	if d.short || len(d.rest) > 0 {
+	if d.Short || len(d.Rest) > 0 {
 		return nil, fmt.Errorf("cannot decode checkpoint of %d bytes: %w", len(b), ErrMalformed)
 	}
 	return c, nil
-}
-
-func nilIfEmpty[T any](s []T) []T {
-	if len(s) == 0 {
-		return nil
-	}
-	return s
 }
 
 // The encoded sizes of a producer without batches, and of one batch.
@@ -168,77 +162,15 @@ const (
 	appendedBytes = 4 + 4 + 8
 )
 
-// decoder reads fixed-width fields. After the first one that does not fit, short is set and everything reads as zero.
-type decoder struct {
-	rest  []byte
-	short bool
-}
-
-func (d *decoder) take(n int) []byte {
-	if d.short || n > len(d.rest) {
-		d.short = true
-		return nil
-	}
-	b := d.rest[:n]
-	d.rest = d.rest[n:]
-	return b
-}
-
-func (d *decoder) u8() byte {
-	if b := d.take(1); b != nil {
-		return b[0]
-	}
-	return 0
-}
-
-func (d *decoder) u16() uint16 {
-	if b := d.take(2); b != nil {
-		return binary.LittleEndian.Uint16(b)
-	}
-	return 0
-}
-
-func (d *decoder) u32() uint32 {
-	if b := d.take(4); b != nil {
-		return binary.LittleEndian.Uint32(b)
-	}
-	return 0
-}
-
-func (d *decoder) u64() uint64 {
-	if b := d.take(8); b != nil {
-		return binary.LittleEndian.Uint64(b)
-	}
-	return 0
-}
-
-// bool accepts 0 and 1 only, so that a value has one encoding.
-func (d *decoder) bool() bool {
-	v := d.u8()
-	d.short = d.short || v > 1
-	return v == 1
-}
-
-// count reads the length of a list whose items take at least size bytes each. It fails if the
-// remaining input cannot hold them.
-func (d *decoder) count(size int) int {
-	n := d.u32()
-	if d.short || uint64(n)*uint64(size) > uint64(len(d.rest)) {
-		d.short = true
-		return 0
-	}
-	return int(n)
-}
-
-func (d *decoder) producer() ProducerState {
-	p := ProducerState{Producer: id.Producer(d.u64()), Epoch: int16(d.u16()), Touched: id.Index(d.u64())}
-	n := int(d.u8())
-	if n*appendedBytes > len(d.rest) {
-		d.short = true
+func decodeProducer(d *fixed.Decoder) ProducerState {
+	p := ProducerState{Producer: id.Producer(d.U64()), Epoch: int16(d.U16()), Touched: id.Index(d.U64())}
+	n := int(d.U8())
+	if n*appendedBytes > len(d.Rest) {
+		d.Short = true
 		return p
 	}
 	for range n {
-		p.Last = append(p.Last, Appended{First: int32(d.u32()), Final: int32(d.u32()), Base: id.Offset(d.u64())})
+		p.Last = append(p.Last, Appended{First: int32(d.U32()), Final: int32(d.U32()), Base: id.Offset(d.U64())})
 	}
 	return p
 }

@@ -5,6 +5,7 @@ import (
 	"fmt"
 
 	"troupe/partitions/id"
+	"troupe/partitions/internal/fixed"
 )
 
 // A checkpoint of version 3 ends with one or more sections, in ascending order of their tags. A
@@ -30,7 +31,7 @@ import (
 type section struct {
 	// encode appends the body, or nothing if the checkpoint has no such section.
 	encode func(c *Checkpoint, dst []byte) []byte
-	decode func(c *Checkpoint, d *decoder)
+	decode func(c *Checkpoint, d *fixed.Decoder)
 }
 
 // sections is indexed by tag.
@@ -61,18 +62,18 @@ func (c *Checkpoint) encodeSections() (b []byte) {
 }
 
 // decodeSections reads the rest of d. It returns ErrNewer for an unknown tag.
-func (c *Checkpoint) decodeSections(d *decoder) error {
-	for previous := 0; !d.short && (previous == 0 || len(d.rest) > 0); {
-		tag := int(d.u8())
-		body := decoder{rest: d.take(d.count(1))}
+func (c *Checkpoint) decodeSections(d *fixed.Decoder) error {
+	for previous := 0; !d.Short && (previous == 0 || len(d.Rest) > 0); {
+		tag := int(d.U8())
+		body := fixed.Decoder{Rest: d.Take(d.Count(1))}
 		switch {
-		case d.short || tag <= previous:
-			d.short = true
+		case d.Short || tag <= previous:
+			d.Short = true
 		case tag >= len(sections):
 			return fmt.Errorf("unsupported checkpoint section %d: %w", tag, ErrNewer)
 		default:
 			sections[tag].decode(c, &body)
-			d.short, previous = body.short || len(body.rest) > 0, tag
+			d.Short, previous = body.Short || len(body.Rest) > 0, tag
 		}
 	}
 	return nil
@@ -90,12 +91,12 @@ func encodeCompaction(c *Checkpoint, dst []byte) []byte {
 	return dst
 }
 
-func decodeCompaction(c *Checkpoint, d *decoder) {
-	c.Compaction.CompactionPoint = d.compactionPoint()
-	for range d.count(16) {
-		c.Compaction.Marks = append(c.Compaction.Marks, SettledMark{id.Offset(d.u64()), id.Timestamp(d.u64())})
+func decodeCompaction(c *Checkpoint, d *fixed.Decoder) {
+	c.Compaction.CompactionPoint = decodeCompactionPoint(d)
+	for range d.Count(16) {
+		c.Compaction.Marks = append(c.Compaction.Marks, SettledMark{id.Offset(d.U64()), id.Timestamp(d.U64())})
 	}
-	d.short = d.short || c.Compaction.Through == 0
+	d.Short = d.Short || c.Compaction.Through == 0
 }
 
 func encodeRequiredEnd(c *Checkpoint, dst []byte) []byte {
@@ -105,7 +106,7 @@ func encodeRequiredEnd(c *Checkpoint, dst []byte) []byte {
 	return binary.LittleEndian.AppendUint64(dst, uint64(c.RequiredEnd))
 }
 
-func decodeRequiredEnd(c *Checkpoint, d *decoder) {
-	c.RequiredEnd = id.Offset(d.u64())
-	d.short = d.short || c.RequiredEnd <= 0
+func decodeRequiredEnd(c *Checkpoint, d *fixed.Decoder) {
+	c.RequiredEnd = id.Offset(d.U64())
+	d.Short = d.Short || c.RequiredEnd <= 0
 }

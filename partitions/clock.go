@@ -57,11 +57,13 @@ type entryClock struct {
 	disputed  bool // the clocks did not agree at the last Retain or TickCompaction
 }
 
-func newEntryClock(now Moment) entryClock { return entryClock{ahead: now.ahead(), steady: now.Elapsed} }
+func newEntryClock(now Moment) entryClock {
+	return entryClock{ahead: wallAhead(now), steady: now.Elapsed}
+}
 
 // read returns the trusted time. It may be lower than an earlier result.
 func (c *entryClock) read(now Moment) id.Timestamp {
-	switch ahead := now.ahead(); {
+	switch ahead := wallAhead(now); {
 	case ahead-c.ahead <= id.Timestamp(JumpMost.Milliseconds()):
 		c.ahead, c.jumped = ahead, false
 	case c.jumped && now.Elapsed-c.since >= JumpTrust:
@@ -69,14 +71,14 @@ func (c *entryClock) read(now Moment) id.Timestamp {
 	case !c.jumped:
 		c.jumped, c.since = true, now.Elapsed
 	}
-	return c.ahead + now.elapsed()
+	return c.ahead + elapsedMillis(now)
 }
 
 // confirm takes ClockStatus.Confirmed.
 func (c *entryClock) confirm(at Moment) {
 	c.confirmed = at != Moment{}
-	if c.confirmed && at.Elapsed >= c.steady && at.ahead()-c.ahead > id.Timestamp(JumpMost.Milliseconds()) {
-		c.ahead, c.jumped, c.steady, c.misdated = at.ahead(), false, at.Elapsed, c.used
+	if c.confirmed && at.Elapsed >= c.steady && wallAhead(at)-c.ahead > id.Timestamp(JumpMost.Milliseconds()) {
+		c.ahead, c.jumped, c.steady, c.misdated = wallAhead(at), false, at.Elapsed, c.used
 	}
 }
 
@@ -105,7 +107,7 @@ func (r *Replica) Believe(now Moment) Moment {
 	return now
 }
 
-func (m Moment) elapsed() id.Timestamp { return id.Timestamp(m.Elapsed.Milliseconds()) }
+func elapsedMillis(m Moment) id.Timestamp { return id.Timestamp(m.Elapsed.Milliseconds()) }
 
-// ahead returns the offset of the wall clock from the monotonic clock.
-func (m Moment) ahead() id.Timestamp { return m.Time - m.elapsed() }
+// wallAhead returns the offset of the wall clock from the monotonic clock.
+func wallAhead(m Moment) id.Timestamp { return m.Time - elapsedMillis(m) }

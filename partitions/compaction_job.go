@@ -128,13 +128,13 @@ func (s *logSource) omitUncommitted(entries []compaction.Entry) error {
 	if len(entries) == 0 {
 		return nil
 	}
-	aborted, err := s.aborted.overlapping(s.log.Aborted(), entries[0].First, entries[len(entries)-1].Next)
+	aborted, err := s.aborted.Overlapping(s.log.Aborted(), entries[0].First, entries[len(entries)-1].Next)
 	if err != nil {
 		return err
 	}
 	for i := range entries {
 		if e := &entries[i]; e.Batch != nil {
-			if h, _ := batch.ParseHeader(e.Batch); h.Control() || aborted.covers(&h) {
+			if h, _ := batch.ParseHeader(e.Batch); h.Control() || aborted.Covers(&h) {
 				e.Batch = batch.Hole(e.First, e.Next)
 			}
 		}

@@ -186,11 +186,11 @@ func (c *compactor) followerBehindSettled(replica id.Replica) bool {
 // returns the offset that this replica and all reachable voters are known to have compacted through.
 func (c *compactor) pollFollowers() (settled id.Offset) {
 	l, configuration := &c.leader, &c.applied.configuration
-	l.followers = slices.DeleteFunc(l.followers, func(f followerEnd) bool { return !configuration.votes(f.replica) })
+	l.followers = slices.DeleteFunc(l.followers, func(f followerEnd) bool { return !configuration.Votes(f.replica) })
 	settled = c.manifest.Through
 	wanted := max(settled, c.applied.compaction.Settled)
 	for _, p := range c.applied.nodes {
-		if p.Replica == c.options.Replica || !configuration.votes(p.Replica) || !c.peers.active(p.Replica) {
+		if p.Replica == c.options.Replica || !configuration.Votes(p.Replica) || !c.peers.active(p.Replica) {
 			continue
 		}
 		i := slices.IndexFunc(l.followers, func(f followerEnd) bool { return f.replica == p.Replica })
@@ -241,10 +241,10 @@ func (c *compactor) plan(now Moment, agreed bool) {
 		Settings: s, term: c.term, now: believed, previous: l.previous, requests: l.requests,
 		dirty: logSource{log: c.options.Log, from: max(point.Through, c.applied.logStart), first: c.log.first, last: c.applied.index},
 		clean: c.manifest.Bytes(), logBytes: c.options.Log.Size().Bytes, purged: point.Purged, stable: c.applied.stable(),
-		redated: c.applied.redating.point(),
+		redated: redatePointOf(&c.applied.redating),
 	}
 	if agreed {
-		p.purged = max(p.purged, c.applied.compaction.purgeable(p.now, s.DeleteRetention))
+		p.purged = max(p.purged, c.applied.compaction.Purgeable(p.now, s.DeleteRetention))
 	}
 	p.purges = p.purged > point.Purged && c.manifest.Purges(p.purged)
 	due := p.dirty.from < p.stable && (p.now >= l.next.time || p.logBytes >= l.next.logBytes || c.log.first != l.first)

@@ -12,9 +12,9 @@ import (
 // every record.
 const CompactionGrace = 5 * time.Minute
 
-// grace returns how long a new record is exempt from compaction unless segment.bytes follow it, in
+// compactionGrace returns how long a new record is exempt from compaction unless segment.bytes follow it, in
 // milliseconds. It is also the min time between two passes that size does not trigger.
-func (s CompactionSettings) grace() int64 {
+func compactionGrace(s CompactionSettings) int64 {
 	return min(s.SegmentMillis, s.MaxLag/2, CompactionGrace.Milliseconds())
 }
 
@@ -84,7 +84,7 @@ func (p *CompactionPlan) Run(log Log) error {
 		return nil
 	}
 	// Unless a point is found, wait until more records are eligible.
-	grace := s.grace()
+	grace := compactionGrace(s)
 	due := max(after(oldest.time, max(s.MinLag, grace)), p.previous+id.Timestamp(grace), p.now+id.Timestamp(grace/16))
 	p.next = planTrigger{min(due, deadline), p.logBytes + min(max(s.SegmentBytes-total, s.SegmentBytes/4), 1<<60)}
 
@@ -162,7 +162,7 @@ func (p *CompactionPlan) eligible(log Log, b loggedBatch) (bool, error) {
 	switch age := max(0, int64(p.now-b.time)); {
 	case age < p.Settings.MinLag || b.next > p.stable:
 		return false, nil
-	case len(p.requests) > 0 || p.followsUp || age >= p.Settings.grace():
+	case len(p.requests) > 0 || p.followsUp || age >= compactionGrace(p.Settings):
 		return true, nil
 	}
 	following, err := log.Compacted().BytesFrom(b.index + 1)

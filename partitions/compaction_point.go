@@ -6,6 +6,7 @@ import (
 	"slices"
 
 	"troupe/partitions/id"
+	"troupe/partitions/internal/fixed"
 )
 
 // CompactionPoint says what all replicas are to compact. The leader chooses it and appends it to the
@@ -39,17 +40,17 @@ func (p CompactionPoint) AppendTo(dst []byte) []byte {
 
 // ParseCompactionPoint decodes the payload of an EntryCompaction. Errors unwrap to ErrMalformed.
 func ParseCompactionPoint(b []byte) (CompactionPoint, error) {
-	d := decoder{rest: b}
-	p := d.compactionPoint()
-	if d.short || len(d.rest) > 0 {
+	d := fixed.Decoder{Rest: b}
+	p := decodeCompactionPoint(&d)
+	if d.Short || len(d.Rest) > 0 {
 		return CompactionPoint{}, fmt.Errorf("cannot decode the compaction point (%d bytes): %w", len(b), ErrMalformed)
 	}
 	return p, nil
 }
 
-func (d *decoder) compactionPoint() CompactionPoint {
-	p := CompactionPoint{Through: id.Offset(d.u64()), Purged: id.Offset(d.u64()), Settled: id.Offset(d.u64())}
-	d.short = d.short || p.Purged < 0 || p.Purged > p.Settled || p.Settled > p.Through
+func decodeCompactionPoint(d *fixed.Decoder) CompactionPoint {
+	p := CompactionPoint{Through: id.Offset(d.U64()), Purged: id.Offset(d.U64()), Settled: id.Offset(d.U64())}
+	d.Short = d.Short || p.Purged < 0 || p.Purged > p.Settled || p.Settled > p.Through
 	return p
 }
 
@@ -79,11 +80,12 @@ func (a *applied) compact(e Entry) error {
 	if err != nil {
 		return fmt.Errorf("entry %d: %v: %w", e.Index, err, ErrDamaged)
 	}
-	a.compaction.advance(p, a.clock)
+	a.compaction.Advance(p, a.clock)
 	return nil
 }
 
-func (s *CompactionState) advance(p CompactionPoint, now id.Timestamp) {
+// Advance applies a point at the entry time now.
+func (s *CompactionState) Advance(p CompactionPoint, now id.Timestamp) {
 	marks := slices.Clone(s.Marks)
 	if p.Settled > s.Settled {
 		marks = append(marks, SettledMark{p.Settled, now})
@@ -99,11 +101,11 @@ func (s *CompactionState) advance(p CompactionPoint, now id.Timestamp) {
 		}
 		marks = slices.Delete(marks, drop, drop+1)
 	}
-	s.Marks = nilIfEmpty(marks)
+	s.Marks = fixed.NilIfEmpty(marks)
 }
 
-// purgeable returns how far Purged may be raised at a time.
-func (s *CompactionState) purgeable(now id.Timestamp, retention int64) id.Offset {
+// Purgeable returns how far Purged may be raised at a time.
+func (s *CompactionState) Purgeable(now id.Timestamp, retention int64) id.Offset {
 	purged := s.Purged
 	for _, m := range s.Marks {
 		if int64(now-m.Time) >= retention {

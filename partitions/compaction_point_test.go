@@ -75,7 +75,7 @@ func TestSettledMarks(t *testing.T) {
 		before := s
 		shared := append([]SettledMark(nil), s.Marks...)
 		settled := id.Offset(now) // so that an offset is the time at which it settled
-		s.advance(CompactionPoint{Through: settled, Settled: settled, Purged: s.purgeable(now, retention)}, now)
+		s.Advance(CompactionPoint{Through: settled, Settled: settled, Purged: s.Purgeable(now, retention)}, now)
 		age := now - id.Timestamp(s.Purged)
 		if s.Purged > 0 && age < retention || age > retention*5/4 || len(s.Marks) > maxSettledMarks {
 			t.Fatalf("at %d ms: purged to %d, with %d marks", now, s.Purged, len(s.Marks))

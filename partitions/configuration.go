@@ -11,6 +11,7 @@ import (
 	"google.golang.org/protobuf/proto"
 
 	"troupe/partitions/id"
+	"troupe/partitions/internal/fixed"
 )
 
 // An EntryConfiguration's payload is raft's ConfChangeV2. Its context says which assignment it follows, little endian:
@@ -35,17 +36,17 @@ func (a Assignment) appendTo(dst []byte) []byte {
 // parseAssignment decodes the context of a configuration change. It returns ErrMalformed, or
 // ErrNewer for an unknown version.
 func parseAssignment(b []byte) (a Assignment, err error) {
-	d := decoder{rest: b}
-	if v := d.u8(); !d.short && v != contextVersion {
+	d := fixed.Decoder{Rest: b}
+	if v := d.U8(); !d.Short && v != contextVersion {
 		return a, fmt.Errorf("the replica assignment has format version %d, but this broker supports only %d: %w",
 			v, contextVersion, ErrNewer)
 	}
-	a.Version = id.Offset(d.u64())
-	a.Replicas = make([]Placed, d.count(16))
+	a.Version = id.Offset(d.U64())
+	a.Replicas = make([]Placed, d.Count(16))
 	for i := range a.Replicas {
-		a.Replicas[i] = Placed{Replica: id.Replica(d.u64()), Node: id.Node(d.u64())}
+		a.Replicas[i] = Placed{Replica: id.Replica(d.U64()), Node: id.Node(d.U64())}
 	}
-	if d.short || len(d.rest) > 0 {
+	if d.Short || len(d.Rest) > 0 {
 		return a, fmt.Errorf("cannot decode the replica assignment in a membership change (%d bytes): %w", len(b), ErrMalformed)
 	}
 	return a, nil
@@ -62,12 +63,12 @@ func (a *applied) reconfigure(e Entry) error {
 	if err != nil {
 		return fmt.Errorf("entry %d: %w", e.Index, err)
 	}
-	next, err := a.configuration.after(&change)
+	next, err := configurationAfter(a.configuration, &change)
 	if err != nil {
 		return fmt.Errorf("entry %d: %w", e.Index, err)
 	}
 	for _, v := range a.configuration.Voters {
-		if len(a.configuration.Outgoing) == 0 && !next.votes(v) {
+		if len(a.configuration.Outgoing) == 0 && !next.Votes(v) {
 			panic(&InvariantError{"a voter must be removed only through Raft joint consensus", next, a.configuration})
 		}
 	}
@@ -77,16 +78,16 @@ func (a *applied) reconfigure(e Entry) error {
 			places = append(places, p)
 		}
 	}
-	places = slices.DeleteFunc(places, func(p Placed) bool { return !next.holds(p.Replica) })
+	places = slices.DeleteFunc(places, func(p Placed) bool { return !next.Holds(p.Replica) })
 	a.configuration, a.nodes = next, placedSorted(places)
 	a.assignment = max(a.assignment, target.Version)
 	return nil
 }
 
-// after returns the configuration that follows a change.
-func (c Configuration) after(change *pb.ConfChangeV2) (Configuration, error) {
+// configurationAfter returns the configuration that follows a change.
+func configurationAfter(c Configuration, change *pb.ConfChangeV2) (Configuration, error) {
 	changer := confchange.Changer{Tracker: tracker.MakeProgressTracker(1, 0)}
-	config, progress, err := confchange.Restore(changer, c.toRaft())
+	config, progress, err := confchange.Restore(changer, confState(c))
 	if err != nil {
 		return c, fmt.Errorf("configuration %+v: %w: %w", c, ErrDamaged, err)
 	}
@@ -120,9 +121,10 @@ func configurationOf(s *pb.ConfState) Configuration {
 	}
 }
 
-func (c *Configuration) equal(d Configuration) bool {
-	for i, list := range c.lists() {
-		if !slices.Equal(*list, *d.lists()[i]) {
+// Equal reports whether two configurations are the same.
+func (c *Configuration) Equal(d Configuration) bool {
+	for i, list := range c.Lists() {
+		if !slices.Equal(*list, *d.Lists()[i]) {
 			return false
 		}
 	}
@@ -164,13 +166,13 @@ func (r *Replica) applyConfiguration(e Entry, before []Placed, was Configuration
 	if err := proto.Unmarshal(e.Payload, &change); err != nil {
 		panic(&InvariantError{"decoding a previously validated configuration change must succeed", err, nil})
 	}
-	if got := configurationOf(r.node.ApplyConfChange(&change)); !got.equal(r.applied.configuration) {
+	if got := configurationOf(r.node.ApplyConfChange(&change)); !got.Equal(r.applied.configuration) {
 		panic(&InvariantError{"Raft's configuration must match the applied configuration", got, r.applied.configuration})
 	}
 	if r.role == RoleFollower || r.role == RoleLearner {
 		r.role = r.passiveRole()
 	}
-	r.reconfiguration.proposed, r.reconfiguration.sealed = 0, was.equal(r.applied.configuration)
+	r.reconfiguration.proposed, r.reconfiguration.sealed = 0, was.Equal(r.applied.configuration)
 	r.counts.Reconfigurations++
 	r.keepFormerMembers(before)
 	r.reconfirmLatest()

@@ -85,7 +85,7 @@ func (r *Replica) cachedBatches(f Fetch, until id.Offset) (batches [][]byte, ok 
 	if batches, ok = r.log.tail.batches(f.Offset, until, f.MaxBytes); !ok || f.Isolation == ReadUncommitted {
 		return batches, ok
 	}
-	batches, err := r.aborted.filter(nil, batches) // it fails if it needs a file
+	batches, err := r.aborted.Filter(nil, batches) // it fails if it needs a file
 	return batches, err == nil
 }
 

@@ -136,7 +136,7 @@ func (r *Replica) classify(m *pb.Message) appendClass {
 	if m.GetType() != pb.MsgApp {
 		return appendOrdinary
 	}
-	stalled := (!r.ready || r.catchUp.urgent()) && r.applied.configuration.votes(to)
+	stalled := (!r.ready || r.catchUp.urgent()) && r.applied.configuration.Votes(to)
 	if stalled || !r.node.accepting && r.node.BasicStatus().LeadTransferee == m.GetTo() {
 		return appendAwaited
 	}

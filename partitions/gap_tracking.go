@@ -6,6 +6,7 @@ import (
 
 	"troupe/partitions/batch"
 	"troupe/partitions/id"
+	"troupe/partitions/internal/fixed"
 )
 
 // A replica tracks the gaps in its offsets, so that record counts and lag can omit them. The list
@@ -50,8 +51,8 @@ func findLargeGaps(log Log, known id.Gaps, start, end id.Offset) id.Gaps {
 // findLargeGaps completes the list of gaps from the log.
 func (a *applied) findLargeGaps(log Log) { a.gaps = findLargeGaps(log, a.gaps, a.logStart, a.next) }
 
-// setGaps stores the gaps that lie between the checkpoint's log start and its next offset.
-func (c *Checkpoint) setGaps(all id.Gaps) {
+// SetGaps stores the gaps that lie between the checkpoint's log start and its next offset.
+func (c *Checkpoint) SetGaps(all id.Gaps) {
 	c.TracksGaps, c.Gaps = true, nil
 	for _, g := range all.From(c.LogStart) {
 		c.Gaps = c.Gaps.With(id.Gap{First: g.First, Next: min(g.Next, c.NextOffset)})
@@ -79,9 +80,9 @@ func encodeGaps(c *Checkpoint, dst []byte) []byte {
 	return dst
 }
 
-func decodeGaps(c *Checkpoint, d *decoder) {
-	for range d.count(gapBytes) {
-		c.Gaps = append(c.Gaps, id.Gap{First: id.Offset(d.u64()), Next: id.Offset(d.u64())})
+func decodeGaps(c *Checkpoint, d *fixed.Decoder) {
+	for range d.Count(gapBytes) {
+		c.Gaps = append(c.Gaps, id.Gap{First: id.Offset(d.U64()), Next: id.Offset(d.U64())})
 	}
-	c.TracksGaps, d.short = true, d.short || !c.Gaps.Valid()
+	c.TracksGaps, d.Short = true, d.Short || !c.Gaps.Valid()
 }

@@ -8,6 +8,7 @@ import (
 
 	"troupe/partitions/batch"
 	"troupe/partitions/id"
+	"troupe/partitions/internal/fixed"
 )
 
 // History identifies the entries up to a checkpoint, so that replicas can compare their logs without
@@ -65,8 +66,8 @@ func fingerprint(before uint64, e Entry) uint64 {
 // startsFingerprint reports whether the fingerprint at e is independent of earlier entries.
 func startsFingerprint(e Entry) bool { return e.Type != EntryEmpty && e.Type != EntryConfiguration }
 
-// history returns the History of a checkpoint, which may be nil.
-func (c *Checkpoint) history() History {
+// historyOf returns the History of a checkpoint, which may be nil.
+func historyOf(c *Checkpoint) History {
 	switch {
 	case c == nil:
 		return History{}
@@ -76,8 +77,8 @@ func (c *Checkpoint) history() History {
 	return c.History
 }
 
-// step advances the History by the next entry.
-func (h *History) step(e Entry) {
+// stepHistory advances the History by the next entry.
+func stepHistory(h *History, e Entry) {
 	if n := len(h.Terms); n == 0 || h.Terms[n-1].Term != e.Term {
 		h.Terms = append(slices.Clip(h.Terms[max(0, n+1-maxHistoryTerms):]), TermStart{e.Index, e.Term})
 	}
@@ -86,16 +87,16 @@ func (h *History) step(e Entry) {
 	}
 }
 
-// covers reports whether Fingerprint applies to an index at or before the History's end.
-func (h History) covers(i id.Index) bool { return h.Since != 0 && h.Since <= i }
+// Covers reports whether Fingerprint applies to an index at or before the History's end.
+func (h History) Covers(i id.Index) bool { return h.Since != 0 && h.Since <= i }
 
-// point describes the log at an index at or before the History's end, unless that is too old.
-func (h History) point(i id.Index) (p logPoint, ok bool) {
+// historyPoint describes the log at an index at or before the History's end, unless that is too old.
+func historyPoint(h History, i id.Index) (p logPoint, ok bool) {
 	for _, t := range slices.Backward(h.Terms) {
 		if t.Index > i {
 			continue
 		}
-		if p = (logPoint{index: i, term: t.Term}); h.covers(i) {
+		if p = (logPoint{index: i, term: t.Term}); h.Covers(i) {
 			p.fingerprint = h.Fingerprint
 		}
 		return p, true
@@ -116,11 +117,11 @@ func encodeHistory(c *Checkpoint, dst []byte) []byte {
 	return dst
 }
 
-func decodeHistory(c *Checkpoint, d *decoder) {
+func decodeHistory(c *Checkpoint, d *fixed.Decoder) {
 	h := &c.History
-	h.Fingerprint, h.Since = d.u64(), id.Index(d.u64())
-	for range d.count(16) {
-		h.Terms = append(h.Terms, TermStart{id.Index(d.u64()), id.Term(d.u64())})
+	h.Fingerprint, h.Since = d.U64(), id.Index(d.U64())
+	for range d.Count(16) {
+		h.Terms = append(h.Terms, TermStart{id.Index(d.U64()), id.Term(d.U64())})
 	}
-	d.short = d.short || h.Since == 0 && len(h.Terms) == 0
+	d.Short = d.Short || h.Since == 0 && len(h.Terms) == 0
 }

@@ -15,7 +15,7 @@ func TestFingerprintValues(t *testing.T) {
 	var h History
 	var got []uint64
 	for i, kind := range []EntryType{EntryConfiguration, EntryBatch, EntryEmpty, EntryConfiguration, EntryQueue, EntryGap} {
-		h.step(Entry{Index: id.Index(i + 2), Term: 3, Type: kind, AppendTime: 77, Payload: []byte(strings.Repeat("a", 100))})
+		stepHistory(&h, Entry{Index: id.Index(i + 2), Term: 3, Type: kind, AppendTime: 77, Payload: []byte(strings.Repeat("a", 100))})
 		got = append(got, h.Fingerprint)
 	}
 	if want := []uint64{0, 0xef0bf67a40dae4ec, 0xef0bf67a40dae4ec, 0xfb1e44e158150988, 0xb4a6ed2062a4ed1d, 0}; !cmp.Equal(got, want) {
@@ -47,12 +47,12 @@ func TestLogPointBytes(t *testing.T) {
 func TestHistoryKeepsTheLastTerms(t *testing.T) {
 	var h History
 	for i := range 100 {
-		h.step(Entry{Index: id.Index(i), Term: id.Term(i / 2)})
+		stepHistory(&h, Entry{Index: id.Index(i), Term: id.Term(i / 2)})
 	}
-	if p, ok := h.point(69); !ok || p.term != 34 {
+	if p, ok := historyPoint(h, 69); !ok || p.term != 34 {
 		t.Errorf("entry 69 is %+v, %v", p, ok)
 	}
-	if p, ok := h.point(67); ok {
+	if p, ok := historyPoint(h, 67); ok {
 		t.Errorf("entry 67 is %+v", p)
 	}
 }

@@ -138,7 +138,7 @@ func (i *Inheritance) Take(entries []Entry) ([]Entry, error) {
 		i.last, i.term, i.clock = e.Index, e.Term, max(i.clock, e.AppendTime)
 		first := i.next
 		var err error
-		if i.next, err = e.advance(i.next); err != nil {
+		if i.next, err = e.Advance(i.next); err != nil {
 			return nil, fmt.Errorf("replica %d: %w", i.from.Replica, err)
 		}
 		// The compacted end lies between committed batches. A batch that spans it was never committed,

@@ -57,5 +57,5 @@ func (r *Replica) checkLeading(holds func(ok bool, rule string, got, want any)) 
 		"entry timestamps must not decrease", l.clock, r.applied.clock)
 	holds(l.bytes == bytes, "the in-flight byte count must equal the total size of the pending proposals", l.bytes,
 		bytes)
-	holds(r.applied.configuration.votes(r.options.Replica), "a leader must be a voter", r.options.Replica, r.applied.configuration)
+	holds(r.applied.configuration.Votes(r.options.Replica), "a leader must be a voter", r.options.Replica, r.applied.configuration)
 }

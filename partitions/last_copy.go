@@ -37,7 +37,7 @@ func (s *reconfiguration) lastVoter() id.Replica {
 	if !s.lastCopy.required || len(s.want.Replicas) != 1 || len(c.Voters)+len(c.Outgoing) < 2 {
 		return 0
 	}
-	if last := s.want.Replicas[0].Replica; c.votes(last) {
+	if last := s.want.Replicas[0].Replica; c.Votes(last) {
 		return last
 	}
 	return 0

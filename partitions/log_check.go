@@ -199,14 +199,14 @@ func (c *logCheck) checkSnapshot(m Message) (bool, error) {
 	if err != nil {
 		return true, nil // install reports it
 	}
-	required, history := c.required(), base.history()
+	required, history := c.required(), historyOf(base)
 	if term, _ := c.termAt(base.Index); base.Index <= required || term == base.Term { // Raft keeps the log
 		return c.checkAppend(logPoint{base.Index, base.Term, history.Fingerprint}, true, nil)
 	}
 	if term, _ := c.termAt(required); term > base.Term || c.applied.next > base.NextOffset {
 		return false, c.diverged(required)
 	}
-	if theirs, ok := history.point(required); ok {
+	if theirs, ok := historyPoint(history, required); ok {
 		err = c.compare(theirs)
 	}
 	return true, err

@@ -37,7 +37,7 @@ func (l logPoints) termAt(i id.Index) (term id.Term, ok bool) {
 	case i == l.applied.index: // the base checkpoint is damaged
 		return l.applied.term, true
 	}
-	p, ok := l.trimming.base.history().point(i)
+	p, ok := historyPoint(historyOf(l.trimming.base), i)
 	return p.term, ok
 }
 
@@ -67,12 +67,12 @@ func (l logPoints) fingerprintAt(index id.Index) (sum uint64, since id.Index, er
 	var h History
 	var later []Entry
 	for i := index; len(later) < maxFingerprintReads; i-- {
-		if i <= l.applied.index && l.applied.history.covers(i) {
+		if i <= l.applied.index && l.applied.history.Covers(i) {
 			h = l.applied.history
 			break
 		}
 		if i < l.log.first {
-			if base := l.trimming.base.history(); base.covers(i) {
+			if base := historyOf(l.trimming.base); base.Covers(i) {
 				h = base
 			}
 			break
@@ -86,7 +86,7 @@ func (l logPoints) fingerprintAt(index id.Index) (sum uint64, since id.Index, er
 		}
 	}
 	for _, e := range slices.Backward(later) {
-		h.step(e)
+		stepHistory(&h, e)
 	}
 	return h.Fingerprint, cmp.Or(h.Since, index), nil
 }

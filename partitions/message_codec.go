@@ -7,6 +7,7 @@ import (
 	pb "go.etcd.io/raft/v3/raftpb"
 
 	"troupe/partitions/id"
+	"troupe/partitions/internal/fixed"
 )
 
 // messageVersion is the only supported version. Any other is ErrNewer.
@@ -154,42 +155,42 @@ func appendBytes(dst, b []byte) []byte {
 // modified afterwards. It returns ErrMalformed for invalid input, and ErrNewer for an unknown
 // version.
 func ParseMessage(b []byte) (Message, error) {
-	d := decoder{rest: b}
-	if v := d.u8(); !d.short && v != messageVersion {
+	d := fixed.Decoder{Rest: b}
+	if v := d.U8(); !d.Short && v != messageVersion {
 		return Message{}, fmt.Errorf("unsupported message version %d: this broker supports %d: %w",
 			v, messageVersion, ErrNewer)
 	}
-	kind, flags := Kind(d.u8()), d.u8()
-	m := Message{From: id.Replica(d.u64()), To: id.Replica(d.u64())}
-	f := &messageFields{from: uint64(m.From), to: uint64(m.To), term: d.u64(), logTerm: d.u64(), index: d.u64(),
-		commit: d.u64(), rejectHint: d.u64(), reject: flags&flagRejected != 0}
+	kind, flags := Kind(d.U8()), d.U8()
+	m := Message{From: id.Replica(d.U64()), To: id.Replica(d.U64())}
+	f := &messageFields{from: uint64(m.From), to: uint64(m.To), term: d.U64(), logTerm: d.U64(), index: d.U64(),
+		commit: d.U64(), rejectHint: d.U64(), reject: flags&flagRejected != 0}
 	r := f.link()
 	m.raft = r
-	r.Context = nilIfEmpty(d.take(d.count(1)))
-	r.Entries = d.entries(r.GetIndex())
-	checkpoint := d.take(d.count(1))
+	r.Context = fixed.NilIfEmpty(d.Take(d.Count(1)))
+	r.Entries = decodeEntries(&d, r.GetIndex())
+	checkpoint := d.Take(d.Count(1))
 	if flags&flagHint != 0 {
-		m.hint = commitHint{id.Index(d.u64()), id.Term(d.u64())}
+		m.hint = commitHint{id.Index(d.U64()), id.Term(d.U64())}
 	}
 	if flags&flagPoint != 0 {
-		m.point = logPoint{id.Index(d.u64()), id.Term(d.u64()), d.u64()}
-		d.short = d.short || m.point.index == 0
+		m.point = logPoint{id.Index(d.U64()), id.Term(d.U64()), d.U64()}
+		d.Short = d.Short || m.point.index == 0
 	}
 	if flags&flagAhead != 0 {
-		m.ahead = id.Offset(d.u64())
-		d.short = d.short || m.ahead <= 0 || kind != KindPreVoteReply && kind != KindVoteReply
+		m.ahead = id.Offset(d.U64())
+		d.Short = d.Short || m.ahead <= 0 || kind != KindPreVoteReply && kind != KindVoteReply
 	}
 	if flags&flagStart != 0 {
-		m.start = id.Offset(d.u64())
-		d.short = d.short || m.start <= 0 || kind != KindAppend
+		m.start = id.Offset(d.U64())
+		d.Short = d.Short || m.start <= 0 || kind != KindAppend
 	}
 	if flags&flagSleep != 0 {
-		m.sleep = sleepMark{d.u64(), d.u64(), id.Index(d.u64())}
-		d.short = d.short || m.sleep.incarnation == 0 || m.sleep.round == 0 ||
+		m.sleep = sleepMark{d.U64(), d.U64(), id.Index(d.U64())}
+		d.Short = d.Short || m.sleep.incarnation == 0 || m.sleep.round == 0 ||
 			kind != KindHeartbeat && kind != KindHeartbeatReply
 	}
 	switch {
-	case d.short || len(d.rest) > 0 || kind == 0 || kind >= kindAfterLast || flags&^knownFlags != 0:
+	case d.Short || len(d.Rest) > 0 || kind == 0 || kind >= kindAfterLast || flags&^knownFlags != 0:
 		return Message{}, fmt.Errorf("cannot decode message of %d bytes: %w", len(b), ErrMalformed)
 	case kind != KindAppend && len(r.Entries) > 0, (kind == KindSnapshot) != (len(checkpoint) > 0), m.From == 0 || m.To == 0:
 		return Message{}, fmt.Errorf("invalid %v message with %d entries and a checkpoint of %d bytes: %w",
@@ -204,7 +205,7 @@ func ParseMessage(b []byte) (Message, error) {
 		if err != nil {
 			return Message{}, fmt.Errorf("snapshot: %w", err)
 		}
-		r.Snapshot = c.toRaft(checkpoint)
+		r.Snapshot = raftSnapshot(c, checkpoint)
 	}
 	return m, nil
 }
@@ -226,9 +227,9 @@ func (f *messageFields) link() *pb.Message {
 	return m
 }
 
-// entries reads the entries that follow index.
-func (d *decoder) entries(index uint64) []*pb.Entry {
-	n := d.count(entryFixed)
+// decodeEntries reads the entries that follow index.
+func decodeEntries(d *fixed.Decoder, index uint64) []*pb.Entry {
+	n := d.Count(entryFixed)
 	if n == 0 {
 		return nil
 	}
@@ -237,28 +238,28 @@ func (d *decoder) entries(index uint64) []*pb.Entry {
 	numbers := make([]uint64, 2*n)
 	for i := range values {
 		at := numbers[2*i : 2*i+2]
-		at[0], at[1] = d.u64(), index+1+uint64(i)
+		at[0], at[1] = d.U64(), index+1+uint64(i)
 		e := &values[i]
 		e.Term, e.Index, e.Type = &at[0], &at[1], pb.EntryNormal.Enum()
-		switch form := d.u8(); form {
+		switch form := d.U8(); form {
 		case formNormal:
 		case formConfiguration:
 			e.Type = pb.EntryConfChangeV2.Enum()
 		default:
-			d.short = true
+			d.Short = true
 		}
-		e.Data = nilIfEmpty(d.take(d.count(1)))
+		e.Data = fixed.NilIfEmpty(d.Take(d.Count(1)))
 		if e.GetType() == pb.EntryNormal && len(e.Data) > 0 && len(e.Data) < entryHeaderSize {
-			d.short = true
+			d.Short = true
 		}
 		out[i] = e
 	}
 	return out
 }
 
-// toRaft returns a Raft snapshot for a checkpoint and its encoding.
-func (c *Checkpoint) toRaft(encoded []byte) *pb.Snapshot {
+// raftSnapshot returns a Raft snapshot for a checkpoint and its encoding.
+func raftSnapshot(c *Checkpoint, encoded []byte) *pb.Snapshot {
 	return &pb.Snapshot{Data: encoded, Metadata: &pb.SnapshotMetadata{
-		Index: new(uint64(c.Index)), Term: new(uint64(c.Term)), ConfState: c.Configuration.toRaft(),
+		Index: new(uint64(c.Index)), Term: new(uint64(c.Term)), ConfState: confState(c.Configuration),
 	}}
 }

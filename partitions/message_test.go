@@ -30,7 +30,7 @@ func sampleMessages() []Message {
 		case KindAppend:
 			r.Entries = entries
 		case KindSnapshot:
-			r.Snapshot = c.toRaft(c.AppendTo(nil))
+			r.Snapshot = raftSnapshot(c, c.AppendTo(nil))
 		case KindHeartbeat:
 			r.Context = []byte("read index")
 		}

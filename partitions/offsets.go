@@ -42,7 +42,7 @@ func (r *Replica) ListOffsets(l ListOffsets) {
 		s := Search{Time: l.Time, From: r.applied.logStart, Until: until, Answer: r.offsetAnswer(l, until, nil)}
 		if l.At == OffsetAppended {
 			s.appended = appendedSearch{lo: r.log.first, hi: r.appliedInLog() + 1, stride: 1}
-			s.appended.redated = r.applied.redating.point()
+			s.appended.redated = redatePointOf(&r.applied.redating)
 		}
 		r.outbox.Searches = append(r.outbox.Searches, s)
 	default:
@@ -57,7 +57,7 @@ func (r *Replica) requestConfirmation(q Request) {
 // reconfirmLatest repeats the pending confirmations if this replica has become the sole voter. Raft
 // completes them only on a peer's response, which may never come.
 func (r *Replica) reconfirmLatest() {
-	if c := r.applied.configuration; len(c.Voters) != 1 || !c.votes(r.options.Replica) || len(c.Outgoing) > 0 {
+	if c := r.applied.configuration; len(c.Voters) != 1 || !c.Votes(r.options.Replica) || len(c.Outgoing) > 0 {
 		return
 	}
 	for _, l := range r.latest {

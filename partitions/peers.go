@@ -235,12 +235,12 @@ func (r *Replica) send(m *pb.Message) {
 // The entries after the base replay how it joined.
 func (r *Replica) fillSnapshot(m *pb.Message) *pb.Message {
 	c, to := *r.trimmer.snapshotBase(), id.Replica(m.GetTo())
-	if !c.Configuration.holds(to) {
+	if !c.Configuration.Holds(to) {
 		c.Configuration.Learners = sorted(append(slices.Clone(c.Configuration.Learners), to))
 		c.Nodes = placedSorted(append(slices.Clone(c.Nodes), Placed{Replica: to, Node: r.nodeOf(to)}))
 	}
 	return &pb.Message{
-		Type: m.Type, From: m.From, To: m.To, Term: m.Term, Snapshot: c.toRaft(c.AppendTo(nil)),
+		Type: m.Type, From: m.From, To: m.To, Term: m.Term, Snapshot: raftSnapshot(&c, c.AppendTo(nil)),
 	}
 }
 

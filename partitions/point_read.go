@@ -74,7 +74,7 @@ func (p *pointReads) entry(i id.Index) (_ Entry, ok bool) {
 func (l logPoints) firstRead(index id.Index) id.Index {
 	for i := index; l.log.first <= i && i <= l.log.last && index-i < maxFingerprintReads; i-- {
 		switch {
-		case i <= l.applied.index && l.applied.history.covers(i):
+		case i <= l.applied.index && l.applied.history.Covers(i):
 			return 0
 		case i < l.log.tail.first:
 			return i

@@ -7,6 +7,7 @@ import (
 	"time"
 
 	"troupe/partitions/id"
+	"troupe/partitions/internal/fixed"
 )
 
 // ProducerExpiry removes the producers that were last touched at or before an entry, except those
@@ -133,7 +134,7 @@ func (p *producers) saveTimes(c *Checkpoint) {
 	for i := range times {
 		times[i] = p.byID[c.Producers[i].Producer].Value.(*trackedProducer).usedAt
 	}
-	c.ProducerTimes = nilIfEmpty(times)
+	c.ProducerTimes = fixed.NilIfEmpty(times)
 }
 
 // restoreTimes must be called after restore. If the checkpoint has no times, its clock is an upper
@@ -160,9 +161,9 @@ func encodeProducerTimes(c *Checkpoint, dst []byte) []byte {
 	return dst
 }
 
-func decodeProducerTimes(c *Checkpoint, d *decoder) {
+func decodeProducerTimes(c *Checkpoint, d *fixed.Decoder) {
 	for range c.Producers {
-		c.ProducerTimes = append(c.ProducerTimes, id.Timestamp(d.u64()))
+		c.ProducerTimes = append(c.ProducerTimes, id.Timestamp(d.U64()))
 	}
-	d.short = d.short || len(c.Producers) == 0
+	d.Short = d.Short || len(c.Producers) == 0
 }

@@ -5,6 +5,7 @@ import (
 	"fmt"
 
 	"troupe/partitions/id"
+	"troupe/partitions/internal/fixed"
 )
 
 // Clients count sequences by topic name, so they start at 0 again if a topic is undeleted under another
@@ -65,7 +66,7 @@ func encodeRenamed(c *Checkpoint, dst []byte) []byte {
 	return binary.LittleEndian.AppendUint64(dst, uint64(c.Renamed))
 }
 
-func decodeRenamed(c *Checkpoint, d *decoder) {
-	c.Renamed = id.Timestamp(d.u64())
-	d.short = d.short || c.Renamed == 0
+func decodeRenamed(c *Checkpoint, d *fixed.Decoder) {
+	c.Renamed = id.Timestamp(d.U64())
+	d.Short = d.Short || c.Renamed == 0
 }

@@ -6,6 +6,7 @@ import (
 
 	"troupe/partitions/batch"
 	"troupe/partitions/id"
+	"troupe/partitions/internal/fixed"
 )
 
 // Kafka's clients count sequences by topic name. If another topic has had the name meanwhile, a producer
@@ -30,7 +31,7 @@ type NameReuse struct {
 
 // noteReuse proposes an EntryReuse, unless the log has one that is as new.
 func (r *Replica) noteReuse(reused id.Timestamp, now Moment) error {
-	if reused <= r.applied.reuse.or(r.leading.reuse).Reused {
+	if reused <= r.applied.reuse.Or(r.leading.reuse).Reused {
 		return nil
 	}
 	payload := binary.LittleEndian.AppendUint64(nil, uint64(reused))
@@ -42,16 +43,16 @@ func (r *Replica) noteReuse(reused id.Timestamp, now Moment) error {
 	return r.serving()
 }
 
-// or returns the newer of two.
-func (n NameReuse) or(other NameReuse) NameReuse {
+// Or returns the newer of two.
+func (n NameReuse) Or(other NameReuse) NameReuse {
 	if other.Reused > n.Reused {
 		return other
 	}
 	return n
 }
 
-// check reports whether a batch may start its producer at any sequence. s is nil for an unknown producer.
-func (n NameReuse) check(s *ProducerState, p *Produce, h *batch.Header) (restarts bool, err error) {
+// checkReuse reports whether a batch may start its producer at any sequence. s is nil for an unknown producer.
+func checkReuse(n NameReuse, s *ProducerState, p *Produce, h *batch.Header) (restarts bool, err error) {
 	if s == nil || !p.AnySequence || h.Epoch < s.Epoch {
 		return false, nil
 	}
@@ -65,7 +66,7 @@ func (n NameReuse) check(s *ProducerState, p *Produce, h *batch.Header) (restart
 }
 
 // dropStale empties a stale window that the producer's next batch does not continue. s may be nil.
-func (n NameReuse) dropStale(s *ProducerState, h *batch.Header) {
+func dropStale(n NameReuse, s *ProducerState, h *batch.Header) {
 	if s == nil || len(s.Last) == 0 {
 		return
 	}
@@ -92,7 +93,7 @@ func encodeReuse(c *Checkpoint, dst []byte) []byte {
 	return binary.LittleEndian.AppendUint64(dst, uint64(c.Reuse.Offset))
 }
 
-func decodeReuse(c *Checkpoint, d *decoder) {
-	c.Reuse = NameReuse{id.Timestamp(d.u64()), id.Offset(d.u64())}
-	d.short = d.short || c.Reuse.Reused == 0
+func decodeReuse(c *Checkpoint, d *fixed.Decoder) {
+	c.Reuse = NameReuse{id.Timestamp(d.U64()), id.Offset(d.U64())}
+	d.Short = d.Short || c.Reuse.Reused == 0
 }

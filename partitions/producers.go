@@ -8,6 +8,7 @@ import (
 
 	"troupe/partitions/batch"
 	"troupe/partitions/id"
+	"troupe/partitions/internal/fixed"
 )
 
 // WindowBatches is how many recent batches a partition keeps for each producer, and so how many the
@@ -50,7 +51,7 @@ func (p *producers) find(producer id.Producer) *ProducerState {
 }
 
 // apply records the batch at index.
-func (p *producers) apply(h batch.Header, index id.Index) { p.touch(h.Producer, index).note(h) }
+func (p *producers) apply(h batch.Header, index id.Index) { noteBatch(p.touch(h.Producer, index), h) }
 
 // touch returns a producer's state for the entry at index to change. It creates one if necessary.
 func (p *producers) touch(producer id.Producer, index id.Index) *ProducerState {
@@ -81,7 +82,7 @@ func (p *producers) evict(transactions *transactionTable) {
 func (p *producers) snapshot() []ProducerState {
 	out := make([]ProducerState, 0, p.order.Len())
 	for e := p.order.Front(); e != nil; e = e.Next() {
-		out = append(out, e.Value.(*trackedProducer).clone())
+		out = append(out, cloneProducer(&e.Value.(*trackedProducer).ProducerState))
 	}
 	slices.SortFunc(out, func(a, b ProducerState) int { return compare(a.Producer, b.Producer) })
 	return out
@@ -92,7 +93,7 @@ func (p *producers) restore(states []ProducerState) {
 	states = slices.Clone(states)
 	slices.SortFunc(states, func(a, b ProducerState) int { return compare(a.Touched, b.Touched) })
 	for _, s := range states {
-		p.byID[s.Producer] = p.order.PushBack(&trackedProducer{ProducerState: s.clone()})
+		p.byID[s.Producer] = p.order.PushBack(&trackedProducer{ProducerState: cloneProducer(&s)})
 	}
 }
 
@@ -106,14 +107,14 @@ func compare[T ~int64 | ~uint64](a, b T) int {
 	return 0
 }
 
-func (s *ProducerState) clone() ProducerState {
+func cloneProducer(s *ProducerState) ProducerState {
 	c := *s
-	c.Last = slices.Clone(nilIfEmpty(s.Last))
+	c.Last = slices.Clone(fixed.NilIfEmpty(s.Last))
 	return c
 }
 
-// note adds a batch to the window. A new epoch starts a new window.
-func (s *ProducerState) note(h batch.Header) {
+// noteBatch adds a batch to the window. A new epoch starts a new window.
+func noteBatch(s *ProducerState, h batch.Header) {
 	if h.Epoch != s.Epoch {
 		s.Epoch, s.Last = h.Epoch, s.Last[:0]
 	}
@@ -123,8 +124,8 @@ func (s *ProducerState) note(h batch.Header) {
 	s.Last = append(s.Last, Appended{First: h.FirstSequence, Final: h.LastSequence(), Base: h.BaseOffset})
 }
 
-// end records a marker. A newer epoch fences the earlier ones and starts at sequence 0.
-func (s *ProducerState) end(epoch int16, number TransactionNumber) {
+// noteMarker records a marker. A newer epoch fences the earlier ones and starts at sequence 0.
+func noteMarker(s *ProducerState, epoch int16, number TransactionNumber) {
 	if epoch > s.Epoch {
 		s.Epoch, s.Last = epoch, s.Last[:0]
 	}
@@ -140,7 +141,7 @@ type sequenceResult struct {
 // checkSequence checks a batch against its producer's latest batches. s is nil for an unknown
 // producer. Errors wrap ErrUnknownProducer, ErrFencedProducer, ErrOutOfOrderSequence or
 // ErrDuplicate.
-func (s *ProducerState) checkSequence(h batch.Header) (sequenceResult, error) {
+func checkSequence(s *ProducerState, h batch.Header) (sequenceResult, error) {
 	switch {
 	case s == nil && h.FirstSequence == 0:
 		return sequenceResult{}, nil

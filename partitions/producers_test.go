@@ -32,7 +32,7 @@ func TestSequencesWrap(t *testing.T) {
 		{math.MaxInt32 - 9, 3, ErrDuplicate, false},
 		{1, 1, ErrOutOfOrderSequence, false},
 	} {
-		v, err := s.checkSequence(header(1, 0, c.first, c.records, 0))
+		v, err := checkSequence(s, header(1, 0, c.first, c.records, 0))
 		if !errors.Is(err, c.err) || v.duplicate != c.duplicate {
 			t.Errorf("sequence %d of %d records: duplicate %v, %v; want %v, %v", c.first, c.records, v.duplicate, err, c.duplicate, c.err)
 		}

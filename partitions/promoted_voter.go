@@ -24,7 +24,7 @@ func (r *Replica) learnPromotion(m Message) {
 	if k := m.Kind(); k != KindVote && k != KindPreVote {
 		return
 	}
-	if r.role != RoleLearner || r.applied.configuration.votes(r.options.Replica) {
+	if r.role != RoleLearner || r.applied.configuration.Votes(r.options.Replica) {
 		return
 	}
 	shared := r.log.lastShared(r.applied.index, id.Index(m.raft.GetIndex()), id.Term(m.raft.GetLogTerm()))

@@ -63,7 +63,7 @@ func NewQuarantine(log Log, reason error) *Quarantine {
 		Withheld: transactions.withheld(seen.logStart, seen.next),
 	}
 	if end := max(ManifestOf(log).Through, seen.tier.End); end > b.Withheld.StableOffset(b.HighWatermark) {
-		b.HighWatermark, b.Withheld = b.Withheld.including(b.HighWatermark, end)
+		b.HighWatermark, b.Withheld = boundsIncluding(b.Withheld, b.HighWatermark, end)
 	}
 	q.bounds, q.aborted, q.tier = b, transactions.aborted, seen.tier
 	return q
@@ -170,7 +170,7 @@ func newTransactionScan(c *Checkpoint) *transactionScan {
 	s := &transactionScan{state: newApplied(DefaultLimits.Producers), undecided: math.MaxInt64}
 	if c != nil {
 		s.state.restore(c)
-		s.aborted = c.Aborted.clipped()
+		s.aborted = c.Aborted.Clipped()
 	}
 	return s
 }

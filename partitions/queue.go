@@ -8,6 +8,7 @@ import (
 
 	"troupe/partitions/batch"
 	"troupe/partitions/id"
+	"troupe/partitions/internal/fixed"
 	"troupe/partitions/queues"
 	"troupe/partitions/tier"
 )
@@ -40,7 +41,7 @@ func (q *QueueRead) Run(log Log, lend func(func(*batch.Decompressor))) error {
 		if err != nil {
 			return nil, err
 		}
-		return q.aborted.filter(log.Aborted(), batches)
+		return q.aborted.Filter(log.Aborted(), batches)
 	}, lend)
 	if _, missed := errors.AsType[*tier.Miss](err); (missed || errors.Is(err, ErrOffsetOutOfRange)) && q.read.Partial() {
 		return nil // a read can be repeated only from its start, and the next one asks for the rest
@@ -300,10 +301,10 @@ func (s *queueServer) resign(err error) {
 // The checkpoint section of queues is an encoded queues.Table.
 func encodeQueues(c *Checkpoint, dst []byte) []byte { return append(dst, c.Queues...) }
 
-func decodeQueues(c *Checkpoint, d *decoder) {
-	c.Queues = append([]byte(nil), d.take(len(d.rest))...)
+func decodeQueues(c *Checkpoint, d *fixed.Decoder) {
+	c.Queues = append([]byte(nil), d.Take(len(d.Rest))...)
 	_, err := queues.ParseTable(c.Queues)
-	d.short = d.short || err != nil || len(c.Queues) == 0
+	d.Short = d.Short || err != nil || len(c.Queues) == 0
 }
 
 // restoreQueues returns the table of a checkpoint, which was validated when it was decoded.

@@ -14,7 +14,7 @@ import (
 // leadingNode returns the leader of replicas 1 and 2, with no output pending.
 func leadingNode(t *testing.T, maxUncommitted int) *raftNode {
 	storage := raft.NewMemoryStorage()
-	if err := storage.ApplySnapshot((&Checkpoint{Index: 1, Term: 1, Configuration: Configuration{Voters: []id.Replica{1, 2}}}).toRaft(nil)); err != nil {
+	if err := storage.ApplySnapshot(raftSnapshot((&Checkpoint{Index: 1, Term: 1, Configuration: Configuration{Voters: []id.Replica{1, 2}}}), nil)); err != nil {
 		t.Fatal(err)
 	}
 	raw, err := raft.NewRawNode(&raft.Config{

@@ -62,7 +62,7 @@ func (s *raftStorage) InitialState() (*pb.HardState, *pb.ConfState, error) {
 	if s.newest == nil {
 		return h, &pb.ConfState{}, nil
 	}
-	return h, s.newest.Configuration.toRaft(), nil
+	return h, confState(s.newest.Configuration), nil
 }
 
 // Entries implements raft.Storage. It reports a read error as ErrCompacted, the only error that
@@ -124,7 +124,7 @@ func (s *raftStorage) Snapshot() (*pb.Snapshot, error) {
 	if base == nil || s.log.damage != nil {
 		return nil, raft.ErrSnapshotTemporarilyUnavailable
 	}
-	return base.toRaft(nil), nil // send fills in the data for each recipient
+	return raftSnapshot(base, nil), nil // send fills in the data for each recipient
 }
 
 func (l *raftLog) term(i id.Index) (id.Term, error) {
@@ -253,7 +253,7 @@ func toRaft(e Entry) *pb.Entry {
 	return out
 }
 
-func (c Configuration) toRaft() *pb.ConfState {
+func confState(c Configuration) *pb.ConfState {
 	ids := func(replicas []id.Replica) []uint64 {
 		out := make([]uint64, len(replicas))
 		for i, r := range replicas {

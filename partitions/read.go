@@ -25,7 +25,7 @@ func newRead(f Fetch, until id.Offset, aborted *AbortedRanges, resp FetchAnswer)
 func (r *Read) Run(log Log) error {
 	batches, lease, err := log.LeaseBatches(r.From, r.Until, r.MaxBytes)
 	if err == nil {
-		batches, err = r.aborted.filter(log.Aborted(), batches)
+		batches, err = r.aborted.Filter(log.Aborted(), batches)
 	}
 	if err != nil {
 		return err
@@ -43,13 +43,13 @@ func (r *Read) Run(log Log) error {
 		end = max(end, h.NextOffset())
 	}
 	if end > r.Until {
-		a.HighWatermark, a.Withheld = a.Withheld.including(a.HighWatermark, end)
+		a.HighWatermark, a.Withheld = boundsIncluding(a.Withheld, a.HighWatermark, end)
 	}
 	return nil
 }
 
-// including returns the bounds of a partition that is known to be stable and readable up to end.
-func (w Withheld) including(highWatermark, end id.Offset) (id.Offset, Withheld) {
+// boundsIncluding returns the bounds of a partition that is known to be stable and readable up to end.
+func boundsIncluding(w Withheld, highWatermark, end id.Offset) (id.Offset, Withheld) {
 	stable, readable := max(w.StableOffset(highWatermark), end), max(w.ReadableEnd(highWatermark), end)
 	highWatermark = max(highWatermark, end)
 	return highWatermark, Withheld{Unstable: highWatermark - stable, Unreadable: highWatermark - readable}

@@ -29,7 +29,7 @@ func (d *RecordDigest) Add(b []byte, until id.Offset, decompressor *batch.Decomp
 		return fmt.Errorf("%w: %v", ErrDamaged, err)
 	}
 	var scratch []byte
-	err = decompressor.Walk(b, maxSearchBytes, math.MaxInt, func(r *batch.Record) bool {
+	err = decompressor.Walk(b, MaxDecompressedBytes, math.MaxInt, func(r *batch.Record) bool {
 		if r.Offset >= d.Next && r.Offset < until {
 			scratch = appendRecordFields(scratch[:0], r)
 			d.Sum = crc64.Update(d.Sum, crc64ECMA, scratch)

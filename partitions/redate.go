@@ -8,6 +8,7 @@ import (
 	"time"
 
 	"troupe/partitions/id"
+	"troupe/partitions/internal/fixed"
 )
 
 // A leader with a wrong clock can leave an entry time far in the future, and nothing would age until
@@ -60,7 +61,7 @@ func (a *applied) stepRedate(e Entry) error {
 	peaks := append(slices.Clone(a.redating.Peaks), a.clock)
 	slices.Sort(peaks)
 	peaks = slices.DeleteFunc(slices.Compact(peaks), func(t id.Timestamp) bool { return t <= at })
-	a.clock, a.redating = at, Redating{Index: e.Index, Time: at, Peaks: nilIfEmpty(peaks[max(0, len(peaks)-maxPeaks):])}
+	a.clock, a.redating = at, Redating{Index: e.Index, Time: at, Peaks: fixed.NilIfEmpty(peaks[max(0, len(peaks)-maxPeaks):])}
 
 	for p := a.producers.order.Front(); p != nil; p = p.Next() {
 		p.Value.(*trackedProducer).usedAt = at
@@ -68,7 +69,7 @@ func (a *applied) stepRedate(e Entry) error {
 	for _, t := range a.transactions.open {
 		t.Started = min(t.Started, at) // it is only displayed
 	}
-	a.dates = a.dates.redated(at)
+	a.dates = a.dates.Redated(at)
 	if marks := a.compaction.Marks; len(marks) > 0 {
 		a.compaction.Marks = []SettledMark{{marks[len(marks)-1].Offset, at}}
 	}
@@ -89,7 +90,7 @@ type redatePoint struct {
 	time  id.Timestamp
 }
 
-func (d *Redating) point() redatePoint { return redatePoint{d.Index, d.Time} }
+func redatePointOf(d *Redating) redatePoint { return redatePoint{d.Index, d.Time} }
 
 // timeOf returns the time from which an entry ages. It never decreases along the log.
 func (p redatePoint) timeOf(e *Entry) id.Timestamp {
@@ -136,7 +137,7 @@ func (r *Replica) Misdated(now Moment) bool {
 
 // redatedSince reports whether an entry that the leader proposes now follows a later EntryRedate than p.
 func (r *Replica) redatedSince(p redatePoint) bool {
-	return p != r.applied.redating.point() || r.leading.redater.proposed > r.applied.index
+	return p != redatePointOf(&r.applied.redating) || r.leading.redater.proposed > r.applied.index
 }
 
 // checkTime makes a leader propose an EntryRedate if one is needed. That works on a full disk, because
@@ -193,13 +194,13 @@ func encodeRedating(c *Checkpoint, dst []byte) []byte {
 	return dst
 }
 
-func decodeRedating(c *Checkpoint, d *decoder) {
-	c.Redating = Redating{Index: id.Index(d.u64()), Time: id.Timestamp(d.u64())}
+func decodeRedating(c *Checkpoint, d *fixed.Decoder) {
+	c.Redating = Redating{Index: id.Index(d.U64()), Time: id.Timestamp(d.U64())}
 	previous := c.Redating.Time
-	for range d.count(8) {
-		peak := id.Timestamp(d.u64())
-		d.short = d.short || peak <= previous
+	for range d.Count(8) {
+		peak := id.Timestamp(d.U64())
+		d.Short = d.Short || peak <= previous
 		c.Redating.Peaks, previous = append(c.Redating.Peaks, peak), peak
 	}
-	d.short = d.short || c.Redating.Index == 0
+	d.Short = d.Short || c.Redating.Index == 0
 }

@@ -31,7 +31,7 @@ func (r *Replica) voteAfterRemoval(m Message) Message {
 	candidateLast := id.Index(m.raft.GetIndex())
 	term, err := r.log.term(candidateLast)
 	shared := err == nil && term == id.Term(m.raft.GetLogTerm()) && candidateLast >= r.applied.index && candidateLast < r.log.last
-	if !shared || r.applied.configuration.votes(r.options.Replica) || r.log.changed > r.applied.index {
+	if !shared || r.applied.configuration.Votes(r.options.Replica) || r.log.changed > r.applied.index {
 		return m
 	}
 	last, _ := r.log.term(r.log.last)

@@ -236,7 +236,7 @@ func New(o Options, now Moment) (*Replica, error) {
 	}
 	r.node = raftNode{raw: node, maxUncommitted: r.limits.UncommittedBytes}
 	r.drain()
-	if c := r.applied.configuration; r.failure == nil && len(c.Voters) == 1 && c.votes(o.Replica) && len(c.Outgoing) == 0 &&
+	if c := r.applied.configuration; r.failure == nil && len(c.Voters) == 1 && c.Votes(o.Replica) && len(c.Outgoing) == 0 &&
 		!r.restored.pending {
 		r.step(r.node.Campaign) // it is the only voter
 	}
@@ -283,9 +283,9 @@ func (r *Replica) restore(found Recovered) error {
 	}
 	r.applied.restore(c)
 	r.applied.tier, r.tiering.durable = found.TierState(), found.TierState()
-	r.aborted = c.Aborted.clipped()
+	r.aborted = c.Aborted.Clipped()
 	if found.Base != nil {
-		r.aborted.trim(found.Base)
+		r.aborted.Trim(found.Base)
 	}
 	r.reconfiguration.sealed = c.Assignment == 0
 	r.checkpoint.saved, r.checkpoint.start = c.Index, c.LogStart
@@ -337,7 +337,7 @@ func (r *Replica) votesAlone() bool {
 
 // passiveRole returns the replica's role when it neither leads nor campaigns.
 func (r *Replica) passiveRole() Role {
-	if r.applied.configuration.votes(r.options.Replica) {
+	if r.applied.configuration.Votes(r.options.Replica) {
 		return RoleFollower
 	}
 	return RoleLearner

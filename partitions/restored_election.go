@@ -49,7 +49,7 @@ func (e *restoredElection) admits(m Message) bool {
 		return true
 	}
 	c := &e.applied.configuration
-	if c.votes(m.From) && !slices.Contains(e.granted, m.From) {
+	if c.Votes(m.From) && !slices.Contains(e.granted, m.From) {
 		e.granted = append(e.granted, m.From)
 	}
 	return e.mayLead()
@@ -64,7 +64,7 @@ func (e *restoredElection) holdsSoleVoter() bool {
 func (e *restoredElection) mayLead() bool {
 	c := &e.applied.configuration
 	missing := func(r id.Replica) bool { return r != e.options.Replica && !slices.Contains(e.granted, r) }
-	moved := slices.ContainsFunc(e.want.Replicas, func(p Placed) bool { return !c.votes(p.Replica) })
+	moved := slices.ContainsFunc(e.want.Replicas, func(p Placed) bool { return !c.Votes(p.Replica) })
 	return e.options.Restored(e.options.Node) && (!moved || e.ticks >= restoredMoveTicks) &&
 		!slices.ContainsFunc(c.Voters, missing) && !slices.ContainsFunc(c.Outgoing, missing)
 }

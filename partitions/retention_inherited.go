@@ -16,7 +16,7 @@ import (
 const maxExpiryPause = 10 * time.Second
 
 // expiryPause returns the least time between two searches.
-func (k Retention) expiryPause() time.Duration {
+func expiryPause(k Retention) time.Duration {
 	return time.Duration(min(k.Millis/marksPerSpan, maxExpiryPause.Milliseconds())) * time.Millisecond
 }
 
@@ -36,7 +36,7 @@ type expirySearch struct {
 	expired               // the start, and once done is set the result
 	until       id.Offset // the stable offset
 	first, last id.Index  // the applied entries
-	dates       appendDates
+	dates       AppendDates
 	// undated is set if the records in segments count by their timestamps alone, for lack of dates.
 	undated bool
 	done    bool
@@ -49,7 +49,7 @@ func (k *retainer) cutoff(now Moment) id.Timestamp {
 
 // stillExpired reports whether the clock has not gone back since the last search.
 func (k *retainer) stillExpired(now Moment) bool {
-	return k.expired.cutoff <= k.cutoff(now) && k.expired.redated == k.applied.redating.point()
+	return k.expired.cutoff <= k.cutoff(now) && k.expired.redated == redatePointOf(&k.applied.redating)
 }
 
 // trustsAges reports whether the clock and the times of entries may be used to delete records.
@@ -70,8 +70,8 @@ func (k *retainer) planExpiry(now Moment, segments segmentsState) *expirySearch 
 	if from.below >= k.applied.stable() || k.host.Believe(now).Time < from.due {
 		return nil
 	}
-	from.cutoff, from.redated, from.segments = k.cutoff(now), k.applied.redating.point(), segments
-	k.searchAt = now.Elapsed + k.options.Settings.Retention.expiryPause()
+	from.cutoff, from.redated, from.segments = k.cutoff(now), redatePointOf(&k.applied.redating), segments
+	k.searchAt = now.Elapsed + expiryPause(k.options.Settings.Retention)
 	return &expirySearch{
 		expired: from, until: k.applied.stable(), first: k.log.first, last: k.host.appliedInLog(),
 		dates: k.applied.dates, undated: !k.datesRecords(),
@@ -82,7 +82,7 @@ func (k *retainer) planExpiry(now Moment, segments segmentsState) *expirySearch 
 func (k *retainer) inheritedPause(now Moment) time.Duration {
 	pause := NoDeadline
 	if k.expired.below > k.applied.logStart { // a change of the catalog can release them
-		pause = k.options.Settings.Retention.expiryPause()
+		pause = expiryPause(k.options.Settings.Retention)
 	}
 	if k.expired.below < k.applied.stable() {
 		pause = min(pause, max(k.searchAt-now.Elapsed, timeUntil(k.expired.due, k.host.Believe(now).Time)))
@@ -120,7 +120,7 @@ func (s *Survey) searchExpired(log Log) error {
 // findYoung returns the first offset below until that is not known to have been appended before the cutoff,
 // or until. That can change once the cutoff passes since, which is 0 if it is unknown.
 func (e *expirySearch) findYoung(log Log, until id.Offset) (at id.Offset, since id.Timestamp, err error) {
-	from, later := e.dates.before(e.cutoff)
+	from, later := e.dates.Before(e.cutoff)
 	if from = max(from, e.below); from >= until {
 		return until, 0, nil
 	}

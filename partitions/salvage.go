@@ -78,11 +78,14 @@ func restartQueues(encoded []byte, start id.Offset) ([]byte, error) {
 	return restarted.Encode(), err
 }
 
+// salvageScanBytes is how much of the log is read at once to find its first offset.
+const salvageScanBytes = 1 << 20
+
 // frontOffset returns the next offset before the first entry of a log.
 func frontOffset(log Log) (id.Offset, error) {
 	found := log.Recovered()
 	for next := found.First; next <= found.Last; {
-		entries, err := log.Entries(next, found.Last+1, quarantineScanBytes)
+		entries, err := log.Entries(next, found.Last+1, salvageScanBytes)
 		if err != nil {
 			return 0, err
 		}

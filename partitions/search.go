@@ -9,9 +9,9 @@ import (
 	"troupe/partitions/id"
 )
 
-// maxSearchBytes bounds the decompressed size of a batch in a Search. The real size was already
-// limited when the batch was produced.
-const maxSearchBytes = 1 << 30
+// MaxDecompressedBytes bounds the decompressed size of a batch that is searched or digested. The real
+// size was already limited when the batch was produced.
+const MaxDecompressedBytes = 1 << 30
 
 // Find returns the offset and timestamp of the first record in [From, Until) whose timestamp is at
 // least Time. found is false if there is none. Timestamps need not be ordered, so it asks the log
@@ -85,14 +85,14 @@ func (s *Search) respond(at id.Offset, stamp id.Timestamp, found bool, err error
 	a := &s.Answer
 	a.Offset, a.Time = at, stamp
 	if at >= s.Until { // in a batch of a pass that has ended meanwhile
-		a.HighWatermark, a.Withheld = a.Withheld.including(a.HighWatermark, at+1)
+		a.HighWatermark, a.Withheld = boundsIncluding(a.Withheld, a.HighWatermark, at+1)
 	}
 	return nil
 }
 
 // within looks for the record in one batch.
 func (s *Search) within(b []byte, d *batch.Decompressor) (at id.Offset, stamp id.Timestamp, found bool, err error) {
-	err = d.Walk(b, maxSearchBytes, math.MaxInt, func(r *batch.Record) bool {
+	err = d.Walk(b, MaxDecompressedBytes, math.MaxInt, func(r *batch.Record) bool {
 		if r.Offset >= s.From && r.Timestamp >= s.Time {
 			at, stamp, found = r.Offset, r.Timestamp, true
 		}

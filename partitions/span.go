@@ -37,9 +37,9 @@ func (e *Entry) Span() (s Span, ok bool, err error) {
 	return s, true, nil
 }
 
-// advance returns the log's next offset after the entry, given the one before it. The error unwraps
+// Advance returns the log's next offset after the entry, given the one before it. The error unwraps
 // to ErrDamaged if the entry cannot follow.
-func (e *Entry) advance(next id.Offset) (id.Offset, error) {
+func (e *Entry) Advance(next id.Offset) (id.Offset, error) {
 	s, ok, err := e.Span()
 	switch {
 	case !ok:

@@ -146,7 +146,7 @@ func (r *Replica) Status() Status {
 		Compaction: r.compactor.status(), Tier: r.tiering.Status(), Asleep: r.sleep.offer.asleep,
 	}
 	for _, p := range r.applied.nodes {
-		if r.applied.configuration.votes(p.Replica) {
+		if r.applied.configuration.Votes(p.Replica) {
 			s.Voters = append(s.Voters, p)
 		} else {
 			s.Learners = append(s.Learners, p)

@@ -80,7 +80,7 @@ func (t *Tiering) Plan(now Moment) *TierPlan {
 			settings: settings, term: t.term, from: t.firstLocal(), stable: t.applied.stable(),
 			segmentBytes: int64(t.limits.TierSegmentBytes),
 		},
-		now: t.host.Believe(now).Time, first: t.log.first, last: t.host.appliedInLog(), redated: t.applied.redating.point(),
+		now: t.host.Believe(now).Time, first: t.log.first, last: t.host.appliedInLog(), redated: redatePointOf(&t.applied.redating),
 	}
 	if t.applied.tier.Segments < smallTierSegments {
 		p.segmentBytes = min(p.segmentBytes, settings.SegmentBytes)

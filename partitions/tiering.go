@@ -5,6 +5,7 @@ import (
 	"fmt"
 
 	"troupe/partitions/id"
+	"troupe/partitions/internal/fixed"
 	"troupe/partitions/tier"
 )
 
@@ -200,8 +201,8 @@ func encodeTier(c *Checkpoint, dst []byte) []byte {
 	return c.Tier.AppendTo(dst)
 }
 
-func decodeTier(c *Checkpoint, d *decoder) {
+func decodeTier(c *Checkpoint, d *fixed.Decoder) {
 	var err error
-	c.Tier, err = tier.ParseState(d.take(len(d.rest)))
-	d.short = d.short || err != nil
+	c.Tier, err = tier.ParseState(d.Take(len(d.Rest)))
+	d.Short = d.Short || err != nil
 }

@@ -139,7 +139,7 @@ func (t *transactionWriter) proposeMarker(m Marker, w waiter, now Moment) error 
 	}
 	t.enlisting.ended(m.Producer, m.Number)
 	open := t.openTransaction(m.Producer)
-	ends := open.endedBy(m.Number)
+	ends := open.EndedBy(m.Number)
 	if !ends && (m.Number <= t.lastEnded(m.Producer) || open != nil && m.Number < open.Number) {
 		t.host.awaitProducer(m.Producer, w) // the first marker may still be among its proposals
 		return nil
@@ -148,7 +148,7 @@ func (t *transactionWriter) proposeMarker(m Marker, w waiter, now Moment) error 
 	if err != nil {
 		return err
 	}
-	f.state.end(m.Epoch, m.Number)
+	noteMarker(&f.state, m.Epoch, m.Number)
 	if ends {
 		f.open = nil
 	}

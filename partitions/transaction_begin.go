@@ -5,6 +5,7 @@ import (
 	"fmt"
 
 	"troupe/partitions/id"
+	"troupe/partitions/internal/fixed"
 )
 
 // Begin opens a transaction in a partition. The leader proposes it together with the transaction's
@@ -32,27 +33,27 @@ func (b Begin) AppendTo(dst []byte) []byte {
 
 // ParseBegin decodes the payload of an EntryBegin. Errors unwrap to ErrMalformed.
 func ParseBegin(payload []byte) (Begin, error) {
-	d := decoder{rest: payload}
-	b := d.begin()
-	if d.short || len(d.rest) > 0 || b.ID == "" {
+	d := fixed.Decoder{Rest: payload}
+	b := decodeBegin(&d)
+	if d.Short || len(d.Rest) > 0 || b.ID == "" {
 		return Begin{}, fmt.Errorf("invalid entry for the start of a transaction (%d bytes): %w",
 			len(payload), ErrMalformed)
 	}
 	return b, nil
 }
 
-func (d *decoder) begin() Begin {
-	b := Begin{Producer: id.Producer(d.u64()), Epoch: int16(d.u16()), Number: TransactionNumber(d.u64())}
-	b.ID = string(d.take(d.count(1)))
-	d.short = d.short || b.Producer <= 0 || b.Epoch < 0 || b.Number <= 0
+func decodeBegin(d *fixed.Decoder) Begin {
+	b := Begin{Producer: id.Producer(d.U64()), Epoch: int16(d.U16()), Number: TransactionNumber(d.U64())}
+	b.ID = string(d.Take(d.Count(1)))
+	d.Short = d.Short || b.Producer <= 0 || b.Epoch < 0 || b.Number <= 0
 	return b
 }
 
-// lost reports whether the transaction's EntryBegin was lost in a repair. Its id is then unknown,
+// Lost reports whether the transaction's EntryBegin was lost in a repair. Its id is then unknown,
 // and Number is only a lower bound.
-func (b *Begin) lost() bool { return b.ID == "" }
+func (b *Begin) Lost() bool { return b.ID == "" }
 
-// endedBy reports whether a marker with a number ends the transaction. b may be nil.
-func (b *Begin) endedBy(n TransactionNumber) bool {
-	return b != nil && (n == b.Number || b.lost() && n > b.Number)
+// EndedBy reports whether a marker with a number ends the transaction. b may be nil.
+func (b *Begin) EndedBy(n TransactionNumber) bool {
+	return b != nil && (n == b.Number || b.Lost() && n > b.Number)
 }

@@ -5,6 +5,7 @@ import (
 	"slices"
 
 	"troupe/partitions/id"
+	"troupe/partitions/internal/fixed"
 )
 
 // TransactionState is the part of a checkpoint that describes transactions.
@@ -29,13 +30,13 @@ func (c *Checkpoint) Withheld() Withheld {
 	case t == nil:
 		return Withheld{}
 	case len(t.Open) > 0:
-		return withhold(c.LogStart, t.Open[0].Readable, t.Open[0].First, c.NextOffset)
+		return Withhold(c.LogStart, t.Open[0].Readable, t.Open[0].First, c.NextOffset)
 	default:
-		return withhold(c.LogStart, t.Readable, c.NextOffset, c.NextOffset)
+		return Withhold(c.LogStart, t.Readable, c.NextOffset, c.NextOffset)
 	}
 }
 
-func (o TransactionProgress) clone() TransactionProgress {
+func cloneProgress(o TransactionProgress) TransactionProgress {
 	o.Spans = slices.Clone(o.Spans)
 	return o
 }
@@ -47,7 +48,7 @@ func (t *transactionTable) snapshot() *TransactionState {
 	}
 	s := &TransactionState{Readable: t.readable}
 	for _, o := range t.open {
-		s.Open = append(s.Open, o.clone())
+		s.Open = append(s.Open, cloneProgress(*o))
 	}
 	return s
 }
@@ -57,7 +58,7 @@ func (t *transactionTable) restore(c *Checkpoint) {
 	if s := c.Transactions; s != nil {
 		t.used, t.readable = true, s.Readable
 		for _, o := range s.Open {
-			t.add(new(o.clone()))
+			t.add(new(cloneProgress(o)))
 		}
 	}
 }
@@ -86,19 +87,19 @@ func encodeTransactions(c *Checkpoint, dst []byte) []byte {
 // progressBytes is the size of an open transaction without its id and spans.
 const progressBytes = 22 + 3*8 + 4
 
-func decodeTransactions(c *Checkpoint, d *decoder) {
-	t := &TransactionState{Readable: id.Offset(d.u64())}
+func decodeTransactions(c *Checkpoint, d *fixed.Decoder) {
+	t := &TransactionState{Readable: id.Offset(d.U64())}
 	for i := range c.Producers {
-		c.Producers[i].Ended = TransactionNumber(d.u64())
+		c.Producers[i].Ended = TransactionNumber(d.U64())
 	}
-	for range d.count(progressBytes) {
+	for range d.Count(progressBytes) {
 		o := TransactionProgress{
-			Begin: d.begin(), First: id.Offset(d.u64()), Started: id.Timestamp(d.u64()), Readable: id.Offset(d.u64()),
+			Begin: decodeBegin(d), First: id.Offset(d.U64()), Started: id.Timestamp(d.U64()), Readable: id.Offset(d.U64()),
 		}
-		for range d.count(16) {
-			o.Spans = append(o.Spans, Span{id.Offset(d.u64()), id.Offset(d.u64())})
+		for range d.Count(16) {
+			o.Spans = append(o.Spans, Span{id.Offset(d.U64()), id.Offset(d.U64())})
 		}
-		d.short = d.short || len(o.Spans) > maxSpans
+		d.Short = d.Short || len(o.Spans) > MaxSpans
 		t.Open = append(t.Open, o)
 	}
 	c.Transactions = t

@@ -30,7 +30,7 @@ func (r *TransactionReplay) Apply(e Entry) error {
 	}
 	r.aborted.Recent = append(r.aborted.Recent, r.applied.aborted...)
 	if len(r.aborted.Recent) >= DefaultLimits.AbortedRanges {
-		r.aborted.seal(e.Index, r.applied.stable())
+		r.aborted.Seal(e.Index, r.applied.stable())
 	}
 	return nil
 }
@@ -40,7 +40,7 @@ func (r *TransactionReplay) Apply(e Entry) error {
 func (r *TransactionReplay) Correct(c Checkpoint) *Checkpoint {
 	table := r.applied.transactions
 	table.used = true // also if all entries of transactions are lost
-	c.Transactions, c.Aborted, c.Producers = table.snapshot(), r.aborted.clipped(), slices.Clone(c.Producers)
+	c.Transactions, c.Aborted, c.Producers = table.snapshot(), r.aborted.Clipped(), slices.Clone(c.Producers)
 	for i := range c.Producers {
 		if s := r.applied.producers.find(c.Producers[i].Producer); s != nil {
 			c.Producers[i].Ended = max(c.Producers[i].Ended, s.Ended)

@@ -30,9 +30,9 @@ type TransactionProgress struct {
 	Spans []Span
 }
 
-// maxSpans bounds TransactionProgress.Spans. Beyond it, the readable end can be too high, though
+// MaxSpans bounds TransactionProgress.Spans. Beyond it, the readable end can be too high, though
 // never above the stable offset, until the transactions that began within a span have ended.
-const maxSpans = 32
+const MaxSpans = 32
 
 // transactionTable is the part of the applied state that tracks transactions.
 //
@@ -76,7 +76,7 @@ func (t *transactionTable) beginsWithin(from, to id.Offset) bool {
 func (t *transactionTable) write(o *TransactionProgress, s Span) {
 	spans := o.Spans[:0]
 	add := func(s Span) {
-		if n := len(spans); n == maxSpans || n > 0 && !t.beginsWithin(spans[n-1].Next, s.First) {
+		if n := len(spans); n == MaxSpans || n > 0 && !t.beginsWithin(spans[n-1].Next, s.First) {
 			spans[n-1].Next = s.Next
 		} else {
 			spans = append(spans, s)
@@ -118,7 +118,7 @@ func (a *applied) abort(o *TransactionProgress, at id.Offset) {
 // is an orphan: its coordinator has lost it, so no marker will come.
 func (a *applied) open(b Begin, at id.Offset) *TransactionProgress {
 	t := &a.transactions
-	if o := t.byProducer[b.Producer]; o != nil && o.lost() && o.Epoch == b.Epoch {
+	if o := t.byProducer[b.Producer]; o != nil && o.Lost() && o.Epoch == b.Epoch {
 		o.Begin = b // no marker has ended it, so it is the same transaction
 		return o
 	} else if o != nil {
@@ -163,13 +163,13 @@ func (a *applied) stepMarker(e Entry, at id.Offset) error {
 	t := &a.transactions
 	t.used = true
 	switch o := t.byProducer[m.Producer]; {
-	case o == nil || !o.endedBy(TransactionNumber(m.Number)):
+	case o == nil || !o.EndedBy(TransactionNumber(m.Number)):
 	case m.Commit:
 		t.commit(o)
 	default:
 		a.abort(o, at)
 	}
-	a.producers.touch(m.Producer, e.Index).end(m.Epoch, TransactionNumber(m.Number))
+	noteMarker(a.producers.touch(m.Producer, e.Index), m.Epoch, TransactionNumber(m.Number))
 	return nil
 }
 
@@ -194,17 +194,17 @@ func (a *applied) stable() id.Offset { return a.withheld().StableOffset(a.next) 
 
 func (a *applied) withheld() Withheld {
 	if t := &a.transactions; len(t.open) > 0 {
-		return withhold(a.logStart, t.open[0].Readable, t.open[0].First, a.next)
+		return Withhold(a.logStart, t.open[0].Readable, t.open[0].First, a.next)
 	}
-	return withhold(a.logStart, a.transactions.readable, a.next, a.next)
+	return Withhold(a.logStart, a.transactions.readable, a.next, a.next)
 }
 
-// withhold turns offsets into distances. DeleteRecords can move the log start past both.
-func withhold(start, readable, stable, next id.Offset) Withheld {
+// Withhold turns offsets into distances. DeleteRecords can move the log start past both.
+func Withhold(start, readable, stable, next id.Offset) Withheld {
 	return Withheld{Unstable: next - max(start, stable), Unreadable: next - max(start, readable)}
 }
 
-func (o *TransactionProgress) describe() OpenTransaction {
+func describeTransaction(o *TransactionProgress) OpenTransaction {
 	return OpenTransaction{
 		ID: o.ID, Producer: o.Producer, Epoch: o.Epoch, Number: o.Number, First: o.First, Started: o.Started,
 	}
@@ -215,7 +215,7 @@ func (t *transactionTable) oldest() OpenTransaction {
 	if len(t.open) == 0 {
 		return OpenTransaction{}
 	}
-	return t.open[0].describe()
+	return describeTransaction(t.open[0])
 }
 
 func (t *transactionTable) check(next id.Offset) {

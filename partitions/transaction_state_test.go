@@ -67,7 +67,7 @@ func FuzzParseBegin(f *testing.F) {
 	f.Add(Begin{Producer: 6, Number: 9}.AppendTo(nil))
 	f.Fuzz(func(t *testing.T, payload []byte) {
 		b, err := ParseBegin(payload)
-		if err != nil && !errors.Is(err, ErrMalformed) || err == nil && (b.lost() || !bytes.Equal(b.AppendTo(nil), payload)) {
+		if err != nil && !errors.Is(err, ErrMalformed) || err == nil && (b.Lost() || !bytes.Equal(b.AppendTo(nil), payload)) {
 			t.Fatalf("%x parses to %+v, %v", payload, b, err)
 		}
 	})
@@ -192,21 +192,21 @@ func TestInvalidTransactionEntriesAreDamage(t *testing.T) {
 	}
 }
 
-// The readable end is exact however transactions interleave. With more than maxSpans open at once,
+// The readable end is exact however transactions interleave. With more than MaxSpans open at once,
 // it may be too high for a while, but never decreases and never hides a record.
 func TestReadableEnd(t *testing.T) {
 	for seed := range uint64(40) {
 		random, s := rand.New(rand.NewPCG(seed, 0)), newScript(t)
 		producers, rarely := 5, 6
 		if seed%4 == 0 {
-			producers, rarely = 3*maxSpans, 300
+			producers, rarely = 3*MaxSpans, 300
 		}
 		committed, written, last := map[id.Offset]bool{}, map[id.Producer][]id.Offset{}, id.Offset(0)
 		for step := range 600 + producers {
 			p := id.Producer(1 + random.IntN(producers))
 			if step >= 600 {
 				p = id.Producer(step - 599)
-			} else if producers > maxSpans && step%2 == 0 {
+			} else if producers > MaxSpans && step%2 == 0 {
 				p = 1
 			}
 			switch open := s.transactions.find(p); {
@@ -231,7 +231,7 @@ func TestReadableEnd(t *testing.T) {
 			for want > 0 && !committed[want-1] {
 				want--
 			}
-			exact := producers < maxSpans || len(s.transactions.open) == 0
+			exact := producers < MaxSpans || len(s.transactions.open) == 0
 			if got < max(want, last) || got > s.stable() || exact && got != want {
 				t.Fatalf("seed %d, step %d: the readable end is %d after %d, want %d", seed, step, got, last, want)
 			}

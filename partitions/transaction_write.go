@@ -70,7 +70,7 @@ func (t *transactionWriter) repeats(h batch.Header) bool {
 	if s == nil {
 		return false
 	}
-	v, err := s.checkSequence(h)
+	v, err := checkSequence(s, h)
 	return v.duplicate || errors.Is(err, ErrDuplicate) || errors.Is(err, ErrFencedProducer)
 }
 
@@ -87,7 +87,7 @@ func (t *transactionWriter) join(p *Produce, h batch.Header, now Moment) (*Begin
 	case h.Epoch < open.Epoch:
 		return nil, fmt.Errorf("producer %d sent epoch %d, but its open transaction has epoch %d: %w",
 			h.Producer, h.Epoch, open.Epoch, ErrFencedProducer)
-	case h.Epoch > open.Epoch || open.lost() || open.Number < ended: // an orphan, or not known to be current
+	case h.Epoch > open.Epoch || open.Lost() || open.Number < ended: // an orphan, or not known to be current
 	case open.ID != p.Transaction.ID:
 		return nil, fmt.Errorf("producer %d does not belong to transactional id %q: %w",
 			h.Producer, p.Transaction.ID, ErrProducerMismatch)
@@ -105,7 +105,7 @@ func (t *transactionWriter) join(p *Produce, h batch.Header, now Moment) (*Begin
 	}
 	// A marker that has overtaken the response will not be sent again, so nothing would end this
 	// Begin.
-	if e.number <= max(ended, e.ended) || open != nil && !open.lost() && e.number <= open.Number {
+	if e.number <= max(ended, e.ended) || open != nil && !open.Lost() && e.number <= open.Number {
 		return nil, fmt.Errorf("transaction %d of producer %d has already ended in partition %v: %w",
 			e.number, h.Producer, t.options.Partition, ErrTransactionState)
 	}

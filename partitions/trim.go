@@ -204,7 +204,7 @@ func (t *trimmer) trimmed(base *Checkpoint) {
 	}
 	t.base = base
 	t.log.rebase(base)
-	t.aborted.trim(base)
+	t.aborted.Trim(base)
 	t.considerTrim()
 	t.checkpointForTrim()
 }

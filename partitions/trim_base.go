@@ -67,7 +67,7 @@ func (t *Trim) baseOf(state *Checkpoint) *Checkpoint {
 		c.History = History{}
 	}
 	if t.extended {
-		c.setGaps(t.gaps)
+		c.SetGaps(t.gaps)
 	} else {
 		c.TracksGaps, c.Gaps, c.ProducerTimes = false, nil, nil
 	}

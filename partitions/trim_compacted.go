@@ -1,8 +1,6 @@
 package partitions
 
-import (
-	"troupe/partitions/id"
-)
+import "troupe/partitions/id"
 
 // compactedTrimBytes is how much of the log one Trim drops after a pass. Appends wait while the files
 // are removed. Like trimBytes, it may be exceeded to reach a kept state.

@@ -61,13 +61,13 @@ var planted = []bug{
 	},
 	{
 		name:    "no check of sequences",
-		changes: []change{{"partitions/append.go", "v, err := r.producer(h.Producer).checkSequence(h)", "v, err := sequenceResult{}, error(nil)"}},
+		changes: []change{{"partitions/append.go", "v, err := checkSequence(r.producer(h.Producer), h)", "v, err := sequenceResult{}, error(nil)"}},
 		found:   []string{"replica: a producer's sequences must be consecutive"},
 	},
 	{
 		name: "no check of sequences, seen only by clients",
 		changes: []change{
-			{"partitions/append.go", "v, err := r.producer(h.Producer).checkSequence(h)", "v, err := sequenceResult{}, error(nil)"},
+			{"partitions/append.go", "v, err := checkSequence(r.producer(h.Producer), h)", "v, err := sequenceResult{}, error(nil)"},
 			{"simulation/broker.go", "Check: true, Watch: b.logs.watch", "Check: false"},
 		},
 		found: []string{"duplicate"},

@@ -11,7 +11,7 @@ var plantedInTransactions = []bug{
 	},
 	{
 		name: "a marker's number is ignored",
-		changes: []change{{"partitions/transaction_begin.go", "return b != nil && (n == b.Number || b.lost() && n > b.Number)",
+		changes: []change{{"partitions/transaction_begin.go", "return b != nil && (n == b.Number || b.Lost() && n > b.Number)",
 			"return b != nil"}},
 		found: []string{"transaction-outcome"}, workloads: "transactions", nodes: "1", faults: "repeated-marker",
 	},
@@ -90,7 +90,7 @@ var plantedInTransactions = []bug{
 	},
 	{
 		name:    "an aborted record wins a compaction pass",
-		changes: []change{{"partitions/compaction_job.go", "h.Control() || aborted.covers(&h)", "h.Control() || false && aborted.covers(&h)"}},
+		changes: []change{{"partitions/compaction_job.go", "h.Control() || aborted.Covers(&h)", "h.Control() || false && aborted.Covers(&h)"}},
 		found:   []string{"compacted-content"}, workloads: "transactions compaction", nodes: "1", length: "4s", faults: "none",
 	},
 }

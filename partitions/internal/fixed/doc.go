@@ -1,0 +1,2 @@
+// Package fixed decodes the fixed-width fields of checkpoints, entries and messages between replicas.
+package fixed
