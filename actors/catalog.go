@@ -12,6 +12,7 @@ import (
 	"troupe/partitions"
 	"troupe/partitions/catalog"
 	"troupe/partitions/id"
+	"troupe/partitions/replica"
 )
 
 // readyTime is how long a broker's start waits for partitions that are queued for a slot or have no
@@ -44,7 +45,7 @@ type catalogActor struct {
 	level         id.Level // Options.Level
 	maxLevel      id.Level // Options.Knows
 	keepDeleted   bool     // Options.KeepDeletedTopics
-	replicaLimits partitions.Limits
+	replicaLimits replica.Limits
 	node          *actor.PID
 	self          *actor.PID
 	own           *address // of the local replica of the catalog's partition, or nil

@@ -11,6 +11,7 @@ import (
 	"troupe/partitions"
 	"troupe/partitions/catalog"
 	"troupe/partitions/id"
+	"troupe/partitions/replica"
 )
 
 // sameCatalog waits until a broker has the same catalog as the first one.
@@ -278,8 +279,8 @@ func TestRemovedBeforeItKnewTheCatalog(t *testing.T) {
 		}
 		r := frameReader{rest: frame[frameHeader:]}
 		r.partition()
-		m, err := partitions.ParseMessage(r.bytes())
-		return err != nil || !heartbeats || m.Kind() != partitions.KindHeartbeat
+		m, err := replica.ParseMessage(r.bytes())
+		return err != nil || !heartbeats || m.Kind() != replica.KindHeartbeat
 	}
 	third := &testBroker{cluster: c, id: 3, disk: newMemoryDisk()}
 	c.brokers = append(c.brokers, third)

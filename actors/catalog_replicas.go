@@ -7,6 +7,7 @@ import (
 	"troupe/partitions"
 	"troupe/partitions/catalog"
 	"troupe/partitions/id"
+	"troupe/partitions/replica"
 	"troupe/partitions/sorted"
 )
 
@@ -206,8 +207,8 @@ func stateMachineOf(topic id.TopicID, limits *Limits) func() partitions.StateMac
 	return nil
 }
 
-func assignmentOf(a catalog.Assignment) partitions.Assignment {
-	return partitions.Assignment{Version: a.Version, Replicas: a.Replicas, Moving: a.Moving()}
+func assignmentOf(a catalog.Assignment) replica.Assignment {
+	return replica.Assignment{Version: a.Version, Replicas: a.Replicas, Moving: a.Moving()}
 }
 
 // configure sends a partition its topic's settings and its assignment, if they have changed.

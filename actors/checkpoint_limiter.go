@@ -12,7 +12,7 @@ type checkpointLimiter struct {
 	requests atomic.Int32 // in this tick
 }
 
-// allow implements partitions.Options.MayCheckpoint.
+// allow implements replica.Options.MayCheckpoint.
 func (l *checkpointLimiter) allow() bool {
 	return !l.limited.Load() || l.requests.Add(1) <= checkpointsPerTick
 }

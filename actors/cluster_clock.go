@@ -6,6 +6,7 @@ import (
 
 	"troupe/partitions"
 	"troupe/partitions/id"
+	"troupe/partitions/replica"
 )
 
 // clusterClock is the Clock of all actors. It shows the local wall clock, unless that is far from the
@@ -19,7 +20,7 @@ type clusterClock struct {
 
 // clockVerdict is the result of comparing the local wall clock with the others.
 type clockVerdict struct {
-	partitions.ClockStatus
+	replica.ClockStatus
 	// known is the latest reading of the time that a majority has shown. It is zero if Confirmed is.
 	known partitions.Moment
 	// settled is set once running brokers have disagreed with it for clockSettleTime, or from the start.

@@ -4,6 +4,7 @@ import (
 	"time"
 
 	"troupe/partitions"
+	"troupe/partitions/replica"
 )
 
 // A request to a coordinator, and its response. Each kind of coordinator has its own request number
@@ -58,15 +59,15 @@ func encodeCoordinated(head peerRequest, resp []byte, err error) []byte {
 	return appendBytes(head.responseFrame(err, 4+len(resp)), resp)
 }
 
-func (q *coordinatorCall[Q, A]) number() partitions.Request                    { return q.request }
-func (q *coordinatorCall[Q, A]) renumber(n partitions.Request)                 { q.request = n }
-func (q *coordinatorCall[Q, A]) passTo(*partitions.Replica, partitions.Moment) {}
-func (q *coordinatorCall[Q, A]) kindNumber() byte                              { return q.kind.number }
-func (q *coordinatorCall[Q, A]) until() time.Duration                          { return q.deadline }
-func (q *coordinatorCall[Q, A]) size() int                                     { return 4 + len(q.encode()) }
-func (q *coordinatorCall[Q, A]) reject(err error)                              { q.respond(q.req.Refuse(err)) }
-func (q *coordinatorCall[Q, A]) topic() *coordinatorTopic                      { return &q.kind.coordinatorTopic }
-func (q *coordinatorCall[Q, A]) reads() bool                                   { return q.kind.reads(q.req) }
+func (q *coordinatorCall[Q, A]) number() partitions.Request                 { return q.request }
+func (q *coordinatorCall[Q, A]) renumber(n partitions.Request)              { q.request = n }
+func (q *coordinatorCall[Q, A]) passTo(*replica.Replica, partitions.Moment) {}
+func (q *coordinatorCall[Q, A]) kindNumber() byte                           { return q.kind.number }
+func (q *coordinatorCall[Q, A]) until() time.Duration                       { return q.deadline }
+func (q *coordinatorCall[Q, A]) size() int                                  { return 4 + len(q.encode()) }
+func (q *coordinatorCall[Q, A]) reject(err error)                           { q.respond(q.req.Refuse(err)) }
+func (q *coordinatorCall[Q, A]) topic() *coordinatorTopic                   { return &q.kind.coordinatorTopic }
+func (q *coordinatorCall[Q, A]) reads() bool                                { return q.kind.reads(q.req) }
 
 func (q *coordinatorCall[Q, A]) encode() []byte {
 	if q.encoded == nil {

@@ -6,6 +6,7 @@ import (
 	"troupe/partitions"
 	"troupe/partitions/catalog"
 	"troupe/partitions/id"
+	"troupe/partitions/replica"
 )
 
 // A request to delete records, and its response:
@@ -35,7 +36,7 @@ var deleteKind = callKind[partitions.DeleteRecords, partitions.DeleteAnswer]{
 	requestKind: requestKind{number: reqDelete, level: catalog.FirstLevel, writes: always, collect: collectDeleted},
 
 	requestNumber: func(req *partitions.DeleteRecords) *partitions.Request { return &req.Request },
-	passTo:        (*partitions.Replica).DeleteRecords,
+	passTo:        (*replica.Replica).DeleteRecords,
 	errorResponse: func(err error) partitions.DeleteAnswer { return partitions.DeleteAnswer{Err: err} },
 	outcome:       func(resp partitions.DeleteAnswer) (id.Term, error) { return resp.Term, resp.Err },
 	rejectStale:   (*route).rejectStaleDeleted,
@@ -47,7 +48,7 @@ var deleteKind = callKind[partitions.DeleteRecords, partitions.DeleteAnswer]{
 	decodeResponse: decodeDeleted,
 }
 
-func collectDeleted(p *partition, out partitions.Outbox) {
+func collectDeleted(p *partition, out replica.Outbox) {
 	for _, resp := range out.Deleted {
 		if q, ok := p.finish(resp.Request).(*deleteRequest); ok {
 			q.respond(p.route.rejectStaleDeleted(resp))

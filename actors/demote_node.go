@@ -36,7 +36,7 @@ func recordedCause(s *catalog.State, n id.Node) partitions.DemotionCause {
 	return partitions.NotDemoted
 }
 
-// demoted implements partitions.Options.Demoted, as of the last tick.
+// demoted implements replica.Options.Demoted, as of the last tick.
 func (s *shared) demoted(n id.Node) partitions.DemotionCause {
 	if own := s.ownReport.Load(); n == s.node && own != nil {
 		return own.Cause

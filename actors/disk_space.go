@@ -180,7 +180,7 @@ func (s *shared) full(n id.Node) bool {
 	return report != nil && report.full
 }
 
-// fullFor returns partitions.Options.FullNow. Freeing a full disk needs writes to the catalog.
+// fullFor returns replica.Options.FullNow. Freeing a full disk needs writes to the catalog.
 func (s *shared) fullFor(p id.Partition) func(id.Node) bool {
 	if p == catalog.Partition() {
 		return nil

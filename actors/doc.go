@@ -85,13 +85,13 @@
 // (router_forward.go).
 //
 // In the leader's actor, the replica checks its leadership and the producer's sequence, and assigns
-// offsets (partitions/append.go). It returns an Outbox. Messages for the followers are sent at once
+// offsets (partitions/replica/append.go). It returns an Outbox. Messages for the followers are sent at once
 // (peer_send.go). The partition's storage (storage.go) makes all queued entries durable in one
 // commit. It copies a small one to the commit journal within the same turn (wal/deferred.go), and
 // runs a job for any other (wal/commit.go). The followers do the same and respond. When a
-// majority has the batch, the high watermark advances (partitions/apply.go), and the client gets its
+// majority has the batch, the high watermark advances (partitions/replica/apply.go), and the client gets its
 // response. The followers learn of the commit with the next append or heartbeat
-// (partitions/coalesce.go).
+// (partitions/replica/coalesce.go).
 //
 // The messages of all partitions for one broker share frames, which refer to large entries instead
 // of copying them (frame_messages.go). A replica that only exchanges heartbeats takes one turn per
@@ -99,7 +99,7 @@
 //
 // # Idle partitions
 //
-// An idle partition sleeps (partitions/sleep.go). Its actor publishes one deadline and its leader
+// An idle partition sleeps (partitions/replica/sleep.go). Its actor publishes one deadline and its leader
 // (partition_sleep.go), and leaves the ticker's agenda (agenda.go). The ticker sends the beats, and wakes
 // the partitions whose links change (link_watch.go).
 //
@@ -108,11 +108,11 @@
 // The gateway first checks the bounds that a local leader has published (router_watch.go). If there
 // is nothing to read, it only registers to be woken when they change. Otherwise it sends the fetch
 // to the partition's leader. Below the log's start, the response is an error with both bounds.
-// Below the high watermark, batches come from the replica's tail cache (partitions/tail.go), or
+// Below the high watermark, batches come from the replica's tail cache (partitions/replica/tail.go), or
 // from the segment files outside the actor (wal/reader.go), and every checksum is verified. For a
 // consumer that is catching up, the next range is read before it asks (read_ahead.go). A fetch
 // that reaches the leader at the high watermark, such as one from another broker, is parked
-// (partitions/fetch.go) until a record commits or it times out. A consumer in this broker's rack
+// (partitions/replica/fetch.go) until a record commits or it times out. A consumer in this broker's rack
 // may be served in the same way by a follower (router_follower.go).
 //
 // # Coordinators and queues
@@ -123,7 +123,7 @@
 // batches, and no client learns of them before they are applied.
 //
 // A request about a queue (queue_request.go) goes to the partition's leader like a produce, and may
-// wait there like a fetch. The replica decides it (partitions/queue.go), and the actor runs the
+// wait there like a fetch. The replica decides it (partitions/replica/queue.go), and the actor runs the
 // reads that it needs (partition_queues.go). A partition with queues takes up to one turn a second
 // to notice changes in the catalog; one without takes none. The leader produces dead letters through
 // the router (partition_dead_letters.go), and reports failures (dead_letter_problem.go).
@@ -131,14 +131,14 @@
 // # Broker failure
 //
 // When a broker fails, the other replicas of its partitions stop receiving heartbeats, and elect a
-// leader that has every acknowledged record (partitions/replica.go). If its port refuses connections,
+// leader that has every acknowledged record (partitions/replica/replica.go). If its port refuses connections,
 // they do so at once (Node.Crashed). Gossip notices a little later (membership/watch.go). When
 // the broker returns, its logs recover (wal/doc.go), and its replicas catch up from the leaders, by
-// entries or, if those were trimmed, by a snapshot (partitions/peers.go). If it stays down, the
+// entries or, if those were trimmed, by a snapshot (partitions/replica/peers.go). If it stays down, the
 // catalog's leader replaces its replicas on other brokers (planner/planner.go).
 //
 // A broker that runs but is slow, or cannot reach another, is demoted instead: peer_monitor.go
-// measures, package internal/demotion decides, and leaders act on it (partitions/leader_choice.go).
+// measures, package internal/demotion decides, and leaders act on it (partitions/replica/leader_choice.go).
 //
 // # Compaction
 //

@@ -6,6 +6,7 @@ import (
 
 	"troupe/partitions"
 	"troupe/partitions/id"
+	"troupe/partitions/replica"
 )
 
 // MaxFrameBytes is the size of the largest frame that a link between two brokers carries: a batch
@@ -24,7 +25,7 @@ const frameVersion = 1
 //	+---------+------+-----------------------------------------------------------------+
 //	| version | kind | body, to the end of the frame                                   |   u8, u8
 //	+---------+------+-----------------------------------------------------------------+
-//	1 messages   n × { partition, length u32, message (partitions/message_codec.go) }, n ≥ 1
+//	1 messages   n × { partition, length u32, message (partitions/replica/message_codec.go) }, n ≥ 1
 //	2 request    frame_request.go
 //	3 response   frame_response.go
 //	4 cancel     number u64 of a request whose wait is to end
@@ -103,7 +104,7 @@ func openFrame(b []byte) (kind byte, body frameReader, err error) {
 // carriedMessage is a message to a replica of a partition.
 type carriedMessage struct {
 	partition id.Partition
-	message   partitions.Message
+	message   replica.Message
 }
 
 // size returns its encoded size.

@@ -8,6 +8,7 @@ import (
 	"troupe/partitions/catalog"
 	"troupe/partitions/compaction"
 	"troupe/partitions/id"
+	"troupe/partitions/replica"
 )
 
 // Requests for a replica's compacted data, from feature level 6, each followed by its response. A
@@ -47,11 +48,11 @@ func newCompactedKind(number byte, decode func(inbound, frameReader) (forwarded,
 // replica, whether or not it leads, and are never redirected.
 type replicaRequest struct{ request partitions.Request }
 
-func (q *replicaRequest) number() partitions.Request                    { return q.request }
-func (q *replicaRequest) renumber(n partitions.Request)                 { q.request = n }
-func (q *replicaRequest) passTo(*partitions.Replica, partitions.Moment) {}
-func (q *replicaRequest) attach(*routedRequest)                         {}
-func (q *replicaRequest) until() time.Duration                          { return 0 }
+func (q *replicaRequest) number() partitions.Request                 { return q.request }
+func (q *replicaRequest) renumber(n partitions.Request)              { q.request = n }
+func (q *replicaRequest) passTo(*replica.Replica, partitions.Moment) {}
+func (q *replicaRequest) attach(*routedRequest)                      {}
+func (q *replicaRequest) until() time.Duration                       { return 0 }
 
 func decodeManifestRequest(in inbound, r frameReader) (forwarded, error) {
 	return &manifestRequest{done: respondWith(in, appendManifestResponse)}, r.end("manifest")

@@ -8,6 +8,7 @@ import (
 	"troupe/partitions"
 	"troupe/partitions/catalog"
 	"troupe/partitions/id"
+	"troupe/partitions/replica"
 )
 
 // A request for entries, and its response:
@@ -37,14 +38,14 @@ type entriesRequest struct {
 	request partitions.Request
 }
 
-func (q *entriesRequest) number() partitions.Request                    { return q.request }
-func (q *entriesRequest) renumber(n partitions.Request)                 { q.request = n }
-func (q *entriesRequest) passTo(*partitions.Replica, partitions.Moment) {}
-func (q *entriesRequest) attach(*routedRequest)                         {}
-func (q *entriesRequest) reject(err error)                              { q.respond(nil, err) }
-func (q *entriesRequest) kindNumber() byte                              { return reqEntries }
-func (q *entriesRequest) size() int                                     { return 2 * 8 }
-func (q *entriesRequest) until() time.Duration                          { return 0 }
+func (q *entriesRequest) number() partitions.Request                 { return q.request }
+func (q *entriesRequest) renumber(n partitions.Request)              { q.request = n }
+func (q *entriesRequest) passTo(*replica.Replica, partitions.Moment) {}
+func (q *entriesRequest) attach(*routedRequest)                      {}
+func (q *entriesRequest) reject(err error)                           { q.respond(nil, err) }
+func (q *entriesRequest) kindNumber() byte                           { return reqEntries }
+func (q *entriesRequest) size() int                                  { return 2 * 8 }
+func (q *entriesRequest) until() time.Duration                       { return 0 }
 func (q *entriesRequest) appendTo(b []byte, _ time.Duration) []byte {
 	return appendNumbers(b, int64(q.lo), int64(q.hi))
 }

@@ -7,23 +7,23 @@ import (
 	"math/rand/v2"
 	"testing"
 
-	"troupe/partitions"
 	"troupe/partitions/id"
+	"troupe/partitions/replica"
 )
 
 // appendOf returns an append whose entries have the given sizes.
-func appendOf(t *testing.T, sizes ...int) partitions.Message {
+func appendOf(t *testing.T, sizes ...int) replica.Message {
 	t.Helper()
 	b, err := hex.DecodeString(heartbeat)
 	if err != nil {
 		t.Fatal(err)
 	}
-	b[1] = byte(partitions.KindAppend)
+	b[1] = byte(replica.KindAppend)
 	b = binary.LittleEndian.AppendUint32(b[:len(b)-8], uint32(len(sizes))) // replaces entries and checkpoint
 	for _, size := range sizes {
 		b = appendBytes(append(b, 6, 0, 0, 0, 0, 0, 0, 0, 0), bytes.Repeat([]byte{byte(size)}, size))
 	}
-	m, err := partitions.ParseMessage(append(b, 0, 0, 0, 0))
+	m, err := replica.ParseMessage(append(b, 0, 0, 0, 0))
 	if err != nil {
 		t.Fatal(err)
 	}

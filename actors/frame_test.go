@@ -22,6 +22,7 @@ import (
 	"troupe/partitions/catalog"
 	"troupe/partitions/groups"
 	"troupe/partitions/id"
+	"troupe/partitions/replica"
 )
 
 var update = flag.Bool("update", false, "write testdata/frames.txt anew")
@@ -45,7 +46,7 @@ func (r *frameReader) messages() ([]carriedMessage, error) {
 		if r.short {
 			return all, r.malformed("messages")
 		}
-		m, err := partitions.ParseMessage(bytes)
+		m, err := replica.ParseMessage(bytes)
 		if err != nil {
 			return all, fmt.Errorf("message to %v: %w", p, err)
 		}
@@ -60,7 +61,7 @@ func sampleFrames(t testing.TB) []namedFrame {
 	if err != nil {
 		t.Fatal(err)
 	}
-	m, err := partitions.ParseMessage(b)
+	m, err := replica.ParseMessage(b)
 	if err != nil {
 		t.Fatal(err)
 	}

@@ -9,6 +9,7 @@ import (
 	"troupe/partitions"
 	"troupe/partitions/catalog"
 	"troupe/partitions/id"
+	"troupe/partitions/replica"
 )
 
 const (
@@ -23,7 +24,7 @@ const (
 // HeldRecords sums the expired records that a topic keeps for a queue, in the partitions that a broker leads.
 type HeldRecords struct {
 	Topic id.TopicID
-	partitions.Hold
+	replica.Hold
 	// MaxBytes is about the size at which these partitions refuse writes. They do exactly if Bytes reaches it.
 	MaxBytes int64
 }
@@ -33,24 +34,24 @@ func (h HeldRecords) Refuses() bool { return h.Bytes >= h.MaxBytes }
 
 // heldGauge connects a partition's leader with the ticker, which decides for the whole topic.
 type heldGauge struct {
-	holds   atomic.Pointer[[]partitions.Hold] // nil if there is none
+	holds   atomic.Pointer[[]replica.Hold] // nil if there is none
 	refusal atomic.Pointer[error]
 }
 
-func (g *heldGauge) load() []partitions.Hold {
+func (g *heldGauge) load() []replica.Hold {
 	if holds := g.holds.Load(); holds != nil {
 		return *holds
 	}
 	return nil
 }
 
-func (g *heldGauge) publish(holds []partitions.Hold) {
+func (g *heldGauge) publish(holds []replica.Hold) {
 	if !slices.Equal(holds, g.load()) {
 		g.holds.Store(new(holds))
 	}
 }
 
-// refuses is partitions.Options.Refusal.
+// refuses is replica.Options.Refusal.
 func (g *heldGauge) refuses() error {
 	if err := g.refusal.Load(); err != nil {
 		return *err
@@ -96,7 +97,7 @@ func (s *shared) diskOf(n id.Node) partitions.Usage {
 
 // heldRecords sums the holds of the partitions led here, the largest first. holding has the partitions of each.
 func (s *shared) heldRecords(view *routingView) (all []HeldRecords, holding map[heldKey][]*address) {
-	sums := map[heldKey]partitions.Hold{}
+	sums := map[heldKey]replica.Hold{}
 	holding = map[heldKey][]*address{}
 	for _, a := range view.liveAddresses() {
 		if a.leads.Load() == 0 {

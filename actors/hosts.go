@@ -10,6 +10,7 @@ import (
 	"troupe/partitions"
 	"troupe/partitions/catalog"
 	"troupe/partitions/id"
+	"troupe/partitions/replica"
 )
 
 // The packages in internal/ see the broker, a partition and the catalog actor through these adapters.
@@ -34,19 +35,19 @@ func (b brokerHost) SendAfter(d time.Duration, to *actor.PID, m any) func() {
 type partitionHost struct{ p *partition }
 
 func (h partitionHost) Running() bool                    { return h.p.running() }
-func (h partitionHost) Replica() *partitions.Replica     { return h.p.current.replica }
+func (h partitionHost) Replica() *replica.Replica        { return h.p.current.replica }
 func (h partitionHost) Log() partitions.Log              { return h.p.current.log }
 func (h partitionHost) After(d time.Duration, do func()) { h.p.after(d, do) }
 func (h partitionHost) Resumer() func(do func())         { return h.p.resumer() }
 func (h partitionHost) NoteDamage(err error)             { h.p.noteDamage(err) }
 
-func (h partitionHost) Quarantine() *partitions.Quarantine { return h.p.current.quarantine }
-func (h partitionHost) Self() *actor.PID                   { return h.p.self }
-func (h partitionHost) LogOpen() bool                      { return h.p.logOpen() }
-func (h partitionHost) Leaving() bool                      { return h.p.leaving() }
-func (h partitionHost) Settings() *partitions.Settings     { return h.p.topicSettings() }
-func (h partitionHost) RebuildAborted(err error) bool      { return h.p.rebuildAborted(err) }
-func (h partitionHost) CarryOut()                          { h.p.carryOutReplica() }
+func (h partitionHost) Quarantine() *replica.Quarantine { return h.p.current.quarantine }
+func (h partitionHost) Self() *actor.PID                { return h.p.self }
+func (h partitionHost) LogOpen() bool                   { return h.p.logOpen() }
+func (h partitionHost) Leaving() bool                   { return h.p.leaving() }
+func (h partitionHost) Settings() *partitions.Settings  { return h.p.topicSettings() }
+func (h partitionHost) RebuildAborted(err error) bool   { return h.p.rebuildAborted(err) }
+func (h partitionHost) CarryOut()                       { h.p.carryOutReplica() }
 
 func (h partitionHost) RunJob(kind Work, name string, work func(env.Job) error, done func(error)) {
 	h.p.runJob(kind, name, work, done)

@@ -8,6 +8,7 @@ import (
 	"troupe/partitions"
 	"troupe/partitions/catalog"
 	"troupe/partitions/id"
+	"troupe/partitions/replica"
 )
 
 // A request for the state of one replica's log, for a recovery, from feature level 10 on:
@@ -74,7 +75,7 @@ func (s *shared) inspectRuined(p id.Partition, r id.Replica) partitions.Status {
 		return status
 	}
 	defer s.closeCopied(log)
-	q := partitions.NewQuarantine(log, fmt.Errorf("replica %d was already removed from the partition", r))
+	q := replica.NewQuarantine(log, fmt.Errorf("replica %d was already removed from the partition", r))
 	status = q.Status(status)
 	status.Forgotten, status.Problem = true, q.String()
 	return status

@@ -9,6 +9,7 @@ import (
 	"troupe/partitions"
 	"troupe/partitions/catalog"
 	"troupe/partitions/id"
+	"troupe/partitions/replica"
 )
 
 const (
@@ -41,7 +42,7 @@ type linkWatch struct {
 type linkClass struct {
 	forFollowers
 	forLeaders
-	// stale is partitions.Contact.Confirmed if read leases are about to end, and otherwise 0.
+	// stale is replica.Contact.Confirmed if read leases are about to end, and otherwise 0.
 	stale time.Duration
 }
 
@@ -96,7 +97,7 @@ func (w *linkWatch) check() {
 			forFollowers: forFollowers{c.Incarnation, c.Crashed, c.Silent >= overdue},
 			forLeaders:   forLeaders{c.Incarnation, c.Silent > partitions.ElectionTicks, w.fullRecently(p.node), w.demoted(p.node)},
 		}
-		if now-c.Confirmed >= partitions.ReadLease/2 {
+		if now-c.Confirmed >= replica.ReadLease/2 {
 			class.stale = c.Confirmed
 		}
 		w.compare(p.node, class)

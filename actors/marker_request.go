@@ -5,6 +5,7 @@ import (
 	"troupe/partitions/catalog"
 	"troupe/partitions/groups"
 	"troupe/partitions/id"
+	"troupe/partitions/replica"
 )
 
 // A request to write a transaction marker, from feature level 7 on. The response has only an error.
@@ -38,7 +39,7 @@ var markKind = callKind[partitions.Marker, partitions.MarkerAnswer]{
 	requestKind: requestKind{number: reqMark, level: catalog.Transactions, writes: always, collect: collectMarked},
 
 	requestNumber: func(req *partitions.Marker) *partitions.Request { return &req.Request },
-	passTo:        (*partitions.Replica).Mark,
+	passTo:        (*replica.Replica).Mark,
 	errorResponse: func(err error) partitions.MarkerAnswer { return partitions.MarkerAnswer{Err: err} },
 	outcome:       func(resp partitions.MarkerAnswer) (id.Term, error) { return 0, resp.Err },
 	// An applied marker is valid whichever leader reports it.
@@ -54,7 +55,7 @@ var markKind = callKind[partitions.Marker, partitions.MarkerAnswer]{
 	},
 }
 
-func collectMarked(p *partition, out partitions.Outbox) {
+func collectMarked(p *partition, out replica.Outbox) {
 	for _, resp := range out.Marked {
 		if q, ok := p.finish(resp.Request).(*markRequest); ok {
 			q.respond(resp)

@@ -19,6 +19,7 @@ import (
 	"troupe/partitions"
 	"troupe/partitions/catalog"
 	"troupe/partitions/id"
+	"troupe/partitions/replica"
 	"troupe/partitions/tier"
 )
 
@@ -71,12 +72,12 @@ type Options struct {
 	// partitions. Any goroutine may call it, and it must not block.
 	Problems func() []string
 	Limits   Limits
-	Replicas partitions.Limits // of every replica
+	Replicas replica.Limits // of every replica
 	// Check verifies every replica's whole state after each of its turns. It is for tests and
 	// simulations.
 	Check bool
 	// Watch is called with every replica after each of its turns, on the replica's actor. It may be nil.
-	Watch func(*partitions.Replica)
+	Watch func(*replica.Replica)
 	// Ended is called on a replica's actor when its instance takes no more turns. Its log may be closed
 	// much later. It may be nil.
 	Ended func(id.Replica)

@@ -6,6 +6,7 @@ import (
 	"troupe/partitions"
 	"troupe/partitions/catalog"
 	"troupe/partitions/id"
+	"troupe/partitions/replica"
 )
 
 // A request for an offset, and its response:
@@ -41,7 +42,7 @@ var offsetsKind = callKind[partitions.ListOffsets, partitions.OffsetAnswer]{
 	decodeResponse: decodeOffsets,
 }
 
-func passListOffsets(r *partitions.Replica, req partitions.ListOffsets, now partitions.Moment) {
+func passListOffsets(r *replica.Replica, req partitions.ListOffsets, now partitions.Moment) {
 	if req.At == partitions.OffsetAppended {
 		// The request has a wall-clock time, whereas append times ignore a large jump of that clock for a while.
 		req.Time -= now.Time - r.Believe(now).Time
@@ -49,7 +50,7 @@ func passListOffsets(r *partitions.Replica, req partitions.ListOffsets, now part
 	r.ListOffsets(req)
 }
 
-func collectOffsets(p *partition, out partitions.Outbox) {
+func collectOffsets(p *partition, out replica.Outbox) {
 	for _, resp := range out.Offsets {
 		p.completeOffsets(resp)
 	}

@@ -11,6 +11,7 @@ import (
 	"troupe/partitions"
 	"troupe/partitions/catalog"
 	"troupe/partitions/id"
+	"troupe/partitions/replica"
 )
 
 // phase is the state of a partition's actor.
@@ -69,7 +70,7 @@ type partition struct {
 	spec *replicaSpec
 	// settings are the topic's. They are newer than the spec's if the topic was altered after the actor started.
 	settings   partitions.Settings
-	assignment partitions.Assignment                 // likewise
+	assignment replica.Assignment                    // likewise
 	catalog    *actor.PID                            // the catalog actor, which receives settled and gone
 	observe    func(machine partitions.StateMachine) // called before responses whenever the state machine may have changed; may be nil
 
@@ -125,7 +126,7 @@ type (
 	configure struct {
 		unlogged
 		settings   partitions.Settings
-		assignment partitions.Assignment
+		assignment replica.Assignment
 	}
 	// stopTimeout signals that StopWait has expired.
 	stopTimeout struct{ unlogged }
@@ -283,7 +284,7 @@ func (p *partition) configureReplica() {
 	p.current.replica.Assign(p.assignment)
 }
 
-func (p *partition) quarantined(q *partitions.Quarantine) {
+func (p *partition) quarantined(q *replica.Quarantine) {
 	p.phase = phaseQuarantined
 	p.alone.Store(true)
 	p.failure = q.Reason

@@ -10,6 +10,7 @@ import (
 	"troupe/actors/internal/slots"
 	"troupe/partitions"
 	"troupe/partitions/compaction"
+	"troupe/partitions/replica"
 )
 
 // compactionRunner runs the compaction jobs of one instance of a partition, step by step on the pool.
@@ -29,7 +30,7 @@ type compactionRunner struct {
 	granted bool
 	counted bool // in compactionLimiter.passes
 
-	job       *partitions.CompactionJob
+	job       *replica.CompactionJob
 	onPool    bool
 	began     time.Duration    // when job started
 	io        compaction.Stats // of job, as far as it is counted
@@ -53,7 +54,7 @@ type compactionHost interface {
 	leaving() bool
 	steppingAside() bool
 	topicSettings() *partitions.Settings
-	storeTrim(t *partitions.Trim)
+	storeTrim(t *replica.Trim)
 }
 
 // compactionRetry is the back-off after failed jobs.
@@ -314,7 +315,7 @@ func (c *compactionRunner) describe(status *partitions.Status) {
 }
 
 // prepareTrim finds the new base of a trim after a pass, so that appends need not wait for that.
-func (c *compactionRunner) prepareTrim(t *partitions.Trim) {
+func (c *compactionRunner) prepareTrim(t *replica.Trim) {
 	began, bytes := c.seams.Clock.Now().Elapsed, int64(0)
 	c.host.runJob(WorkCompact, "prepare trim", func(j env.Job) (err error) {
 		bytes, err = t.Prepare(j.Log)
@@ -333,7 +334,7 @@ func (c *compactionRunner) prepareTrim(t *partitions.Trim) {
 }
 
 // trimFailed handles an error of Trim.Prepare. The next checkpoint or pass leads to another attempt.
-func (c *compactionRunner) trimFailed(t *partitions.Trim, err error) {
+func (c *compactionRunner) trimFailed(t *replica.Trim, err error) {
 	if !errors.Is(err, partitions.ErrDamaged) {
 		c.host.fail(err) // the log may be poisoned, and reopening it retries the trim
 		return

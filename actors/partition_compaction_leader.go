@@ -5,10 +5,11 @@ import (
 
 	"troupe/actors/internal/env"
 	"troupe/partitions"
+	"troupe/partitions/replica"
 )
 
 // carryOut carries out the part of an Outbox that concerns a leader's compaction points.
-func (c *compactionRunner) carryOut(out *partitions.Outbox) {
+func (c *compactionRunner) carryOut(out *replica.Outbox) {
 	for _, a := range out.Compacted {
 		if q, ok := c.host.finish(a.Request).(*compactRequest); ok {
 			q.respond(a)
@@ -67,7 +68,7 @@ var errSettingsChanged = errors.New("the topic's settings have changed")
 
 // confirmPlan checks the plan's settings against a catalog that is newer than the plan. This broker
 // may not know yet that compaction was turned off, while producers already rely on that.
-func (c *compactionRunner) confirmPlan(plan *partitions.CompactionPlan) {
+func (c *compactionRunner) confirmPlan(plan *replica.CompactionPlan) {
 	s, resume, topicID := c.shared, c.host.resumer(), c.partition.Topic
 	s.router.Refresh(func(err error) {
 		if topic := s.router.Catalog().StoredTopic(topicID); err == nil && (topic == nil || topic.Effective().Compaction != plan.Settings) {
@@ -77,6 +78,6 @@ func (c *compactionRunner) confirmPlan(plan *partitions.CompactionPlan) {
 	})
 }
 
-func (c *compactionRunner) planned(plan *partitions.CompactionPlan, err error) {
+func (c *compactionRunner) planned(plan *replica.CompactionPlan, err error) {
 	c.host.active().replica.Planned(plan, err, c.seams.Clock.Now())
 }

@@ -15,6 +15,7 @@ import (
 	"troupe/partitions/batch"
 	"troupe/partitions/catalog"
 	"troupe/partitions/id"
+	"troupe/partitions/replica"
 	"troupe/simulation/testenv"
 	"troupe/wal"
 )
@@ -260,7 +261,7 @@ func TestStaleSettingsCompactNothing(t *testing.T) {
 		kind, r, _ := openFrame(frame)
 		for to == leader.id && kind == frameMessages && len(r.rest) > 0 {
 			p := r.partition()
-			if m, _ := partitions.ParseMessage(r.bytes()); p == catalog.Partition() && m.Kind() == partitions.KindAppend {
+			if m, _ := replica.ParseMessage(r.bytes()); p == catalog.Partition() && m.Kind() == replica.KindAppend {
 				return true
 			}
 		}
@@ -500,7 +501,7 @@ func TestStuckFollowerDelaysTrimsOnlyOnce(t *testing.T) {
 		kind, r, _ := openFrame(frame)
 		for to == stuck.id && kind == frameMessages && len(r.rest) > 0 {
 			p := r.partition()
-			if m, _ := partitions.ParseMessage(r.bytes()); p == c.p && m.Kind() == partitions.KindAppend {
+			if m, _ := replica.ParseMessage(r.bytes()); p == c.p && m.Kind() == replica.KindAppend {
 				return true
 			}
 		}

@@ -7,6 +7,7 @@ import (
 	"troupe/partitions"
 	"troupe/partitions/catalog"
 	"troupe/partitions/id"
+	"troupe/partitions/replica"
 )
 
 // coordination hosts the coordinator of an internal topic's partition, for one instance of the replica.
@@ -136,7 +137,7 @@ func (c *coordination) resumeRead(q coordinatorRequest, err error) {
 }
 
 // paused reports whether requests are held because the leader is unknown or is not ready yet.
-func (c *coordination) paused(s partitions.RaftStatus) bool {
+func (c *coordination) paused(s replica.RaftStatus) bool {
 	unknown := !s.Ready && (s.Role == partitions.RoleLeader || s.LeaderNode == 0)
 	return unknown && !c.host.leaving() && c.pause < pauseTicks
 }
@@ -182,7 +183,7 @@ func (c *coordination) abandonWait(q coordinatorRequest) {
 }
 
 // resigned returns the error for requests to a coordinator that does not lead.
-func (c *coordination) resigned(s partitions.RaftStatus) error {
+func (c *coordination) resigned(s replica.RaftStatus) error {
 	switch {
 	case c.host.leaving():
 		return c.host.leaveReason()
@@ -239,8 +240,8 @@ type proposalRequest struct {
 	proposal uint64
 }
 
-func (q *proposalRequest) number() partitions.Request                    { return q.request }
-func (q *proposalRequest) passTo(*partitions.Replica, partitions.Moment) {}
+func (q *proposalRequest) number() partitions.Request                 { return q.request }
+func (q *proposalRequest) passTo(*replica.Replica, partitions.Moment) {}
 
 // reject does nothing. The coordinator has ended with its replica, and the requests that waited for
 // the proposal are rejected separately.

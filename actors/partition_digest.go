@@ -10,6 +10,7 @@ import (
 	"troupe/partitions"
 	"troupe/partitions/catalog"
 	"troupe/partitions/id"
+	"troupe/partitions/replica"
 )
 
 // A request for a digest of a range of a replica's entries, and its response:
@@ -35,14 +36,14 @@ type digestRequest struct {
 	request  partitions.Request
 }
 
-func (q *digestRequest) number() partitions.Request                    { return q.request }
-func (q *digestRequest) renumber(n partitions.Request)                 { q.request = n }
-func (q *digestRequest) passTo(*partitions.Replica, partitions.Moment) {}
-func (q *digestRequest) attach(*routedRequest)                         {}
-func (q *digestRequest) reject(err error)                              { q.respond(partitions.Digest{Err: err, Offset: -1}) }
-func (q *digestRequest) kindNumber() byte                              { return reqDigest }
-func (q *digestRequest) size() int                                     { return 2*8 + 4 }
-func (q *digestRequest) until() time.Duration                          { return 0 }
+func (q *digestRequest) number() partitions.Request                 { return q.request }
+func (q *digestRequest) renumber(n partitions.Request)              { q.request = n }
+func (q *digestRequest) passTo(*replica.Replica, partitions.Moment) {}
+func (q *digestRequest) attach(*routedRequest)                      {}
+func (q *digestRequest) reject(err error)                           { q.respond(partitions.Digest{Err: err, Offset: -1}) }
+func (q *digestRequest) kindNumber() byte                           { return reqDigest }
+func (q *digestRequest) size() int                                  { return 2*8 + 4 }
+func (q *digestRequest) until() time.Duration                       { return 0 }
 func (q *digestRequest) appendTo(b []byte, _ time.Duration) []byte {
 	return binary.LittleEndian.AppendUint32(appendNumbers(b, int64(q.lo), int64(q.hi)), q.maxBytes)
 }

@@ -7,6 +7,7 @@ import (
 
 	"troupe/actors/internal/env"
 	"troupe/partitions"
+	"troupe/partitions/replica"
 )
 
 // featureHost is what most features need from their partition. Each feature declares its own host
@@ -62,7 +63,7 @@ func (p *partition) pending(n partitions.Request) request { return p.waiting[n] 
 func (p *partition) track(q request) { p.waiting[q.number()] = q }
 
 // storeTrim sends a trim to storage, which reports trimmed.
-func (p *partition) storeTrim(t *partitions.Trim) {
+func (p *partition) storeTrim(t *replica.Trim) {
 	p.storage.submit(trimRequest{instance: p.instance, trim: t})
 }
 

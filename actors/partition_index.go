@@ -8,6 +8,7 @@ import (
 	"troupe/actors/internal/tiering"
 	"troupe/partitions"
 	"troupe/partitions/catalog"
+	"troupe/partitions/replica"
 )
 
 // searchTimeout ends a lookup by time that has to scan segments. A client that is still waiting retries,
@@ -25,12 +26,12 @@ type searchQueue struct {
 }
 
 type timeSearch struct {
-	partitions.Search
+	replica.Search
 	deadline time.Duration // monotonic
 }
 
 // search starts a lookup by time.
-func (p *partition) search(q partitions.Search) {
+func (p *partition) search(q replica.Search) {
 	s := &timeSearch{Search: q, deadline: p.seams.Clock.Now().Elapsed + searchTimeout}
 	if queue := &p.jobs.searches; queue.busy {
 		queue.waiting = append(queue.waiting, s)

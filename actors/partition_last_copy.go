@@ -11,7 +11,7 @@ import (
 )
 
 // lastCopyCheck reads all records of a replica that is about to become its partition's only one:
-// see partitions.Replica.VerificationDue. If it finds damage, the replica is repaired from those that
+// see replica.Replica.VerificationDue. If it finds damage, the replica is repaired from those that
 // are leaving, and the next instance starts over.
 //
 // Invariant: while busy, exactly one job or timer is pending.

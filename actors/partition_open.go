@@ -9,6 +9,7 @@ import (
 	"troupe/partitions"
 	"troupe/partitions/catalog"
 	"troupe/partitions/id"
+	"troupe/partitions/replica"
 )
 
 // replicaSpec describes how to open a partition's replica, according to the catalog. It is
@@ -18,8 +19,8 @@ type replicaSpec struct {
 	founders []partitions.Placed
 	settings partitions.Settings
 	// assignment is the partition's assignment in the catalog, or zero while that is unknown.
-	assignment      partitions.Assignment
-	limits          partitions.Limits
+	assignment      replica.Assignment
+	limits          replica.Limits
 	newStateMachine func() partitions.StateMachine // nil for ordinary partitions
 	// survivor is the replica on this node whose log this replica inherits, or 0.
 	survivor id.Replica
@@ -31,8 +32,8 @@ type replicaSpec struct {
 // replica or quarantine is set.
 type replicaInstance struct {
 	log        partitions.Log // nil in quarantine when there is nothing to read from
-	replica    *partitions.Replica
-	quarantine *partitions.Quarantine
+	replica    *replica.Replica
+	quarantine *replica.Quarantine
 }
 
 // openLog opens the replica's log, and creates it first if the replica is new. It returns
@@ -57,19 +58,19 @@ func (p *replicaSpec) openLog(s *shared) (partitions.Log, error) {
 // createLog creates the log of a new replica. A founder gets an initial checkpoint; any other
 // replica starts empty.
 func (p *replicaSpec) createLog(s *shared) error {
-	at, replica := p.address.partition, p.address.replica
+	at, r := p.address.partition, p.address.replica
 	if !p.create {
-		return fmt.Errorf("this data directory has no log for replica %d: %w", replica, partitions.ErrUnavailable)
+		return fmt.Errorf("this data directory has no log for replica %d: %w", r, partitions.ErrUnavailable)
 	}
 	var initial *partitions.Checkpoint // nil if everything comes with the first snapshot
 	var state partitions.HardState
-	if slices.Contains(p.founders, partitions.Placed{Replica: replica, Node: s.node}) {
+	if slices.Contains(p.founders, partitions.Placed{Replica: r, Node: s.node}) {
 		var c partitions.Checkpoint
-		c, state = partitions.Birth(p.founders)
+		c, state = replica.Birth(p.founders)
 		initial = &c
 	}
-	if err := s.seams.Disk.Create(at, replica, initial, state); err != nil {
-		return fmt.Errorf("cannot create replica %d: %w", replica, err)
+	if err := s.seams.Disk.Create(at, r, initial, state); err != nil {
+		return fmt.Errorf("cannot create replica %d: %w", r, err)
 	}
 	return nil
 }
@@ -85,10 +86,10 @@ func (p *replicaSpec) start(s *shared, log partitions.Log, o openRequest) (*repl
 		return nil, err
 	}
 	if damage := cmp.Or(stored.Err(), o.damage); damage != nil {
-		l.quarantine = partitions.NewQuarantine(log, damage)
+		l.quarantine = replica.NewQuarantine(log, damage)
 		return l, nil
 	}
-	l.replica, err = partitions.New(partitions.Options{
+	l.replica, err = replica.New(replica.Options{
 		Partition: p.address.partition, Replica: p.address.replica, Node: s.node,
 		Log: log, Fold: p.newStateMachine, Settings: p.settings, Limits: p.limits, CatchUp: s.catchUp.QuotaOf(p.address.partition), Full: s.fullRecently,
 		Prove: o.afterFailure, Congested: s.congested, Buffers: s.entryBuffers(), SerialWrites: true, Queues: s.queueConfig,
@@ -104,7 +105,7 @@ func (p *replicaSpec) start(s *shared, log partitions.Log, o openRequest) (*repl
 		Refusal: p.address.heldGauge.refuses, DatesRecords: func() bool { return s.level() >= catalog.SafeDefaults },
 	}, s.seams.Clock.Now())
 	if errors.Is(err, partitions.ErrDamaged) {
-		l.replica, l.quarantine = nil, partitions.NewQuarantine(log, err)
+		l.replica, l.quarantine = nil, replica.NewQuarantine(log, err)
 		return l, nil
 	}
 	return l, err

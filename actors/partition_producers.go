@@ -9,6 +9,7 @@ import (
 	"troupe/partitions"
 	"troupe/partitions/catalog"
 	"troupe/partitions/id"
+	"troupe/partitions/replica"
 )
 
 // A request for a partition's idempotent producers has no body. Its response, from feature level 4
@@ -66,13 +67,13 @@ type producersRequest struct {
 	done    resultCompletion[[]partitions.ActiveProducer]
 }
 
-func (q *producersRequest) number() partitions.Request                    { return q.request }
-func (q *producersRequest) renumber(n partitions.Request)                 { q.request = n }
-func (q *producersRequest) passTo(*partitions.Replica, partitions.Moment) {} // see scanProducers
-func (q *producersRequest) reject(err error)                              { q.respond(nil, err) }
-func (q *producersRequest) size() int                                     { return 0 }
-func (q *producersRequest) until() time.Duration                          { return 0 }
-func (q *producersRequest) appendTo(b []byte, _ time.Duration) []byte     { return b }
+func (q *producersRequest) number() partitions.Request                 { return q.request }
+func (q *producersRequest) renumber(n partitions.Request)              { q.request = n }
+func (q *producersRequest) passTo(*replica.Replica, partitions.Moment) {} // see scanProducers
+func (q *producersRequest) reject(err error)                           { q.respond(nil, err) }
+func (q *producersRequest) size() int                                  { return 0 }
+func (q *producersRequest) until() time.Duration                       { return 0 }
+func (q *producersRequest) appendTo(b []byte, _ time.Duration) []byte  { return b }
 
 func (q *producersRequest) kindNumber() byte {
 	if q.open {

@@ -9,6 +9,7 @@ import (
 	"troupe/actors/internal/env"
 	"troupe/partitions"
 	"troupe/partitions/compaction"
+	"troupe/partitions/replica"
 )
 
 const (
@@ -30,10 +31,10 @@ var errNewSource = errors.New("another broker has sent a snapshot")
 //	        ▲                                                          │
 //	        └─────────────────────── back off ◄────────────────────────┘ any error
 type pull struct {
-	partitions.Pull               // the replica's newest request
-	requested       time.Duration // when that came, as Moment.Elapsed
-	began           time.Duration
-	failures        int // failed attempts in a row
+	replica.Pull               // the replica's newest request
+	requested    time.Duration // when that came, as Moment.Elapsed
+	began        time.Duration
+	failures     int // failed attempts in a row
 	// attempt numbers the attempts. While waiting is set, the current one waits for a manifest or a
 	// timer, and another may replace it.
 	attempt int
@@ -41,7 +42,7 @@ type pull struct {
 }
 
 // startPull handles Outbox.Pull.
-func (t *segmentTransfer) startPull(want partitions.Pull) {
+func (t *segmentTransfer) startPull(want replica.Pull) {
 	u, now := t.pull, t.seams.Clock.Now().Elapsed
 	if u == nil {
 		u = &pull{Pull: want, requested: now, began: now}

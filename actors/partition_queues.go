@@ -7,6 +7,7 @@ import (
 	"troupe/actors/internal/tiering"
 	"troupe/partitions"
 	"troupe/partitions/queues"
+	"troupe/partitions/replica"
 )
 
 // tendTicks is the interval of tendQueues.
@@ -141,7 +142,7 @@ func (r *queueRunner) endTurn() (needsTicks bool) {
 
 // boundCache drops what this turn has read and served, if the broker's queues cache far too much. tailCaches would do
 // that at the next tick, but by then every partition may have read a megabyte for each of its queues.
-func (r *queueRunner) boundCache(replica *partitions.Replica) {
+func (r *queueRunner) boundCache(replica *replica.Replica) {
 	before := r.cached
 	if total := r.countCache(replica.CachedBytes()); r.cached > before && total > r.limits.CacheBytes*3/2 {
 		replica.DropCache()
@@ -157,7 +158,7 @@ func (r *queueRunner) countCache(bytes int) int64 {
 }
 
 // carryOut starts the jobs that the queues have put into an outbox.
-func (r *queueRunner) carryOut(out *partitions.Outbox) {
+func (r *queueRunner) carryOut(out *replica.Outbox) {
 	for _, read := range out.QueueReads {
 		r.read(read)
 	}
@@ -167,7 +168,7 @@ func (r *queueRunner) carryOut(out *partitions.Outbox) {
 }
 
 // read runs a queue's read on the pool.
-func (r *queueRunner) read(read *partitions.QueueRead) {
+func (r *queueRunner) read(read *replica.QueueRead) {
 	s := r.shared
 	r.tier.Read(&tiering.Read{Kind: WorkRead, Name: "queue read", Wait: tiering.QueueWait, Work: func(log partitions.Log) error {
 		began := s.elapsed()

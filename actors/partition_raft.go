@@ -5,6 +5,7 @@ import (
 	"troupe/partitions"
 	"troupe/partitions/batch"
 	"troupe/partitions/id"
+	"troupe/partitions/replica"
 )
 
 // This file connects a replica to its peers on other brokers: it carries their Raft messages and
@@ -17,9 +18,9 @@ const silentTicks = 2 * partitions.ElectionTicks
 // peerMessage is a message that a replica on another broker has sent.
 type peerMessage struct {
 	from    *peer
-	message partitions.Message
+	message replica.Message
 	bytes   int64
-	notice  *partitions.SleepNotice // in place of message, if it is set
+	notice  *replica.SleepNotice // in place of message, if it is set
 }
 
 // deliver passes a frame's messages to their partitions. A replica may retain a message's memory,
@@ -40,7 +41,7 @@ func (n *Node) deliver(from *peer, frame []byte) error {
 		if len(bytes) < len(frame)/4 {
 			bytes = append([]byte(nil), bytes...)
 		}
-		m, err := partitions.ParseMessage(bytes)
+		m, err := replica.ParseMessage(bytes)
 		if err != nil {
 			return err
 		}
@@ -94,7 +95,7 @@ func (p *partition) stepReplica() {
 }
 
 // postMessages sends the replica's messages. It drops those whose broker the replica does not know.
-func (p *partition) postMessages(all []partitions.Message) {
+func (p *partition) postMessages(all []replica.Message) {
 	for _, m := range all {
 		if m.Node == 0 || m.Node == p.shared.node {
 			continue

@@ -7,13 +7,14 @@ import (
 	"troupe/actors/internal/tiering"
 	"troupe/partitions"
 	"troupe/partitions/batch"
+	"troupe/partitions/replica"
 )
 
 // retain asks a partition to apply its topic's retention limits.
 type retain struct{ unlogged }
 
-// read runs a partitions.Read on the pool, unless its batches were read ahead.
-func (p *partition) read(r partitions.Read) {
+// read runs a replica.Read on the pool, unless its batches were read ahead.
+func (p *partition) read(r replica.Read) {
 	var at readPosition // stays zero if no consumer waits for the read
 	cachedOnly := false
 	if q, ok := p.waiting[r.Answer.Request].(*fetchRequest); ok {
@@ -68,7 +69,7 @@ func (p *partition) rebuildAborted(err error) bool {
 }
 
 // survey searches on the pool for the first record that retention keeps.
-func (p *partition) survey(q *partitions.Survey) {
+func (p *partition) survey(q *replica.Survey) {
 	before := *q
 	work := func(log partitions.Log) error {
 		*q = before

@@ -8,6 +8,7 @@ import (
 	"troupe/partitions"
 	"troupe/partitions/catalog"
 	"troupe/partitions/id"
+	"troupe/partitions/replica"
 )
 
 // sleeps reports whether this broker lets idle partitions sleep.
@@ -26,7 +27,7 @@ type sleepState struct {
 // contactsChanged makes a partition look at the links to its other brokers.
 type contactsChanged struct{ unlogged }
 
-// sleepRunner connects a replica's sleep (partitions/sleep.go) to the beats of its broker, and publishes
+// sleepRunner connects a replica's sleep (partitions/replica/sleep.go) to the beats of its broker, and publishes
 // when the replica needs a tick.
 type sleepRunner struct {
 	featureBase
@@ -77,11 +78,11 @@ func (r *sleepRunner) notifyAll() {
 		return
 	}
 	for _, n := range r.host.others() {
-		r.post(partitions.SleepNotice{Node: n})
+		r.post(replica.SleepNotice{Node: n})
 	}
 }
 
-func (r *sleepRunner) post(n partitions.SleepNotice) {
+func (r *sleepRunner) post(n replica.SleepNotice) {
 	r.peers.to(n.Node).beats.Post(beats.Notice{Partition: r.partition, Term: n.Term, Round: n.Round})
 }
 
@@ -130,7 +131,7 @@ func (r *sleepRunner) endTurn() (needsTicks bool) {
 }
 
 // watchAbsent keeps address.lags true while a leader sleeps.
-func (r *sleepRunner) watchAbsent(s partitions.SleepStatus, leads bool) {
+func (r *sleepRunner) watchAbsent(s replica.SleepStatus, leads bool) {
 	if !s.Asleep || !leads {
 		if lags := r.lags.Load(); r.samples > 0 || lags != nil && len(*lags) > 0 {
 			r.absent, r.samples = unknownAbsent, 0
@@ -149,11 +150,11 @@ func (r *sleepRunner) watchAbsent(s partitions.SleepStatus, leads bool) {
 
 // wakeAt returns when the replica needs its next tick, or 0 if it needs every one.
 func (r *sleepRunner) wakeAt() time.Duration {
-	replica := r.host.active().replica
-	if replica.Idle() {
-		return partitions.NoDeadline
+	self := r.host.active().replica
+	if self.Idle() {
+		return replica.NoDeadline
 	}
-	at := replica.WakeAt()
+	at := self.WakeAt()
 	if r.samples > 0 {
 		at = min(at, r.sampleAt)
 	}

@@ -7,6 +7,7 @@ import (
 	"troupe/actors/internal/env"
 	"troupe/partitions"
 	"troupe/partitions/id"
+	"troupe/partitions/replica"
 )
 
 // Reports from storage to its partition. They carry the number of their instance.
@@ -27,7 +28,7 @@ type (
 	}
 	trimmed struct {
 		instance uint64
-		trim     *partitions.Trim
+		trim     *replica.Trim
 		base     *partitions.Checkpoint // the former one if err is set
 		err      error
 	}
@@ -114,7 +115,7 @@ func (p *partition) saveSummaries(all []partitions.Summary) {
 
 // prepareTrim finds the new base of a trim, so that appends need not wait for that. After an error,
 // storage tries again and reports it.
-func (p *partition) prepareTrim(t *partitions.Trim) {
+func (p *partition) prepareTrim(t *replica.Trim) {
 	p.runJob(WorkCompact, "prepare trim", func(j env.Job) error {
 		_, err := t.Prepare(j.Log)
 		return err

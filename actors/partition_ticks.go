@@ -5,6 +5,7 @@ import (
 
 	"troupe/actors/internal/scrub"
 	"troupe/partitions"
+	"troupe/partitions/replica"
 )
 
 // deferredTicks lets the ticker count a tick for a partition instead of waking its actor. The actor
@@ -48,16 +49,16 @@ func (p *partition) handleTick() {
 // scheduleTicks publishes which ticks the partition needs, and what may wait for its next turn.
 // needsTicks is set if a feature needs all of them.
 func (p *partition) scheduleTicks(needsTicks bool) {
-	replica, now := p.current.replica, p.seams.Clock.Now().Elapsed
-	stays := p.exit == exitNone || p.exit == exitYielded && replica.RaftStatus().Role == partitions.RoleFollower
+	r, now := p.current.replica, p.seams.Clock.Now().Elapsed
+	stays := p.exit == exitNone || p.exit == exitYielded && r.RaftStatus().Role == partitions.RoleFollower
 	steady := p.phase == phaseServing && stays && p.pendingFailure == nil
 	wakeAt, quiet := p.sleeper.wakeAt(), 0
-	ticking := needsTicks || wakeAt <= now || (!steady || p.inboxBytes.Load() > 0) && !replica.Idle()
-	if ticking || wakeAt == partitions.NoDeadline {
+	ticking := needsTicks || wakeAt <= now || (!steady || p.inboxBytes.Load() > 0) && !r.Idle()
+	if ticking || wakeAt == replica.NoDeadline {
 		wakeAt = 0
 	}
 	if ticking && steady {
-		quiet = replica.QuietTicks(now)
+		quiet = r.QuietTicks(now)
 	}
 	if p.ticking.Load() != ticking {
 		p.ticking.Store(ticking)
@@ -66,7 +67,7 @@ func (p *partition) scheduleTicks(needsTicks bool) {
 		p.sleep.wakeAt.Store(int64(wakeAt))
 	}
 	p.deferred.allowed.Store(int32(quiet))
-	p.deferred.responses.Store(quiet > 0 && replica.AppliedAll())
+	p.deferred.responses.Store(quiet > 0 && r.AppliedAll())
 }
 
 // endReceive lists the partition in the ticker's agenda, so that it sees what the turn has published.

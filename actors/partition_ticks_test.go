@@ -6,6 +6,7 @@ import (
 
 	"troupe/partitions"
 	"troupe/partitions/id"
+	"troupe/partitions/replica"
 )
 
 // An idle replica takes one turn per heartbeat, and still notices in time that its leader is gone.
@@ -13,7 +14,7 @@ func TestIdleReplicasTakeOneTurnPerHeartbeat(t *testing.T) {
 	c := newStoppedCluster(t, Limits{}, make([]id.Level, 3)...)
 	turns := map[id.Node]int{}
 	c.configure = func(b *testBroker, o *Options) {
-		o.Watch = func(r *partitions.Replica) {
+		o.Watch = func(r *replica.Replica) {
 			if r.StateMachine() == nil {
 				turns[b.id]++
 			}
@@ -42,7 +43,7 @@ func TestIdleReplicasTakeOneTurnPerHeartbeat(t *testing.T) {
 		if kind, body, _ := openFrame(frame); kind == frameMessages && firstCampaign == 0 {
 			all, _ := body.messages()
 			for _, m := range all {
-				if m.partition == p && m.message.Kind() == partitions.KindPreVote {
+				if m.partition == p && m.message.Kind() == replica.KindPreVote {
 					firstCampaign = ticks
 				}
 			}

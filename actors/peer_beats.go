@@ -6,8 +6,8 @@ import (
 	"time"
 
 	"troupe/actors/internal/beats"
-	"troupe/partitions"
 	"troupe/partitions/id"
+	"troupe/partitions/replica"
 )
 
 // outgoingBeat is the frame of a beat. Its notices must not overtake the offers that they take back.
@@ -46,7 +46,7 @@ func (n *Node) receiveBeat(from *peer, body *frameReader) error {
 // receiveNotice puts a notice into the inbox, even if that is full.
 func (a *address) receiveNotice(from *peer, n beats.Notice) {
 	a.sleep.notices.add(from.beats.Contact().Confirmed)
-	notice := &partitions.SleepNotice{Node: from.node, Term: n.Term, Round: n.Round}
+	notice := &replica.SleepNotice{Node: from.node, Term: n.Term, Round: n.Round}
 	_ = a.inbox.pushAlways(peerMessage{from: from, notice: notice}) // an inbox is never closed
 }
 
@@ -55,7 +55,7 @@ func (a *address) receiveNotice(from *peer, n beats.Notice) {
 type unreadNotices struct {
 	count atomic.Int32
 	mu    sync.Mutex
-	// before is the earliest partitions.Contact.Confirmed of their links, before they arrived.
+	// before is the earliest replica.Contact.Confirmed of their links, before they arrived.
 	before time.Duration
 }
 
@@ -79,11 +79,11 @@ func (u *unreadNotices) limit(confirmed time.Duration) time.Duration {
 	return min(confirmed, u.before)
 }
 
-// contactFor returns partitions.Options.Contact for a partition.
-func (s *shared) contactFor(a *address) func(id.Node) partitions.Contact {
-	return func(n id.Node) partitions.Contact {
+// contactFor returns replica.Options.Contact for a partition.
+func (s *shared) contactFor(a *address) func(id.Node) replica.Contact {
+	return func(n id.Node) replica.Contact {
 		if n == s.node {
-			return partitions.Contact{Incarnation: s.incarnation}
+			return replica.Contact{Incarnation: s.incarnation}
 		}
 		p := s.peers.known.Load().byNode[n]
 		if p == nil {

@@ -4,9 +4,9 @@ import (
 	"maps"
 	"slices"
 
-	"troupe/partitions"
 	"troupe/partitions/catalog"
 	"troupe/partitions/id"
+	"troupe/partitions/replica"
 )
 
 // BulkPeers is implemented by Peers with a second connection to each broker. From feature level 22
@@ -117,7 +117,7 @@ func (b *bulkSender) expedite(s *bulkStream) {
 
 // repeats reports whether an append adds nothing to those that wait or are in transit. Raft repeats
 // its probe, or sends an empty append, after every heartbeat, and heartbeats do not wait for either.
-func (b *bulkSender) repeats(s *bulkStream, m partitions.Message) bool {
+func (b *bulkSender) repeats(s *bulkStream, m replica.Message) bool {
 	if n := len(s.waiting); n > 0 {
 		return m.FirstEntry() == 0 && m.Repeats(s.waiting[n-1].message)
 	}
@@ -125,7 +125,7 @@ func (b *bulkSender) repeats(s *bulkStream, m partitions.Message) bool {
 }
 
 // dropSuperseded drops the waiting appends that Raft has gone back to send again.
-func (b *bulkSender) dropSuperseded(s *bulkStream, m partitions.Message) {
+func (b *bulkSender) dropSuperseded(s *bulkStream, m replica.Message) {
 	from := slices.IndexFunc(s.waiting, func(w *replicaMessage) bool {
 		return w.message.Term() != m.Term() || m.FirstEntry() != 0 && w.message.FirstEntry() >= m.FirstEntry()
 	})

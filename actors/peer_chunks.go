@@ -9,6 +9,7 @@ import (
 
 	"troupe/partitions"
 	"troupe/partitions/id"
+	"troupe/partitions/replica"
 )
 
 const (
@@ -135,7 +136,7 @@ func (c *peerSender) sendLargeMessage(m *replicaMessage) {
 		return
 	}
 	c.sendMerged() // it may hold an earlier append
-	paced := m.message.Kind() == partitions.KindSnapshot
+	paced := m.message.Kind() == replica.KindSnapshot
 	if !c.sendChunked(&chunkedFrame{size: size, message: m, stream: m.stream(), paced: paced}) {
 		m.abandon(c)
 	}

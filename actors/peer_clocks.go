@@ -10,6 +10,7 @@ import (
 	"troupe/partitions"
 	"troupe/partitions/catalog"
 	"troupe/partitions/id"
+	"troupe/partitions/replica"
 )
 
 // A leader whose wall clock is ahead would treat new records as expired. So brokers exchange their
@@ -75,12 +76,12 @@ func (s *shared) otherMembers(state *catalog.State) (count int) {
 	return count
 }
 
-// status implements partitions.Options.Clock. A single broker trusts its own clock.
-func (c *clocks) status() partitions.ClockStatus {
+// status implements replica.Options.Clock. A single broker trusts its own clock.
+func (c *clocks) status() replica.ClockStatus {
 	if v := c.verdict.Load(); v != nil {
 		return v.ClockStatus
 	}
-	return partitions.ClockStatus{Agreed: c.alone()}
+	return replica.ClockStatus{Agreed: c.alone()}
 }
 
 // agrees reports whether the clock can be trusted for deleting anything by age.

@@ -8,6 +8,7 @@ import (
 
 	"troupe/partitions"
 	"troupe/partitions/id"
+	"troupe/partitions/replica"
 )
 
 // peerSender is the actor between this broker and one other. Everything that partitions and the
@@ -178,7 +179,7 @@ func (l *replicaMessage) weight() int64 { return int64(l.size()) }
 // stream returns the message's stream. An append that passed an earlier one would be rejected, and
 // make raft send the earlier one again.
 func (l *replicaMessage) stream() stream {
-	if l.message.Kind() != partitions.KindAppend {
+	if l.message.Kind() != replica.KindAppend {
 		return stream{}
 	}
 	return stream{l.partition, l.message.To}

@@ -12,17 +12,18 @@ import (
 
 	"troupe/partitions"
 	"troupe/partitions/id"
+	"troupe/partitions/replica"
 )
 
 // stray returns a message of about size bytes to a replica that does not exist. The receiving
 // broker counts it.
-func stray(t *testing.T, size int) partitions.Message {
+func stray(t *testing.T, size int) replica.Message {
 	t.Helper()
 	b, err := hex.DecodeString(heartbeat)
 	if err != nil {
 		t.Fatal(err)
 	}
-	b[1] = byte(partitions.KindAppend)
+	b[1] = byte(replica.KindAppend)
 	copy(b[11:], []byte{99, 0, 0, 0, 0, 0, 0, 0}) // to
 	b = b[:len(b)-8]                              // without entries and checkpoint
 	const each = 1 << 20
@@ -30,7 +31,7 @@ func stray(t *testing.T, size int) partitions.Message {
 	for range size / each {
 		b = appendBytes(append(b, 6, 0, 0, 0, 0, 0, 0, 0, 0), make([]byte, each))
 	}
-	m, err := partitions.ParseMessage(append(b, 0, 0, 0, 0))
+	m, err := replica.ParseMessage(append(b, 0, 0, 0, 0))
 	if err != nil {
 		t.Fatal(err)
 	}
@@ -50,7 +51,7 @@ func (a *address) status(c *testCluster) partitions.Status {
 }
 
 // post passes a message to the sender, as a partition does.
-func (b *testBroker) post(to *testBroker, p id.Partition, m partitions.Message) bool {
+func (b *testBroker) post(to *testBroker, p id.Partition, m replica.Message) bool {
 	sent := b.node.shared.peers.to(to.id).post(&replicaMessage{address: b.node.router.find(p), carriedMessage: carriedMessage{p, m}})
 	b.cluster.run()
 	return sent

@@ -9,6 +9,7 @@ import (
 	"troupe/partitions"
 	"troupe/partitions/catalog"
 	"troupe/partitions/id"
+	"troupe/partitions/replica"
 )
 
 // quarantiningDisk is implemented by a Disk that can store a quarantine, and keep a diverged log. See
@@ -43,7 +44,7 @@ func newQuarantines(s *shared) *quarantines {
 
 // note remembers a replica's failure if it must outlast a restart.
 func (q *quarantines) note(r id.Replica, failure error) {
-	if stored, lasts := partitions.QuarantineToStore(failure); lasts {
+	if stored, lasts := replica.QuarantineToStore(failure); lasts {
 		q.mu.Lock()
 		defer q.mu.Unlock()
 		q.unsaved[r] = stored

@@ -9,6 +9,7 @@ import (
 	"troupe/partitions/catalog"
 	"troupe/partitions/id"
 	"troupe/partitions/queues"
+	"troupe/partitions/replica"
 )
 
 // Queue sends a request about a queue to a partition's leader. Calling giveUp ends a wait for
@@ -105,7 +106,7 @@ func (q *queueRequest) size() int                     { return queueRequestSize(
 func (q *queueRequest) until() time.Duration          { return q.req.Until }
 func (q *queueRequest) reject(err error)              { q.respond(queues.Answer{Err: err}) }
 
-func (q *queueRequest) passTo(r *partitions.Replica, now partitions.Moment) {
+func (q *queueRequest) passTo(r *replica.Replica, now partitions.Moment) {
 	r.Queue(q.request, q.req, now)
 }
 
@@ -171,7 +172,7 @@ func (q *queueRequest) rejectStale(r *route, a queues.Answer) queues.Answer {
 	return a
 }
 
-func collectQueued(p *partition, out partitions.Outbox) {
+func collectQueued(p *partition, out replica.Outbox) {
 	for i := range out.Queued {
 		resp := &out.Queued[i]
 		if q, ok := p.finish(resp.Request).(*queueRequest); ok {

@@ -4,7 +4,7 @@ import (
 	"sync/atomic"
 	"time"
 
-	"troupe/partitions"
+	"troupe/partitions/replica"
 )
 
 // scheduleCaches divides a broker's memory for the next records of scheduled queues. They are not part
@@ -13,7 +13,7 @@ type scheduleCaches struct {
 	holders atomic.Int64 // partitions that have such records in memory
 }
 
-// scheduleCacheBytes is partitions.Options.ScheduleCacheBytes.
+// scheduleCacheBytes is replica.Options.ScheduleCacheBytes.
 func (s *shared) scheduleCacheBytes() int {
 	return int(s.limits.CacheBytes / max(s.schedules.holders.Load(), 1))
 }
@@ -27,10 +27,10 @@ type scheduleRunner struct {
 	cancel    func()
 }
 
-func (r *scheduleRunner) endTurn(replica *partitions.Replica) {
-	at, cached := replica.QueueSchedule()
+func (r *scheduleRunner) endTurn(self *replica.Replica) {
+	at, cached := self.QueueSchedule()
 	r.hold(cached)
-	if at != partitions.NoDeadline {
+	if at != replica.NoDeadline {
 		r.startTimer(at)
 	}
 }

@@ -13,6 +13,7 @@ import (
 	"troupe/partitions/groups"
 	"troupe/partitions/id"
 	"troupe/partitions/queues"
+	"troupe/partitions/replica"
 	"troupe/simulation/testenv"
 )
 
@@ -462,7 +463,7 @@ func TestQueueSurvivesRestarts(t *testing.T) {
 func TestDeletedQueueLeavesNothing(t *testing.T) {
 	states := map[id.Node]int{}
 	c := newQueueCluster(t, 3, func(o *Options) {
-		o.Watch = func(r *partitions.Replica) {
+		o.Watch = func(r *replica.Replica) {
 			if r.Describe().Partition.Topic >= catalog.FirstUserTopic {
 				states[o.Node] = len(r.QueueState().States)
 			}
@@ -572,7 +573,7 @@ func TestRefusedQueueRequests(t *testing.T) {
 func TestIdleQueuesNeedNoTicks(t *testing.T) {
 	turns := map[id.Partition]int{}
 	c := newQueueCluster(t, 1, func(o *Options) {
-		o.Watch = func(r *partitions.Replica) { turns[r.Describe().Partition]++ }
+		o.Watch = func(r *replica.Replica) { turns[r.Describe().Partition]++ }
 	})
 	b := c.brokers[0]
 	plain := at(c.createPinned("plain", 1, b), 0)

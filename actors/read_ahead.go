@@ -7,6 +7,7 @@ import (
 	"troupe/partitions"
 	"troupe/partitions/batch"
 	"troupe/partitions/id"
+	"troupe/partitions/replica"
 )
 
 const (
@@ -54,8 +55,8 @@ type nextRead struct {
 	begun     bool // changes under readAhead.mu, and only while it is in readAhead.next
 
 	once sync.Once
-	read partitions.Read // once writes its Answer, which has no batches after a failure
-	done atomic.Bool     // set when read no longer changes
+	read replica.Read // once writes its Answer, which has no batches after a failure
+	done atomic.Bool  // set when read no longer changes
 }
 
 func (n *nextRead) cost() int { return max(n.read.MaxBytes, minReadAheadCost) }
@@ -118,7 +119,7 @@ func (a *readAhead) tick() {
 
 // predictRead notes where the consumer of a successful read at a position will continue. predicted is
 // the prediction of that read, or nil. It may replace the Lease of r's answer.
-func (s *shared) predictRead(r *partitions.Read, at readPosition, log partitions.Log, predicted *nextRead) {
+func (s *shared) predictRead(r *replica.Read, at readPosition, log partitions.Log, predicted *nextRead) {
 	a := &r.Answer
 	if at.instance == nil || a.Lease == nil || a.Err != nil || len(a.Batches) == 0 {
 		return
@@ -186,12 +187,12 @@ func (n *nextRead) finish() {
 }
 
 // suits reports whether n has begun, and is within the limits of r. n may be nil.
-func (n *nextRead) suits(r *partitions.Read) bool {
+func (n *nextRead) suits(r *replica.Read) bool {
 	return n != nil && n.begun && n.read.MaxBytes <= r.MaxBytes && n.read.Until <= r.Until && r.Answer.Err == nil
 }
 
 // serve moves the batches of a finished read that suits r to r's answer, and reports whether it did.
-func (n *nextRead) serve(r *partitions.Read) bool {
+func (n *nextRead) serve(r *replica.Read) bool {
 	a := &n.read.Answer
 	if len(a.Batches) == 0 || partitions.ManifestOf(n.log).Through > r.From {
 		return false

@@ -10,6 +10,7 @@ import (
 	"troupe/partitions/catalog"
 	"troupe/partitions/compaction"
 	"troupe/partitions/id"
+	"troupe/partitions/replica"
 )
 
 // aheadWorld has a backlog on disk, of which a fetch returns two batches. Jobs wait for the test.
@@ -132,7 +133,7 @@ func TestReadAheadServesNothingThatWasCompactedSince(t *testing.T) {
 	for _, through := range []id.Offset{4, 5} {
 		n := &nextRead{log: compactedThrough{store: fixedManifest{through: through}}}
 		n.read.Answer.Batches = [][]byte{testBatch(0, "old")}
-		if served := n.serve(&partitions.Read{From: 4}); served != (through == 4) {
+		if served := n.serve(&replica.Read{From: 4}); served != (through == 4) {
 			t.Errorf("compacted below %d: offset 4 served: %v", through, served)
 		}
 	}
@@ -152,7 +153,7 @@ func TestReadAheadIsBounded(t *testing.T) {
 	var a readAhead
 	begun := 0
 	for i := range maxNextReads + 1 {
-		n := &nextRead{position: readPosition{offset: id.Offset(i)}, read: partitions.Read{MaxBytes: maxReadAhead}}
+		n := &nextRead{position: readPosition{offset: id.Offset(i)}, read: replica.Read{MaxBytes: maxReadAhead}}
 		if a.add(n); a.begin(n, DefaultLimits.ReadAheadBytes) {
 			begun++
 		}

@@ -39,7 +39,7 @@ func (n *Node) Rejoining() bool {
 	return n.shared.readmission.active.Load() && !n.shared.readmission.current.Load()
 }
 
-// restored returns partitions.Options.Restored for a replica that opens now.
+// restored returns replica.Options.Restored for a replica that opens now.
 func (s *shared) restored(p id.Partition) func(id.Node) bool {
 	if !s.readmission.withAll || !s.readmission.active.Load() {
 		return nil
@@ -49,7 +49,7 @@ func (s *shared) restored(p id.Partition) func(id.Node) bool {
 	}
 }
 
-// afterTermSkip returns partitions.Options.AfterTermSkip. The catalog's leader skips the forgotten
+// afterTermSkip returns replica.Options.AfterTermSkip. The catalog's leader skips the forgotten
 // IDs itself, because a broker that was not readmitted may send the first command.
 func (s *shared) afterTermSkip(p id.Partition) func() []byte {
 	if p != catalog.Partition() {

@@ -7,6 +7,7 @@ import (
 	"troupe/partitions"
 	"troupe/partitions/batch"
 	"troupe/partitions/id"
+	"troupe/partitions/replica"
 )
 
 // request is one request to a partition. Only the first response or error reaches its completion.
@@ -16,7 +17,7 @@ type request interface {
 	number() partitions.Request
 	// passTo passes the request to a serving replica. The response comes through the replica's
 	// Outbox.
-	passTo(r *partitions.Replica, now partitions.Moment)
+	passTo(r *replica.Replica, now partitions.Moment)
 	// reject completes the request with an error.
 	reject(err error)
 }
@@ -41,7 +42,7 @@ func (q *produceRequest) number() partitions.Request { return q.Request }
 
 func (q *produceRequest) renumber(n partitions.Request) { q.Request = n }
 
-func (q *produceRequest) passTo(r *partitions.Replica, now partitions.Moment) {
+func (q *produceRequest) passTo(r *replica.Replica, now partitions.Moment) {
 	q.taken = now.Elapsed
 	r.Produce(q.Produce, now)
 }
@@ -82,7 +83,7 @@ func (q *fetchRequest) number() partitions.Request { return q.Request }
 
 func (q *fetchRequest) renumber(n partitions.Request) { q.Request = n }
 
-func (q *fetchRequest) passTo(r *partitions.Replica, now partitions.Moment) {
+func (q *fetchRequest) passTo(r *replica.Replica, now partitions.Moment) {
 	r.Fetch(q.Fetch, now.Elapsed)
 }
 
@@ -111,7 +112,7 @@ func (q *describeRequest) number() partitions.Request { return q.request }
 
 func (q *describeRequest) renumber(n partitions.Request) { q.request = n }
 
-func (q *describeRequest) passTo(r *partitions.Replica, _ partitions.Moment) { q.respond(r.Describe()) }
+func (q *describeRequest) passTo(r *replica.Replica, _ partitions.Moment) { q.respond(r.Describe()) }
 
 func (q *describeRequest) respond(s partitions.Status) {
 	q.done.call(s)
@@ -142,7 +143,7 @@ func (q *stateRequest) number() partitions.Request { return 0 }
 
 func (q *stateRequest) renumber(partitions.Request) {}
 
-func (q *stateRequest) passTo(*partitions.Replica, partitions.Moment) {}
+func (q *stateRequest) passTo(*replica.Replica, partitions.Moment) {}
 
 func (q *stateRequest) respond(snapshot []byte, err error) {
 	if q.routed.redirected(q, err) {
@@ -158,7 +159,7 @@ type giveUp struct{ of partitions.Request }
 
 func (g giveUp) number() partitions.Request { return g.of }
 
-func (g giveUp) passTo(*partitions.Replica, partitions.Moment) {}
+func (g giveUp) passTo(*replica.Replica, partitions.Moment) {}
 
 func (g giveUp) reject(error) {}
 

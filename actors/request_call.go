@@ -5,6 +5,7 @@ import (
 
 	"troupe/partitions"
 	"troupe/partitions/id"
+	"troupe/partitions/replica"
 )
 
 // callKind describes a request Q that a partition's leader passes to its replica, and that does not
@@ -16,7 +17,7 @@ type callKind[Q, A any] struct {
 	// requestNumber returns the field that identifies a request within its partition.
 	requestNumber func(req *Q) *partitions.Request
 	// passTo passes a request to the replica. The response comes back through collect.
-	passTo func(r *partitions.Replica, req Q, now partitions.Moment)
+	passTo func(r *replica.Replica, req Q, now partitions.Moment)
 	// errorResponse returns a response that has only an error.
 	errorResponse func(err error) A
 	// outcome returns the term of the leader that responded, or 0, and the response's error.
@@ -62,7 +63,7 @@ func (q *replicaCall[Q, A]) size() int                     { return q.kind.reque
 func (q *replicaCall[Q, A]) until() time.Duration          { return 0 }
 func (q *replicaCall[Q, A]) reject(err error)              { q.respond(q.kind.errorResponse(err)) }
 
-func (q *replicaCall[Q, A]) passTo(r *partitions.Replica, now partitions.Moment) {
+func (q *replicaCall[Q, A]) passTo(r *replica.Replica, now partitions.Moment) {
 	q.kind.passTo(r, q.req, now)
 }
 

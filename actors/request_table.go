@@ -6,6 +6,7 @@ import (
 
 	"troupe/partitions"
 	"troupe/partitions/id"
+	"troupe/partitions/replica"
 )
 
 // The table of requests between brokers. Each row is declared beside its request. The rows of
@@ -67,7 +68,7 @@ type requestKind struct {
 	// encodeError encodes a response that has only an error.
 	encodeError func(head peerRequest, err error) []byte
 	// collect completes the requests that a replica has responded to in its outbox. It may be nil.
-	collect func(p *partition, out partitions.Outbox)
+	collect func(p *partition, out replica.Outbox)
 
 	// ordered reports whether a request must take effect in the order in which its client sent it.
 	// If it is nil, none must.

@@ -8,10 +8,11 @@ import (
 	"troupe/partitions"
 	"troupe/partitions/catalog"
 	"troupe/partitions/id"
+	"troupe/partitions/replica"
 )
 
 // A fetch with partitions.Fetch.Follower is served by this broker's follower if that holds a read
-// lease (partitions/read_lease.go). The leader decides whatever the follower cannot:
+// lease (partitions/replica/read_lease.go). The leader decides whatever the follower cannot:
 //
 //	the follower                                    the router
 //	returns records, or none at or below its end    returns that
@@ -69,7 +70,7 @@ func (r *Router) WatchFollower(p id.Partition, o partitions.Observer) (partition
 
 // publishFollower publishes the replica's part in reads from followers. replica is nil if the
 // partition does not serve. Only the partition's actor may call it.
-func (a *address) publishFollower(replica *partitions.Replica) {
+func (a *address) publishFollower(replica *replica.Replica) {
 	var (
 		s        = &a.follower
 		now      servedBounds

@@ -6,6 +6,7 @@ import (
 
 	"troupe/partitions"
 	"troupe/partitions/id"
+	"troupe/partitions/replica"
 )
 
 // Watch returns a partition's bounds if it is led here, without a turn of its actor. It arranges one
@@ -141,7 +142,7 @@ func (l *watchList) waiting() (n int) {
 func (p *partition) publishBounds() {
 	var (
 		now     servedBounds
-		replica *partitions.Replica
+		replica *replica.Replica
 	)
 	if p.phase == phaseServing && !p.leaving() && !p.deleted.Load() {
 		replica = p.current.replica

@@ -8,17 +8,18 @@ import (
 	"troupe/partitions"
 	"troupe/partitions/catalog"
 	"troupe/partitions/id"
+	"troupe/partitions/replica"
 )
 
 // These tests stage the public bug reports of other systems whose Raft groups sleep.
 
 // cockroachdb/cockroach#9372 and #26257.
 func TestLostOrLateOfferCausesNoElection(t *testing.T) {
-	for _, kind := range []partitions.Kind{partitions.KindHeartbeat, partitions.KindHeartbeatReply} {
-		isMark := func(m partitions.Message) bool { return m.Kind() == kind && marked(m) }
+	for _, kind := range []replica.Kind{replica.KindHeartbeat, replica.KindHeartbeatReply} {
+		isMark := func(m replica.Message) bool { return m.Kind() == kind && marked(m) }
 		t.Run("lost "+kind.String(), func(t *testing.T) {
 			r, lost := newAwakeRig(t, sleepSetup{}), 0
-			r.drop = func(from, to id.Node, _ byte, messages []partitions.Message) bool {
+			r.drop = func(from, to id.Node, _ byte, messages []replica.Message) bool {
 				if lost < 3 && (from == r.last.id || to == r.last.id) && slices.ContainsFunc(messages, isMark) {
 					lost++
 					return true
@@ -27,8 +28,8 @@ func TestLostOrLateOfferCausesNoElection(t *testing.T) {
 			}
 			r.forget()
 			r.awaitSleep(r.lead, r.second, r.last)
-			if r.pass(5 * time.Second); lost != 3 || r.count(partitions.KindPreVote) > 0 {
-				t.Errorf("%d were lost, and %d pre-votes sent", lost, r.count(partitions.KindPreVote))
+			if r.pass(5 * time.Second); lost != 3 || r.count(replica.KindPreVote) > 0 {
+				t.Errorf("%d were lost, and %d pre-votes sent", lost, r.count(replica.KindPreVote))
 			}
 			r.staysQuiet(10 * time.Second)
 		})
@@ -49,8 +50,8 @@ func TestLostOrLateOfferCausesNoElection(t *testing.T) {
 			if r.replicas[r.lead.id].SleepStatus().Open || r.replicas[r.second.id].SleepStatus().Open {
 				t.Error("a mark from before the write has put a replica to sleep")
 			}
-			if r.pass(5 * time.Second); r.count(partitions.KindPreVote) > 0 || r.highWatermark(r.second) != 2 {
-				t.Errorf("%d pre-votes; the follower ends at %d", r.count(partitions.KindPreVote), r.highWatermark(r.second))
+			if r.pass(5 * time.Second); r.count(replica.KindPreVote) > 0 || r.highWatermark(r.second) != 2 {
+				t.Errorf("%d pre-votes; the follower ends at %d", r.count(replica.KindPreVote), r.highWatermark(r.second))
 			}
 			r.keepsItsLeader()
 		})
@@ -61,8 +62,8 @@ func TestLostOrLateOfferCausesNoElection(t *testing.T) {
 func TestOneCutLinkCausesNoElection(t *testing.T) {
 	r := newSleepRig(t, sleepSetup{})
 	r.silence([2]*testBroker{r.lead, r.last}, [2]*testBroker{r.last, r.lead})
-	if r.pass(3 * time.Second); r.count(partitions.KindPreVote) == 0 || !r.replicas[r.second.id].SleepStatus().Asleep {
-		t.Errorf("%d pre-votes; the other follower: %+v", r.count(partitions.KindPreVote), r.replicas[r.second.id].SleepStatus())
+	if r.pass(3 * time.Second); r.count(replica.KindPreVote) == 0 || !r.replicas[r.second.id].SleepStatus().Asleep {
+		t.Errorf("%d pre-votes; the other follower: %+v", r.count(replica.KindPreVote), r.replicas[r.second.id].SleepStatus())
 	}
 	r.drop = nil
 	r.awaitSleep(r.lead, r.second, r.last)
@@ -182,7 +183,7 @@ func TestStatusIsTrueInSleepAndAfterAReturn(t *testing.T) {
 func TestAbsentLearnerCatchesUp(t *testing.T) {
 	r := newSleepRig(t, sleepSetup{})
 	added := r.brokers[4]
-	r.drop = func(_, to id.Node, _ byte, messages []partitions.Message) bool {
+	r.drop = func(_, to id.Node, _ byte, messages []replica.Message) bool {
 		return to == added.id && len(messages) > 0
 	}
 	r.brokers[0].node.Router().Assign(catalog.Assign{Partition: r.p, Nodes: []id.Node{2, 3, 5}, If: catalog.AnyVersion, Pinned: true},
@@ -200,7 +201,7 @@ func TestFollowerWithoutALeaderLearnsIt(t *testing.T) {
 	r := newSleepRig(t, sleepSetup{})
 	r.last.kill()
 	r.pass(time.Minute)
-	r.drop = func(_, to id.Node, _ byte, messages []partitions.Message) bool {
+	r.drop = func(_, to id.Node, _ byte, messages []replica.Message) bool {
 		return to == r.last.id && len(messages) > 0
 	}
 	r.last.start()
@@ -230,5 +231,5 @@ func TestTermChangeDuringTheHandshakeRecovers(t *testing.T) {
 	}
 	r.forget()
 	r.last.kill()
-	r.within(2*electionTime+2*tickTime, "a campaign", func() bool { return r.count(partitions.KindPreVote) > 0 })
+	r.within(2*electionTime+2*tickTime, "a campaign", func() bool { return r.count(replica.KindPreVote) > 0 })
 }

@@ -10,6 +10,7 @@ import (
 	"troupe/partitions"
 	"troupe/partitions/catalog"
 	"troupe/partitions/id"
+	"troupe/partitions/replica"
 )
 
 const electionTime = partitions.ElectionTicks * tickTime
@@ -21,18 +22,18 @@ type sleepRig struct {
 	lead, second, last *testBroker
 	term               id.Term // the first leader's
 
-	replicas map[id.Node]*partitions.Replica
+	replicas map[id.Node]*replica.Replica
 	turns    map[id.Node]int
 	sent     []sentMessage // of the partition, including the lost ones
 	// drop, if set, decides which frames are lost. messages has those of the partition.
-	drop   func(from, to id.Node, kind byte, messages []partitions.Message) bool
+	drop   func(from, to id.Node, kind byte, messages []replica.Message) bool
 	paused map[id.Node]*[]func() // the timers that have fired meanwhile
 	racks  bool
 }
 
 type sentMessage struct {
 	from, to id.Node
-	partitions.Message
+	replica.Message
 }
 
 type sleepSetup struct {
@@ -76,11 +77,11 @@ func newAwakeRig(t *testing.T, s sleepSetup) *sleepRig {
 	}
 	r := &sleepRig{
 		testCluster: newStoppedCluster(t, Limits{}, slices.Repeat([]id.Level{s.level}, 5)...), racks: s.racks,
-		replicas: map[id.Node]*partitions.Replica{}, turns: map[id.Node]int{}, paused: map[id.Node]*[]func(){},
+		replicas: map[id.Node]*replica.Replica{}, turns: map[id.Node]int{}, paused: map[id.Node]*[]func(){},
 	}
 	r.configure = func(b *testBroker, o *Options) {
 		o.Level, o.Members, o.Seams.Clock = s.level, r, pausableClock{b.instance, r}
-		o.Watch = func(replica *partitions.Replica) {
+		o.Watch = func(replica *replica.Replica) {
 			if replica.StateMachine() == nil {
 				r.replicas[b.id] = replica
 				r.turns[b.id]++
@@ -123,7 +124,7 @@ func newSleepRig(t *testing.T, s sleepSetup) *sleepRig {
 
 func (r *sleepRig) inspect(from, to id.Node, frame []byte) bool {
 	kind, body, _ := openFrame(frame)
-	var messages []partitions.Message
+	var messages []replica.Message
 	if kind == frameMessages {
 		all, _ := body.messages()
 		for _, m := range all {
@@ -136,7 +137,7 @@ func (r *sleepRig) inspect(from, to id.Node, frame []byte) bool {
 }
 
 // marked reports whether a message is an offer to sleep, or an agreement.
-func marked(m partitions.Message) bool { return strings.Contains(m.String(), "sleep round") }
+func marked(m replica.Message) bool { return strings.Contains(m.String(), "sleep round") }
 
 // forget starts the counts of messages and turns over.
 func (r *sleepRig) forget() {
@@ -144,7 +145,7 @@ func (r *sleepRig) forget() {
 	clear(r.turns)
 }
 
-func (r *sleepRig) count(kind partitions.Kind) (n int) {
+func (r *sleepRig) count(kind replica.Kind) (n int) {
 	for _, m := range r.sent {
 		if m.Kind() == kind {
 			n++
@@ -206,13 +207,13 @@ func (r *sleepRig) within(limit time.Duration, what string, condition func() boo
 // failsOver expects a campaign within Raft's longest timeout, and then a new leader. A vote may split.
 func (r *sleepRig) failsOver() {
 	r.t.Helper()
-	r.within(2*electionTime+2*tickTime, "a campaign", func() bool { return r.count(partitions.KindPreVote) > 0 })
+	r.within(2*electionTime+2*tickTime, "a campaign", func() bool { return r.count(replica.KindPreVote) > 0 })
 	r.until("a new leader", func() bool { return r.leads(r.second) || r.leads(r.last) })
 }
 
 // silence drops all frames in the given directions, without ending a link.
 func (r *sleepRig) silence(directions ...[2]*testBroker) {
-	r.drop = func(from, to id.Node, _ byte, _ []partitions.Message) bool {
+	r.drop = func(from, to id.Node, _ byte, _ []replica.Message) bool {
 		return slices.ContainsFunc(directions, func(d [2]*testBroker) bool {
 			return (d[0] == nil || d[0].id == from) && (d[1] == nil || d[1].id == to)
 		})

@@ -9,6 +9,7 @@ import (
 	"troupe/partitions"
 	"troupe/partitions/catalog"
 	"troupe/partitions/id"
+	"troupe/partitions/replica"
 )
 
 func TestIdlePartitionSendsNothingAndTakesNoTurns(t *testing.T) {
@@ -63,7 +64,7 @@ func TestReadersLeaveThePartitionAsleep(t *testing.T) {
 
 func TestSleepingLeaderRepeatsALostConfirmation(t *testing.T) {
 	r := newSleepRig(t, sleepSetup{})
-	r.drop = func(_, _ id.Node, _ byte, messages []partitions.Message) bool { return len(messages) > 0 }
+	r.drop = func(_, _ id.Node, _ byte, messages []replica.Message) bool { return len(messages) > 0 }
 	var end responses[partitions.OffsetAnswer]
 	r.lead.node.Router().ListOffsets(r.p, partitions.ListOffsets{At: partitions.OffsetLatest}, end.take)
 	if r.run(); len(end.all) > 0 {
@@ -91,14 +92,14 @@ func TestSleepNeedsTheLevelAndEveryBrokersConsent(t *testing.T) {
 			r := newAwakeRig(t, s)
 			r.pass(5 * time.Second)
 			r.forget()
-			r.drop = func(_, _ id.Node, kind byte, messages []partitions.Message) bool {
+			r.drop = func(_, _ id.Node, kind byte, messages []replica.Message) bool {
 				if s.level != 0 && (kind == frameBeat || slices.ContainsFunc(messages, marked)) {
 					t.Fatal("an older broker could not read a frame")
 				}
 				return false
 			}
-			if r.pass(3 * time.Second); r.count(partitions.KindHeartbeat) != 40 {
-				t.Errorf("%d heartbeats in 3 s, want 40", r.count(partitions.KindHeartbeat))
+			if r.pass(3 * time.Second); r.count(replica.KindHeartbeat) != 40 {
+				t.Errorf("%d heartbeats in 3 s, want 40", r.count(replica.KindHeartbeat))
 			}
 			r.keepsItsLeader()
 		})
@@ -108,13 +109,13 @@ func TestSleepNeedsTheLevelAndEveryBrokersConsent(t *testing.T) {
 func TestAuditRenewsTheSleep(t *testing.T) {
 	r := newSleepRig(t, sleepSetup{})
 	r.pass(12 * time.Minute)
-	if n := r.count(partitions.KindHeartbeat); n < 4 || n > 12 || r.count(partitions.KindPreVote) > 0 {
-		t.Errorf("%d heartbeats and %d pre-votes", n, r.count(partitions.KindPreVote))
+	if n := r.count(replica.KindHeartbeat); n < 4 || n > 12 || r.count(replica.KindPreVote) > 0 {
+		t.Errorf("%d heartbeats and %d pre-votes", n, r.count(replica.KindPreVote))
 	}
 	r.forget()
-	r.drop = func(_, _ id.Node, _ byte, messages []partitions.Message) bool { return len(messages) > 0 }
+	r.drop = func(_, _ id.Node, _ byte, messages []replica.Message) bool { return len(messages) > 0 }
 	r.lead.node.router.find(r.p).sleep.wakeAt.Store(0) // as if the leader were gone without a notice
-	if r.pass(11*time.Minute + 2*electionTime); r.count(partitions.KindPreVote) == 0 {
+	if r.pass(11*time.Minute + 2*electionTime); r.count(replica.KindPreVote) == 0 {
 		t.Error("the followers sleep on after two missed audits")
 	}
 }
@@ -138,7 +139,7 @@ func TestFailedReplicaWakesItsPeers(t *testing.T) {
 		r.forget()
 		r.last.disk.onOpen = nil
 		r.until("caught up", func() bool { return r.highWatermark(r.last) == 2 && !r.underReplicated(r.lead) })
-		if n := r.count(partitions.KindPreVote); n > 0 {
+		if n := r.count(replica.KindPreVote); n > 0 {
 			t.Errorf("the follower sent %d pre-votes to find its leader", n)
 		}
 	})
@@ -162,7 +163,7 @@ func TestSleepingLeaderWithoutAMajorityStepsDownInTime(t *testing.T) {
 
 func TestLostBeatsLoseNoNotice(t *testing.T) {
 	r := newSleepRig(t, sleepSetup{})
-	r.drop = func(from, _ id.Node, kind byte, _ []partitions.Message) bool {
+	r.drop = func(from, _ id.Node, kind byte, _ []replica.Message) bool {
 		return from == r.lead.id && kind == frameBeat
 	}
 	r.lead.disk.onOpen = func(id.Replica) error { return errors.New("I/O error") }
@@ -187,11 +188,11 @@ func TestSleepingFollowerKeepsItsReadLease(t *testing.T) {
 	}
 
 	t.Run("until it misses a write", func(t *testing.T) {
-		r.drop = func(_, to id.Node, _ byte, messages []partitions.Message) bool {
+		r.drop = func(_, to id.Node, _ byte, messages []replica.Message) bool {
 			return to == r.last.id && len(messages) > 0
 		}
 		r.write(r.lead)
-		r.within(partitions.ReadLease, "ended", func() bool { return !r.last.node.Router().Follows(r.p) })
+		r.within(replica.ReadLease, "ended", func() bool { return !r.last.node.Router().Follows(r.p) })
 	})
 	r.drop = nil
 	r.until("serving", serves)
@@ -200,7 +201,7 @@ func TestSleepingFollowerKeepsItsReadLease(t *testing.T) {
 
 	t.Run("until its leader stops hearing it", func(t *testing.T) {
 		r.silence([2]*testBroker{r.last, r.lead})
-		r.within(partitions.ReadLease, "ended", func() bool { return !r.last.node.Router().Follows(r.p) })
+		r.within(replica.ReadLease, "ended", func() bool { return !r.last.node.Router().Follows(r.p) })
 		if followers, _ := r.lead.node.Router().ReadReplicas(r.p); slices.Contains(followers, r.last.id) {
 			t.Error("the leader still sends consumers there")
 		}
@@ -243,8 +244,8 @@ func TestCrashElectionWithLateHintsAndUnequalLogs(t *testing.T) {
 		r.delay = 3 * tickTime // so both campaign before they hear of each other
 		r.crash(r.lead, r.second, r.last)
 		r.until("a leader", func() bool { return r.leads(r.second) || r.leads(r.last) })
-		if !r.leads(r.second) || r.termOf(r.second) != r.term+1 || r.count(partitions.KindVote) != 1 {
-			t.Errorf("%d vote requests, and then %+v", r.count(partitions.KindVote), r.replicas[r.second.id].RaftStatus())
+		if !r.leads(r.second) || r.termOf(r.second) != r.term+1 || r.count(replica.KindVote) != 1 {
+			t.Errorf("%d vote requests, and then %+v", r.count(replica.KindVote), r.replicas[r.second.id].RaftStatus())
 		}
 	})
 }

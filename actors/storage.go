@@ -9,6 +9,7 @@ import (
 	"github.com/asynkron/protoactor-go/actor"
 
 	"troupe/partitions"
+	"troupe/partitions/replica"
 )
 
 // storage is the write side of a partition's log, across all instances. It is part of the partition's
@@ -68,7 +69,7 @@ type (
 	trimRequest struct {
 		unlogged
 		instance uint64
-		trim     *partitions.Trim
+		trim     *replica.Trim
 	}
 	restRequest struct {
 		unlogged
@@ -352,7 +353,7 @@ func (s *storage) open(o openRequest) (d done) {
 	})
 	log, err := s.spec.openLog(s.shared)
 	if errors.Is(err, partitions.ErrDamaged) {
-		d.report = opened{instance: o.instance, current: &replicaInstance{quarantine: partitions.NewQuarantine(nil, err)}}
+		d.report = opened{instance: o.instance, current: &replicaInstance{quarantine: replica.NewQuarantine(nil, err)}}
 		return d
 	}
 	if err != nil {

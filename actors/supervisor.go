@@ -20,6 +20,7 @@ import (
 	"troupe/partitions"
 	"troupe/partitions/catalog"
 	"troupe/partitions/id"
+	"troupe/partitions/replica"
 )
 
 // shared holds what all actors of one broker share. Its fields are not reassigned once they run.
@@ -61,7 +62,7 @@ type shared struct {
 	// These slots limit how many partitions open, create and delete their logs at once.
 	openings, creations, removals *slots.Slots
 	check                         bool // call Replica.Check after every turn
-	watch                         func(*partitions.Replica)
+	watch                         func(*replica.Replica)
 	ended                         func(id.Replica)
 	newest                        *atomic.Pointer[catalog.State] // the newest catalog state known here; points into the routing table
 

@@ -6,6 +6,7 @@ import (
 
 	"troupe/partitions"
 	"troupe/partitions/id"
+	"troupe/partitions/replica"
 )
 
 // pacedShare runs a pacer for a minute on a broker whose replicas need cost for each tick. It returns
@@ -47,7 +48,7 @@ func TestOnlyCrowdedBrokersSlowTheirTicks(t *testing.T) {
 
 // crowd makes the leader's broker look crowded to its followers, which then miss its heartbeats too.
 func (r *sleepRig) crowd(pace time.Duration) {
-	r.drop = func(from, _ id.Node, _ byte, messages []partitions.Message) bool {
+	r.drop = func(from, _ id.Node, _ byte, messages []replica.Message) bool {
 		return from == r.lead.id && len(messages) > 0
 	}
 	r.lose = func(from, to id.Node, frame []byte) bool {
@@ -66,7 +67,7 @@ func TestFollowersTakeThePaceOfACrowdedLeader(t *testing.T) {
 	r.forget()
 	r.pass(partitions.HeartbeatTicks * maxPace)
 	for _, m := range r.sent {
-		if m.from != r.lead.id && m.Kind() == partitions.KindPreVote {
+		if m.from != r.lead.id && m.Kind() == replica.KindPreVote {
 			t.Fatalf("broker %v campaigned before the next heartbeat was due", m.from)
 		}
 	}

@@ -7,6 +7,7 @@ import (
 	"troupe/partitions"
 	"troupe/partitions/catalog"
 	"troupe/partitions/id"
+	"troupe/partitions/replica"
 )
 
 // A request to transfer leadership, and its response, from feature level 4 on:
@@ -17,7 +18,7 @@ const reqTransfer = 20
 
 // TransferLeader asks a partition's leader to transfer leadership to a replica, and reports whether
 // that replica already leads. The caller repeats the call until it does. See
-// partitions.Replica.TransferTo for the errors.
+// replica.Replica.TransferTo for the errors.
 //
 // Below feature level 4 it only reports. A leader transfers leadership to the preferred replica
 // automatically within seconds.
@@ -64,7 +65,7 @@ func (q *transferRequest) kindNumber() byte              { return reqTransfer }
 func (q *transferRequest) size() int                     { return 8 }
 func (q *transferRequest) until() time.Duration          { return 0 }
 
-func (q *transferRequest) passTo(r *partitions.Replica, _ partitions.Moment) {
+func (q *transferRequest) passTo(r *replica.Replica, _ partitions.Moment) {
 	leads, err := r.TransferTo(q.to)
 	q.respond(transferResponse{leads: leads, term: r.RaftStatus().Term, err: err})
 }

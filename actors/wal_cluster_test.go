@@ -20,6 +20,7 @@ import (
 	"troupe/partitions/catalog"
 	"troupe/partitions/compaction"
 	"troupe/partitions/id"
+	"troupe/partitions/replica"
 	"troupe/wal"
 )
 
@@ -114,7 +115,7 @@ func newWALCluster(t *testing.T, n int, limits Limits) *walCluster {
 		c.disks[b].closeLogs()
 		o.Log = slog.New(slog.NewTextHandler(t.Output(), nil)).With("broker", uint64(b.id))
 		o.Seams.Disk, o.Level = c.disks[b], catalog.NewestLevel
-		o.Replicas = partitions.Limits{
+		o.Replicas = replica.Limits{
 			TrimDelayTicks: 1, AbortedRanges: 2, Compaction: compaction.Limits{SegmentBytes: 1000, BlockBytes: 200},
 		}
 	}

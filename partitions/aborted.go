@@ -204,14 +204,3 @@ func (s AbortedSet) replace(batches [][]byte) [][]byte {
 	flush()
 	return kept
 }
-
-// indexAborted adds the ranges that the last applied entry aborted. Once there are limit of them, it seals
-// them and returns true: the caller must then request a checkpoint, which writes their file.
-func indexAborted(a *AbortedRanges, state *applied, limit int, log Log) (sealed bool) {
-	a.Recent = append(a.Recent, state.aborted...)
-	if len(a.Recent) < limit || log.Aborted() == nil {
-		return false
-	}
-	a.Seal(state.index, state.stable())
-	return true
-}

@@ -62,27 +62,6 @@ func TestAbortedLookupFindsOverlappingRanges(t *testing.T) {
 	}
 }
 
-func TestAbortedRangesStayFlat(t *testing.T) {
-	t.Parallel()
-	store := &countingStore{files: map[id.Index][]byte{}}
-	var c Checkpoint
-	for n := range id.Offset(500_000) { // each is followed by a committed transaction
-		c.Aborted.Recent = append(c.Aborted.Recent, AbortedRange{Producer: 1, First: 4 * n, Last: 4*n + 1})
-		if len(c.Aborted.Recent) == DefaultLimits.AbortedRanges {
-			store.store(&c.Aborted, id.Index(n), 4*n+2)
-		}
-	}
-	if size := len(c.AppendTo(nil)); size > 16<<10 {
-		t.Errorf("the checkpoint has %d bytes", size)
-	}
-	if slices.ContainsFunc(c.Aborted.Files, func(f AbortedFile) bool { return f.Unsaved != nil }) {
-		t.Error("the ranges of a saved file are still in memory")
-	}
-	if got, err := c.Aborted.Overlapping(store, 1000, 1010); err != nil || len(got) != 3 || store.reads != 1 {
-		t.Errorf("got %v after %d reads: %v", got, store.reads, err)
-	}
-}
-
 func sampleAborted() (*Checkpoint, []byte) {
 	store := &countingStore{files: map[id.Index][]byte{}}
 	c := &Checkpoint{Aborted: AbortedRanges{Recent: []AbortedRange{{7, 2, 5}, {8, 1, 6}}}}

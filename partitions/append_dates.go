@@ -2,27 +2,9 @@ package partitions
 
 import (
 	"encoding/binary"
-	"fmt"
-	"slices"
 
 	"troupe/partitions/id"
 	"troupe/partitions/internal/fixed"
-)
-
-// Inherited retention counts from the time of a record's append, which compacted and tiered segments do not
-// store. So the leader of such a partition proposes an EntryDate about datesPerPeriod times per retention
-// period, while records arrive. It has no payload, and dates all records before it.
-//
-// The checkpoint section, little endian:
-//
-//	+-----------+--------------------------------+
-//	| count u32 | count × { next i64, time i64 } |
-//	+-----------+--------------------------------+
-const (
-	// datesPerPeriod makes such records expire at most 1/64 of the period late.
-	datesPerPeriod = 64
-	// maxAppendDates bounds Checkpoint.Dates. The oldest one is dropped, which can only delay an expiry.
-	maxAppendDates = 2 * datesPerPeriod
 )
 
 // AppendDate says that every record below Next was appended at or before Time.
@@ -33,19 +15,6 @@ type AppendDate struct {
 
 // AppendDates ascend in both fields. The slice is shared with checkpoints and never modified.
 type AppendDates []AppendDate
-
-// stepDate applies an EntryDate.
-func (a *applied) stepDate(e Entry) error {
-	if len(e.Payload) != 0 {
-		return fmt.Errorf("entry %d dates the records, but has a payload: %w", e.Index, ErrDamaged)
-	}
-	dates := slices.DeleteFunc(slices.Clone(a.dates), func(d AppendDate) bool { return d.Next <= a.logStart })
-	if a.next > dates.Last().Next {
-		dates = append(dates, AppendDate{a.next, a.clock})
-	}
-	a.dates = fixed.NilIfEmpty(dates[max(0, len(dates)-maxAppendDates):])
-	return nil
-}
 
 // Last returns the newest date, or zero.
 func (d AppendDates) Last() AppendDate {
@@ -72,25 +41,11 @@ func (d AppendDates) Before(t id.Timestamp) (next id.Offset, rest AppendDates) {
 	return next, d
 }
 
-// datesRecords reports whether the feature level allows an EntryDate.
-func (k *retainer) datesRecords() bool {
-	return k.options.DatesRecords != nil && k.options.DatesRecords()
-}
-
-// dateRecords proposes an EntryDate if one is due.
-func (k *retainer) dateRecords(now Moment) {
-	a, settings, last := &k.applied, &k.options.Settings, k.applied.dates.Last()
-	losesEntries := settings.Tiering.Used || settings.Compaction.Enabled || k.host.segmentsEnd() > a.logStart
-	if !losesEntries || a.next <= max(last.Next, a.logStart) || k.dated > a.index || !k.datesRecords() ||
-		last.Next > 0 && k.host.Believe(now).Time < after(last.Time, settings.Retention.Millis/datesPerPeriod) {
-		return
-	}
-	if index, err := k.host.proposeEntry(EntryDate, k.host.entryTime(now), nil); err == nil { // or the next call does
-		k.dated = index
-		k.host.drain()
-	}
-}
-
+// The checkpoint section, little endian:
+//
+//	+-----------+--------------------------------+
+//	| count u32 | count × { next i64, time i64 } |
+//	+-----------+--------------------------------+
 func encodeDates(c *Checkpoint, dst []byte) []byte {
 	if len(c.Dates) == 0 {
 		return dst

@@ -9,11 +9,6 @@ type Bounds struct {
 	Term                    id.Term
 }
 
-// Bounds returns the replica's current bounds.
-func (r *Replica) Bounds() Bounds {
-	return Bounds{r.applied.logStart, r.applied.next, r.applied.withheld(), r.term}
-}
-
 // FetchAnswer returns a response without batches.
 func (b Bounds) FetchAnswer(q Request, err error) FetchAnswer {
 	return FetchAnswer{
@@ -32,14 +27,6 @@ func (b Bounds) OffsetAnswer(q Request, offset id.Offset, err error) OffsetAnswe
 // OutOfRange returns the error for an offset outside the bounds.
 func (b Bounds) OutOfRange(offset id.Offset) error {
 	return &RangeError{Err: ErrOffsetOutOfRange, Asked: offset, LogStart: b.LogStart, LogEnd: b.HighWatermark}
-}
-
-// ServedBounds returns the bounds, and reports whether the replica serves fetches as the leader.
-func (r *Replica) ServedBounds() (Bounds, bool) {
-	if r.failure != nil || r.role != RoleLeader || !r.ready {
-		return Bounds{}, false
-	}
-	return r.Bounds(), true
 }
 
 // Observer is a reader that wants to know when a partition's bounds or leader change. Its methods

@@ -109,3 +109,13 @@ type Appended struct {
 	First, Final int32     // sequence numbers of its first and last record
 	Base         id.Offset // offset of its first record
 }
+
+// Equal reports whether two configurations are the same.
+func (c *Configuration) Equal(d Configuration) bool {
+	for i, list := range c.Lists() {
+		if !slices.Equal(*list, *d.Lists()[i]) {
+			return false
+		}
+	}
+	return c.AutoLeave == d.AutoLeave
+}

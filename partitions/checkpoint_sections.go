@@ -6,6 +6,7 @@ import (
 
 	"troupe/partitions/id"
 	"troupe/partitions/internal/fixed"
+	"troupe/partitions/queues"
 )
 
 // A checkpoint of version 3 ends with one or more sections, in ascending order of their tags. A
@@ -20,13 +21,13 @@ import (
 //	3 transactions   see TransactionState
 //	4 aborted        see aborted_codec.go
 //	5 queues         see queues.Table
-//	6 gaps           see gap_tracking.go
-//	7 producer times see producer_expiry.go
+//	6 gaps           see gap.go
+//	7 producer times see producers.go
 //	8 tiered storage see tier.State
 //	9 redating       see redate.go
 //	10 history       see History
-//	11 renamed       see producer_rename.go
-//	12 reuse         see producer_reuse.go
+//	11 renamed       see replica/producer_rename.go
+//	12 reuse         see replica/producer_reuse.go
 //	13 dates         see append_dates.go
 type section struct {
 	// encode appends the body, or nothing if the checkpoint has no such section.
@@ -109,4 +110,13 @@ func encodeRequiredEnd(c *Checkpoint, dst []byte) []byte {
 func decodeRequiredEnd(c *Checkpoint, d *fixed.Decoder) {
 	c.RequiredEnd = id.Offset(d.U64())
 	d.Short = d.Short || c.RequiredEnd <= 0
+}
+
+// The checkpoint section of queues is an encoded queues.Table.
+func encodeQueues(c *Checkpoint, dst []byte) []byte { return append(dst, c.Queues...) }
+
+func decodeQueues(c *Checkpoint, d *fixed.Decoder) {
+	c.Queues = append([]byte(nil), d.Take(len(d.Rest))...)
+	_, err := queues.ParseTable(c.Queues)
+	d.Short = d.Short || err != nil || len(c.Queues) == 0
 }

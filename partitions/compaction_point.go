@@ -71,19 +71,6 @@ type SettledMark struct {
 // maxSettledMarks bounds CompactionState.Marks. Dropping a mark only delays a purge.
 const maxSettledMarks = 16
 
-// compact applies an EntryCompaction.
-func (a *applied) compact(e Entry) error {
-	p, err := ParseCompactionPoint(e.Payload)
-	if err == nil && p.Through > a.next {
-		err = fmt.Errorf("the compaction point %d is above the log's next offset %d", p.Through, a.next)
-	}
-	if err != nil {
-		return fmt.Errorf("entry %d: %v: %w", e.Index, err, ErrDamaged)
-	}
-	a.compaction.Advance(p, a.clock)
-	return nil
-}
-
 // Advance applies a point at the entry time now.
 func (s *CompactionState) Advance(p CompactionPoint, now id.Timestamp) {
 	marks := slices.Clone(s.Marks)

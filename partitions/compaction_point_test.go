@@ -52,21 +52,6 @@ func TestCheckpointSections(t *testing.T) {
 	}
 }
 
-func TestInvalidCompactionPoints(t *testing.T) {
-	for name, payload := range map[string][]byte{
-		"empty":                 nil,
-		"too long":              append(CompactionPoint{Through: 1}.AppendTo(nil), 0),
-		"purged above settled":  CompactionPoint{Through: 9, Purged: 2, Settled: 1}.AppendTo(nil),
-		"settled above through": CompactionPoint{Through: 1, Settled: 2}.AppendTo(nil),
-		"above the log's end":   CompactionPoint{Through: 11}.AppendTo(nil),
-	} {
-		a := applied{next: 10}
-		if err := a.step(Entry{Type: EntryCompaction, Payload: payload}); !errors.Is(err, ErrDamaged) {
-			t.Errorf("%s: %v", name, err)
-		}
-	}
-}
-
 // However often Settled rises, a tombstone is never purged early, and not much late.
 func TestSettledMarks(t *testing.T) {
 	const retention, every = 100_000, 100

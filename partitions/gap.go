@@ -5,13 +5,14 @@ import (
 	"fmt"
 
 	"troupe/partitions/id"
+	"troupe/partitions/internal/fixed"
 )
 
 // Gap is a range of offsets whose records were lost, and abandoned by an operator (`troupe log
 // repair`, `troupe partition recover`). A gap entry replaces each lost entry in the log. Gaps are
 // the only way in which offsets advance without records, and their offsets are never reused.
 //
-// A restore (restore.go) also records a gap for offsets that its backup has no records for.
+// A restore (replica/restore.go) also records a gap for offsets that its backup has no records for.
 //
 // A gap that is not empty aborts the partition's open transactions, because it may hide their
 // markers.
@@ -48,4 +49,35 @@ func ParseGap(b []byte) (Gap, error) {
 		return Gap{}, fmt.Errorf("invalid gap from offset %d to %d: %w", g.First, g.Next, ErrMalformed)
 	}
 	return g, nil
+}
+
+// SetGaps stores the gaps that lie between the checkpoint's log start and its next offset.
+func (c *Checkpoint) SetGaps(all id.Gaps) {
+	c.TracksGaps, c.Gaps = true, nil
+	for _, g := range all.From(c.LogStart) {
+		c.Gaps = c.Gaps.With(id.Gap{First: g.First, Next: min(g.Next, c.NextOffset)})
+	}
+}
+
+// The checkpoint section of gaps, little endian:
+//
+//	+-----------+----------------------------------+
+//	| count u32 | count × { first i64, next i64 }  |
+//	+-----------+----------------------------------+
+func encodeGaps(c *Checkpoint, dst []byte) []byte {
+	if !c.TracksGaps {
+		return dst
+	}
+	dst = binary.LittleEndian.AppendUint32(dst, uint32(len(c.Gaps)))
+	for _, g := range c.Gaps {
+		dst = Gap(g).AppendTo(dst)
+	}
+	return dst
+}
+
+func decodeGaps(c *Checkpoint, d *fixed.Decoder) {
+	for range d.Count(gapBytes) {
+		c.Gaps = append(c.Gaps, id.Gap{First: id.Offset(d.U64()), Next: id.Offset(d.U64())})
+	}
+	c.TracksGaps, d.Short = true, d.Short || !c.Gaps.Valid()
 }

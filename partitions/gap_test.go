@@ -4,9 +4,12 @@ import (
 	"bytes"
 	"encoding/hex"
 	"errors"
+	"slices"
+	"strings"
 	"testing"
 
 	"troupe/partitions"
+	"troupe/partitions/id"
 )
 
 func TestGapBytes(t *testing.T) {
@@ -30,4 +33,20 @@ func FuzzParseGap(f *testing.F) {
 			t.Fatalf("%x parses to %+v", b, g)
 		}
 	})
+}
+
+func TestGapSectionBytes(t *testing.T) {
+	c := partitions.Checkpoint{TracksGaps: true, Gaps: id.Gaps{{First: 1, Next: 2}}}
+	const want = "06" + "14000000" + "01000000" + "0100000000000000" + "0200000000000000"
+	b := c.AppendTo(nil)
+	if got := hex.EncodeToString(b); !strings.HasSuffix(got, want) {
+		t.Errorf("got %s, want the suffix %s", got, want)
+	}
+	if got, err := partitions.ParseCheckpoint(b); err != nil || !got.TracksGaps || !slices.Equal(got.Gaps, c.Gaps) {
+		t.Errorf("got %+v, %v", got, err)
+	}
+	c.Gaps = id.Gaps{{First: 2, Next: 1}}
+	if _, err := partitions.ParseCheckpoint(c.AppendTo(nil)); !errors.Is(err, partitions.ErrMalformed) {
+		t.Errorf("an inverted gap: %v", err)
+	}
 }

@@ -33,16 +33,16 @@ const (
 	EntryExpiry EntryType = 9
 	// EntryTier sets the tier.State. It uses no offset, and needs feature level 15.
 	EntryTier EntryType = 10
-	// EntryRedate sets the entry time, even to an earlier one: see redate.go. It uses no offset, and
+	// EntryRedate sets the entry time, even to an earlier one: see replica/redate.go. It uses no offset, and
 	// needs feature level 20.
 	EntryRedate EntryType = 11
-	// EntryRename makes all producers start at sequence 0: see producer_rename.go. It uses no offset,
+	// EntryRename makes all producers start at sequence 0: see replica/producer_rename.go. It uses no offset,
 	// and needs feature level 25.
 	EntryRename EntryType = 12
-	// EntryReuse marks where the topic took a name that another has had: see producer_reuse.go. It uses no
+	// EntryReuse marks where the topic took a name that another has had: see replica/producer_reuse.go. It uses no
 	// offset, and needs feature level 26.
 	EntryReuse EntryType = 13
-	// EntryDate bounds the append times of the records before it: see append_dates.go. It uses no offset,
+	// EntryDate bounds the append times of the records before it: see replica/append_dates.go. It uses no offset,
 	// and needs feature level 31.
 	EntryDate EntryType = 14
 )

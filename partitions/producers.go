@@ -1,204 +1,106 @@
 package partitions
 
 import (
-	"container/list"
+	"encoding/binary"
 	"fmt"
-	"math"
-	"slices"
 
-	"troupe/partitions/batch"
 	"troupe/partitions/id"
 	"troupe/partitions/internal/fixed"
 )
 
-// WindowBatches is how many recent batches a partition keeps for each producer, and so how many the
-// producer may have in flight. It is Kafka's limit, which its clients rely on.
-const WindowBatches = 5
+// ActiveProducer describes the last batch of an idempotent producer that a partition remembers.
+type ActiveProducer struct {
+	Producer     id.Producer
+	Epoch        int16
+	LastSequence int32 // -1 if the epoch has no batch
+	// LastTime is the batch's largest timestamp, or -1 if the batch was not read.
+	LastTime id.Timestamp
+	// Open is the producer's open transaction. Its Number is 0 if there is none.
+	Open OpenTransaction
+}
 
-// producers is the bounded table of idempotent producers. When it is full, it evicts the least
-// recently used producer, so replicas that have applied the same entries have the same table. Idle
-// producers also expire (producer_expiry.go).
+// ProducerExpiry removes the producers that were last touched at or before an entry, except those
+// with an open transaction. The leader chooses that entry by its clock and settings. Followers need
+// neither, so all replicas remove the same producers, also when they replay the log.
 //
-// A producer with an open transaction is never evicted, even if the table then exceeds its limit.
-// Losing ProducerState.Ended is safe: a late batch must enlist again, and the coordinator rejects
-// it; a late EnlistAnswer is checked against enlistment.ended; a repeated marker ends nothing.
+// It is the payload of an EntryExpiry, little endian:
 //
-// Invariants: len(byID) = order.Len(); order is by Touched, oldest first; each Last holds up to
-// WindowBatches batches with consecutive sequences, and is empty only after a marker or a rename.
-type producers struct {
-	byID  map[id.Producer]*list.Element // of *trackedProducer
-	order *list.List
-	limit int
-	peak  int // the largest size of byID that an expiry has seen
+//	+-------------+
+//	| through u64 |
+//	+-------------+
+type ProducerExpiry struct {
+	Through id.Index
 }
 
-// trackedProducer is a producer with the entry time of its last use. Only a leader reads the time, to
-// choose a ProducerExpiry, so replicas need not agree on it.
-type trackedProducer struct {
-	ProducerState
-	usedAt id.Timestamp
+// AppendTo appends the encoded expiry to dst.
+func (x ProducerExpiry) AppendTo(dst []byte) []byte {
+	return binary.LittleEndian.AppendUint64(dst, uint64(x.Through))
 }
 
-func newProducers(limit int) producers {
-	return producers{byID: map[id.Producer]*list.Element{}, order: list.New(), limit: limit}
+// ParseProducerExpiry decodes the payload of an EntryExpiry. Errors unwrap to ErrMalformed.
+func ParseProducerExpiry(b []byte) (ProducerExpiry, error) {
+	if len(b) != 8 {
+		return ProducerExpiry{}, fmt.Errorf("a producer expiry has an invalid size (%d bytes): %w", len(b), ErrMalformed)
+	}
+	return ProducerExpiry{Through: id.Index(binary.LittleEndian.Uint64(b))}, nil
 }
 
-func (p *producers) find(producer id.Producer) *ProducerState {
-	if e, ok := p.byID[producer]; ok {
-		return &e.Value.(*trackedProducer).ProducerState
+// The checkpoint section of producer times has one for each producer, in order. Little endian:
+//
+//	+----------------------+
+//	| producers × time i64 |
+//	+----------------------+
+func encodeProducerTimes(c *Checkpoint, dst []byte) []byte {
+	for _, at := range c.ProducerTimes {
+		dst = binary.LittleEndian.AppendUint64(dst, uint64(at))
 	}
-	return nil
+	return dst
 }
 
-// apply records the batch at index.
-func (p *producers) apply(h batch.Header, index id.Index) { noteBatch(p.touch(h.Producer, index), h) }
-
-// touch returns a producer's state for the entry at index to change. It creates one if necessary.
-func (p *producers) touch(producer id.Producer, index id.Index) *ProducerState {
-	e, ok := p.byID[producer]
-	if !ok {
-		e = p.order.PushBack(&trackedProducer{ProducerState: ProducerState{Producer: producer}})
-		p.byID[producer] = e
+func decodeProducerTimes(c *Checkpoint, d *fixed.Decoder) {
+	for range c.Producers {
+		c.ProducerTimes = append(c.ProducerTimes, id.Timestamp(d.U64()))
 	}
-	p.order.MoveToBack(e)
-	s := &e.Value.(*trackedProducer).ProducerState
-	s.Touched = index
-	return s
+	d.Short = d.Short || len(c.Producers) == 0
 }
 
-// evict removes the least recently used producers above the limit, but never the newest one.
-func (p *producers) evict(transactions *transactionTable) {
-	for e := p.order.Front(); p.order.Len() > p.limit && e != p.order.Back(); {
-		next := e.Next()
-		if producer := e.Value.(*trackedProducer).Producer; transactions.find(producer) == nil {
-			delete(p.byID, producer)
-			p.order.Remove(e)
-		}
-		e = next
+// replica/producer_rename.go describes this section.
+func encodeRenamed(c *Checkpoint, dst []byte) []byte {
+	if c.Renamed == 0 {
+		return dst
 	}
+	return binary.LittleEndian.AppendUint64(dst, uint64(c.Renamed))
 }
 
-// snapshot copies the table, ordered by producer.
-func (p *producers) snapshot() []ProducerState {
-	out := make([]ProducerState, 0, p.order.Len())
-	for e := p.order.Front(); e != nil; e = e.Next() {
-		out = append(out, cloneProducer(&e.Value.(*trackedProducer).ProducerState))
-	}
-	slices.SortFunc(out, func(a, b ProducerState) int { return compare(a.Producer, b.Producer) })
-	return out
+func decodeRenamed(c *Checkpoint, d *fixed.Decoder) {
+	c.Renamed = id.Timestamp(d.U64())
+	d.Short = d.Short || c.Renamed == 0
 }
 
-func (p *producers) restore(states []ProducerState) {
-	*p = newProducers(p.limit)
-	states = slices.Clone(states)
-	slices.SortFunc(states, func(a, b ProducerState) int { return compare(a.Touched, b.Touched) })
-	for _, s := range states {
-		p.byID[s.Producer] = p.order.PushBack(&trackedProducer{ProducerState: cloneProducer(&s)})
-	}
+// NameReuse describes a partition's last EntryReuse. It is zero if there is none.
+type NameReuse struct {
+	Reused id.Timestamp // as in Produce
+	Offset id.Offset    // of the first record after the entry
 }
 
-func compare[T ~int64 | ~uint64](a, b T) int {
-	switch {
-	case a < b:
-		return -1
-	case a > b:
-		return 1
+// Or returns the newer of two.
+func (n NameReuse) Or(other NameReuse) NameReuse {
+	if other.Reused > n.Reused {
+		return other
 	}
-	return 0
+	return n
 }
 
-func cloneProducer(s *ProducerState) ProducerState {
-	c := *s
-	c.Last = slices.Clone(fixed.NilIfEmpty(s.Last))
-	return c
+// replica/producer_reuse.go describes this section.
+func encodeReuse(c *Checkpoint, dst []byte) []byte {
+	if c.Reuse.Reused == 0 {
+		return dst
+	}
+	dst = binary.LittleEndian.AppendUint64(dst, uint64(c.Reuse.Reused))
+	return binary.LittleEndian.AppendUint64(dst, uint64(c.Reuse.Offset))
 }
 
-// noteBatch adds a batch to the window. A new epoch starts a new window.
-func noteBatch(s *ProducerState, h batch.Header) {
-	if h.Epoch != s.Epoch {
-		s.Epoch, s.Last = h.Epoch, s.Last[:0]
-	}
-	if len(s.Last) == WindowBatches {
-		s.Last = append(s.Last[:0], s.Last[1:]...)
-	}
-	s.Last = append(s.Last, Appended{First: h.FirstSequence, Final: h.LastSequence(), Base: h.BaseOffset})
-}
-
-// noteMarker records a marker. A newer epoch fences the earlier ones and starts at sequence 0.
-func noteMarker(s *ProducerState, epoch int16, number TransactionNumber) {
-	if epoch > s.Epoch {
-		s.Epoch, s.Last = epoch, s.Last[:0]
-	}
-	s.Ended = max(s.Ended, number)
-}
-
-// sequenceResult is the outcome of a successful sequence check.
-type sequenceResult struct {
-	duplicate bool      // the partition has the batch, at base
-	base      id.Offset // valid if duplicate is set
-}
-
-// checkSequence checks a batch against its producer's latest batches. s is nil for an unknown
-// producer. Errors wrap ErrUnknownProducer, ErrFencedProducer, ErrOutOfOrderSequence or
-// ErrDuplicate.
-func checkSequence(s *ProducerState, h batch.Header) (sequenceResult, error) {
-	switch {
-	case s == nil && h.FirstSequence == 0:
-		return sequenceResult{}, nil
-	case s == nil:
-		return sequenceResult{}, fmt.Errorf("producer %d is unknown, and its first sequence is %d instead of 0: %w",
-			h.Producer, h.FirstSequence, ErrUnknownProducer)
-	case h.Epoch < s.Epoch:
-		return sequenceResult{}, fmt.Errorf("producer %d sent epoch %d, but its current epoch is %d: %w",
-			h.Producer, h.Epoch, s.Epoch, ErrFencedProducer)
-	case (h.Epoch > s.Epoch || len(s.Last) == 0) && h.FirstSequence == 0:
-		return sequenceResult{}, nil
-	case h.Epoch > s.Epoch || len(s.Last) == 0:
-		return sequenceResult{}, fmt.Errorf("producer %d started epoch %d with sequence %d instead of 0: %w",
-			h.Producer, h.Epoch, h.FirstSequence, ErrOutOfOrderSequence)
-	}
-	for _, a := range s.Last {
-		if a.First == h.FirstSequence && a.Final == h.LastSequence() {
-			return sequenceResult{duplicate: true, base: a.Base}, nil
-		}
-	}
-	want := batch.NextSequence(s.Last[len(s.Last)-1].Final, 1)
-	if h.FirstSequence == want {
-		return sequenceResult{}, nil
-	}
-	if before(h.LastSequence(), s.Last[0].First) {
-		return sequenceResult{}, fmt.Errorf("producer %d sequence %d: %w", h.Producer, h.FirstSequence, ErrDuplicate)
-	}
-	return sequenceResult{}, fmt.Errorf("producer %d sent sequence %d, expected %d: %w",
-		h.Producer, h.FirstSequence, want, ErrOutOfOrderSequence)
-}
-
-// before reports whether sequence a precedes b. Sequences wrap around, so that means by less than
-// half their range.
-func before(a, b int32) bool {
-	distance := uint32(b-a) & math.MaxInt32
-	return distance != 0 && distance < 1<<30
-}
-
-func (p *producers) check(transactions *transactionTable, renamed bool) {
-	if len(p.byID) != p.order.Len() || p.order.Len() > p.limit && !transactions.used {
-		panic(&InvariantError{"the producer table must be consistent and within its limit", len(p.byID), p.order.Len()})
-	}
-	touched := id.Index(0)
-	for e := p.order.Front(); e != nil; e = e.Next() {
-		s := e.Value.(*trackedProducer)
-		if s.Touched < touched {
-			panic(&InvariantError{"producers must be ordered by last use", s.Touched, touched})
-		}
-		touched = s.Touched
-		if len(s.Last) == 0 && s.Ended == 0 && !renamed || len(s.Last) > WindowBatches {
-			panic(&InvariantError{"the number of recent batches stored for a producer must be within the limit",
-				len(s.Last), WindowBatches})
-		}
-		for i := 1; i < len(s.Last); i++ {
-			if got, want := s.Last[i].First, batch.NextSequence(s.Last[i-1].Final, 1); got != want {
-				panic(&InvariantError{"a producer's sequences must be consecutive", got, want})
-			}
-		}
-	}
+func decodeReuse(c *Checkpoint, d *fixed.Decoder) {
+	c.Reuse = NameReuse{id.Timestamp(d.U64()), id.Offset(d.U64())}
+	d.Short = d.Short || c.Reuse.Reused == 0
 }

@@ -1,82 +1,61 @@
-package partitions
+package partitions_test
 
 import (
+	"bytes"
+	"encoding/hex"
 	"errors"
-	"math"
+	"slices"
+	"strings"
 	"testing"
 
-	"github.com/google/go-cmp/cmp"
-
-	"troupe/partitions/batch"
+	"troupe/partitions"
 	"troupe/partitions/id"
 )
 
-func header(producer id.Producer, epoch int16, first int32, records int32, base id.Offset) batch.Header {
-	return batch.Header{
-		BaseOffset: base, LastOffsetDelta: records - 1, Records: records, Producer: producer, Epoch: epoch, FirstSequence: first,
+func TestProducerExpiryBytes(t *testing.T) {
+	if got := hex.EncodeToString(partitions.ProducerExpiry{Through: 0x0102}.AppendTo(nil)); got != "0201000000000000" {
+		t.Errorf("got %s", got)
+	}
+	c := partitions.Checkpoint{Producers: make([]partitions.ProducerState, 1), ProducerTimes: []id.Timestamp{3}}
+	const want = "07" + "08000000" + "0300000000000000"
+	b := c.AppendTo(nil)
+	if got := hex.EncodeToString(b); !strings.HasSuffix(got, want) {
+		t.Errorf("got %s, want the suffix %s", got, want)
+	}
+	if got, err := partitions.ParseCheckpoint(b); err != nil || !slices.Equal(got.ProducerTimes, c.ProducerTimes) {
+		t.Errorf("got %+v, %v", got, err)
+	}
+	c.Producers = nil
+	if _, err := partitions.ParseCheckpoint(c.AppendTo(nil)); !errors.Is(err, partitions.ErrMalformed) {
+		t.Errorf("a time without a producer: %v", err)
 	}
 }
 
-func TestSequencesWrap(t *testing.T) {
-	p := newProducers(10)
-	p.apply(header(1, 0, math.MaxInt32-1, 2, 100), 2)
-	s := p.find(1)
-	for _, c := range []struct {
-		first, records int32
-		err            error
-		duplicate      bool
-	}{
-		{0, 1, nil, false},
-		{math.MaxInt32 - 1, 2, nil, true},
-		{math.MaxInt32, 1, ErrOutOfOrderSequence, false},
-		{math.MaxInt32 - 9, 3, ErrDuplicate, false},
-		{1, 1, ErrOutOfOrderSequence, false},
-	} {
-		v, err := checkSequence(s, header(1, 0, c.first, c.records, 0))
-		if !errors.Is(err, c.err) || v.duplicate != c.duplicate {
-			t.Errorf("sequence %d of %d records: duplicate %v, %v; want %v, %v", c.first, c.records, v.duplicate, err, c.duplicate, c.err)
+func FuzzParseProducerExpiry(f *testing.F) {
+	f.Add(partitions.ProducerExpiry{Through: 9}.AppendTo(nil))
+	f.Add([]byte{1})
+	f.Fuzz(func(t *testing.T, b []byte) {
+		x, err := partitions.ParseProducerExpiry(b)
+		if err != nil && !errors.Is(err, partitions.ErrMalformed) || err == nil && !bytes.Equal(x.AppendTo(nil), b) {
+			t.Fatalf("%x parses to %+v, %v", b, x, err)
 		}
-	}
-	p.apply(header(1, 0, 0, 3, 102), 3)
-	p.check(new(transactionTable), false)
+	})
 }
 
-func TestProducersForgetTheLeastRecentlyTouched(t *testing.T) {
-	p := newProducers(2)
-	p.apply(header(9, 0, 0, 1, 0), 2)
-	p.apply(header(3, 0, 0, 1, 1), 3)
-	p.apply(header(9, 0, 1, 1, 2), 4)
-	p.apply(header(5, 0, 0, 1, 3), 5)
-	p.evict(new(transactionTable))
-	p.check(new(transactionTable), false)
-	want := []ProducerState{
-		{Producer: 5, Last: []Appended{{0, 0, 3}}, Touched: 5},
-		{Producer: 9, Last: []Appended{{0, 0, 0}, {1, 1, 2}}, Touched: 4},
+func TestRenamedSection(t *testing.T) {
+	b := (&partitions.Checkpoint{Renamed: 0x0102}).AppendTo(nil)
+	c, err := partitions.ParseCheckpoint(b)
+	if err != nil || c.Renamed != 0x0102 || !bytes.HasSuffix(b, []byte{11, 8, 0, 0, 0, 2, 1, 0, 0, 0, 0, 0, 0}) {
+		t.Errorf("%x decodes to %+v, %v", b, c, err)
 	}
-	if d := cmp.Diff(want, p.snapshot()); d != "" {
-		t.Fatalf("(-want +got):\n%s", d)
-	}
-	restored := newProducers(2)
-	restored.restore(p.snapshot())
-	restored.apply(header(1, 0, 0, 1, 4), 6)
-	restored.evict(new(transactionTable))
-	if restored.find(9) != nil || restored.find(5) == nil {
-		t.Fatal("a restored table forgets in the same order")
-	}
-	restored.check(new(transactionTable), false)
 }
 
-func TestSnapshotsAreCopies(t *testing.T) {
-	p := newProducers(2)
-	p.apply(header(9, 0, 0, 1, 0), 2)
-	before := p.snapshot()
-	for i := range int32(WindowBatches + 2) {
-		p.apply(header(9, 0, 1+i, 1, id.Offset(1+i)), id.Index(3+i))
-	}
-	if d := cmp.Diff([]ProducerState{{Producer: 9, Last: []Appended{{0, 0, 0}}, Touched: 2}}, before); d != "" {
-		t.Fatalf("a snapshot changed under its owner (-want +got):\n%s", d)
-	}
-	if got := len(p.find(9).Last); got != WindowBatches {
-		t.Fatalf("the window holds %d batches, want %d", got, WindowBatches)
+func TestReuseSection(t *testing.T) {
+	want := partitions.NameReuse{Reused: 0x0102, Offset: 3}
+	b := (&partitions.Checkpoint{Reuse: want}).AppendTo(nil)
+	c, err := partitions.ParseCheckpoint(b)
+	section := []byte{12, 16, 0, 0, 0, 2, 1, 0, 0, 0, 0, 0, 0, 3, 0, 0, 0, 0, 0, 0, 0}
+	if err != nil || c.Reuse != want || !bytes.HasSuffix(b, section) {
+		t.Errorf("%x decodes to %+v, %v", b, c, err)
 	}
 }

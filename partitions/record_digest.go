@@ -61,3 +61,7 @@ func appendNullable(b, field []byte) []byte {
 	}
 	return append(binary.AppendVarint(b, int64(len(field))), field...)
 }
+
+// MaxDecompressedBytes bounds the decompressed size of a batch that is searched or digested. The real
+// size was already limited when the batch was produced.
+const MaxDecompressedBytes = 1 << 30

@@ -1,12 +1,11 @@
 package partitions
 
 import (
+	"fmt"
 	"time"
 
 	"troupe/partitions/batch"
 	"troupe/partitions/id"
-	"troupe/partitions/queues"
-	"troupe/partitions/tier"
 )
 
 // Request matches a response to its request. The caller chooses it, and must not reuse it before
@@ -185,98 +184,6 @@ type DeleteAnswer struct {
 	Term          id.Term
 }
 
-// Trim is a request to drop the front of the log. The log's writer calls Run in order with the
-// Writes, and then Replica.Trimmed.
-type Trim struct {
-	Base  *Checkpoint // what the log continues from now
-	Start id.Offset   // the log start as of a durable checkpoint
-	End   id.Offset   // the replica's compacted end, or its tier end
-	Below id.Index    // at most that checkpoint's index
-
-	producers    int                 // Limits.Producers, so that the base evicts producers exactly as the replica did
-	stateMachine func() StateMachine // Options.Fold; the base has its own state machine, which applies the dropped entries
-	extended     bool                // the base may have the sections of feature level 10
-	history      bool                // the base may have a History
-	gaps         id.Gaps             // the replica's gaps: those in compacted segments outlive their entries
-
-	required id.Offset  // the replica's compacted end
-	tier     tier.State // as of a durable checkpoint
-
-	compacted bool        // records below End are dropped, too
-	roll      bool        // the active segment is closed first
-	prepared  *Checkpoint // the new base, if Prepare has computed it
-	read      int64       // bytes of payload
-
-	terms    *raftLog  // a copy that has only the terms
-	maxIndex id.Index  // Below, before the trim was limited in size
-	mayWait  bool      // it may wait for a later kept state instead of replaying entries
-	awaits   id.Offset // result: the NextOffset of that state, if it waits
-	kept     bool      // result: the new base is a kept state
-	short    bool      // result: more segments could go than that state covers
-}
-
-// Read is a fetch of batches that are too old for the tail cache. The replica's owner calls Run in
-// the background, and sends Answer with Run's error.
-type Read struct {
-	From, Until id.Offset
-	MaxBytes    int
-	Answer      FetchAnswer
-
-	aborted AbortedRanges // empty for ReadUncommitted
-}
-
-// Search is a ListOffsets by time, to be run in the background like a Read.
-type Search struct {
-	Time   id.Timestamp
-	From   id.Offset // the log start
-	Until  id.Offset
-	Answer OffsetAnswer
-
-	appended appendedSearch // only for Step
-}
-
-// Outbox is the work that a replica leaves for its owner. It may be done in any order, except that
-// Writes, and responses of one kind, must stay in order. Background work reads the log on another
-// goroutine, while the replica keeps running.
-type Outbox struct {
-	Writes     []Write
-	Checkpoint *Checkpoint // to be saved after every write so far; then CheckpointSaved
-	Trim       *Trim       // to be run after every write so far; then Trimmed
-	// Messages are for the replica's peers. Send them at once, in order and at most once. If one
-	// definitely could not be sent, call Unreachable.
-	Messages []Message
-	// Notices are for other brokers. Queue them before any response of this Outbox is sent, and deliver
-	// them after its Messages.
-	Notices  []SleepNotice
-	Produced []ProduceAnswer
-	Fetched  []FetchAnswer
-	Offsets  []OffsetAnswer
-	Deleted  []DeleteAnswer
-	Reads    []Read
-	Searches []Search
-	Survey   *Survey // to be run in the background; then Surveyed
-
-	Enlists []Enlist // to be sent to the coordinators; then Enlisted for each
-	Marked  []MarkerAnswer
-
-	Queued      []QueueAnswer
-	QueueReads  []*QueueRead          // to be run in the background; then QueueReadDone for each
-	DeadLetters []*queues.DeadLetters // to be written; then DeadLettersDone for each
-
-	Compacted []CompactAnswer
-	Plan      *CompactionPlan // to be run in the background; then Planned
-	Polls     []Placed        // followers to ask for their compacted end; then Polled for each
-	Pull      *Pull
-
-	Summaries []Summary // to be saved in the log's SummaryStore, in the background
-
-	PointReads []*PointRead // to be run in the background; then PointReadDone for each
-
-	// Failed is set once, when the replica cannot continue, for example with ErrDamaged. All
-	// pending requests have been failed, and only Status and Close are useful afterwards.
-	Failed error
-}
-
 // Settings are the topic settings that apply to each partition. They can change at any time.
 type Settings struct {
 	MaxBatchBytes int  // max.message.bytes
@@ -318,3 +225,50 @@ type StateMachine interface {
 	// read that.
 	Restore([]byte) error
 }
+
+// Restore marks a Produce as part of a restore. It needs feature level 5.
+type Restore struct {
+	// Next is the offset that follows the batch or gap. It is 0 in an ordinary produce.
+	Next id.Offset
+}
+
+// Writers selects the produces that a partition accepts. The gateway checks this too, but its catalog
+// can be older or newer than the leader's. Because the leader checks both kinds of produce against
+// one value, it never accepts a restored one after a client's.
+type Writers uint8
+
+// The values of Writers.
+const (
+	AnyWriter   Writers = iota // the topic is not a mirror
+	MirrorOnly                 // a mirror before its cut-over accepts only restored produces
+	ClientsOnly                // a mirror after its cut-over rejects them
+)
+
+// ErrMirrored is the error for a client's write to a mirror before its cut-over. It wraps
+// ErrNotReady, so a producer that is started early retries.
+var ErrMirrored = fmt.Errorf("the topic is a read-only mirror until `troupe migrate cutover`: %w", ErrNotReady)
+
+// StreamID identifies a client connection in the cluster. The zero value means no stream.
+type StreamID struct {
+	// Node and Incarnation identify the process that forwarded the batch. They are 0 for a client
+	// of this broker.
+	Node        id.Node
+	Incarnation uint64
+	// Number is unique within that process and never 0.
+	Number uint64
+}
+
+// Link chains a batch to the previous one of its connection. A connection can then have many
+// batches in flight without sequence numbers: if one is rejected or lost, so are the later ones.
+type Link struct {
+	Stream StreamID
+	// Number identifies this attempt to append the batch within the stream. It is never 0.
+	Number uint64
+	// After is the Number of the attempt that this leader must have accepted last from the stream,
+	// in its current term. It is 0 if the batch depends on no other.
+	After uint64
+}
+
+// ErrPredecessor rejects a batch whose Link.After does not hold. The sender retries once it knows
+// the outcome of the earlier batch.
+var ErrPredecessor = fmt.Errorf("the previous batch on this connection was not appended: %w", ErrThrottled)

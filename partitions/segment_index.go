@@ -25,14 +25,3 @@ type SegmentIndex interface {
 	// allows that. Only read errors are returned, and no error affects the log.
 	Build(maxBytes int64) error
 }
-
-// lookupStepBytes is about how much one step of a lookup by time reads.
-const lookupStepBytes = 8 << 20
-
-// findTimeStep is Log.FindTime, but may return ErrIndexing.
-func findTimeStep(log Log, t id.Timestamp, from, until id.Offset) (id.Offset, id.Timestamp, bool, error) {
-	if index := log.Index(); index != nil {
-		return index.FindTime(t, from, until, lookupStepBytes)
-	}
-	return log.FindTime(t, from, until)
-}

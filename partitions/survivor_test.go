@@ -83,3 +83,13 @@ func TestRecordsBetweenOffsets(t *testing.T) {
 		}
 	}
 }
+
+func nodeOf(r id.Replica) id.Node { return id.Node(100 + r) }
+
+func placed(replicas ...id.Replica) []partitions.Placed {
+	var all []partitions.Placed
+	for _, r := range replicas {
+		all = append(all, partitions.Placed{Replica: r, Node: nodeOf(r)})
+	}
+	return all
+}

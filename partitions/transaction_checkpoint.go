@@ -2,7 +2,6 @@ package partitions
 
 import (
 	"encoding/binary"
-	"slices"
 
 	"troupe/partitions/id"
 	"troupe/partitions/internal/fixed"
@@ -33,33 +32,6 @@ func (c *Checkpoint) Withheld() Withheld {
 		return Withhold(c.LogStart, t.Open[0].Readable, t.Open[0].First, c.NextOffset)
 	default:
 		return Withhold(c.LogStart, t.Readable, c.NextOffset, c.NextOffset)
-	}
-}
-
-func cloneProgress(o TransactionProgress) TransactionProgress {
-	o.Spans = slices.Clone(o.Spans)
-	return o
-}
-
-// snapshot copies the table. It returns nil if the partition never had a transaction.
-func (t *transactionTable) snapshot() *TransactionState {
-	if !t.used {
-		return nil
-	}
-	s := &TransactionState{Readable: t.readable}
-	for _, o := range t.open {
-		s.Open = append(s.Open, cloneProgress(*o))
-	}
-	return s
-}
-
-func (t *transactionTable) restore(c *Checkpoint) {
-	*t = transactionTable{readable: c.NextOffset}
-	if s := c.Transactions; s != nil {
-		t.used, t.readable = true, s.Readable
-		for _, o := range s.Open {
-			t.add(new(cloneProgress(o)))
-		}
 	}
 }
 
@@ -103,4 +75,34 @@ func decodeTransactions(c *Checkpoint, d *fixed.Decoder) {
 		t.Open = append(t.Open, o)
 	}
 	c.Transactions = t
+}
+
+// AbortedRange locates the records of an aborted transaction: the batches of Producer with
+// First ≤ base offset < Last. Last is the offset of the marker. If a gap or a later EntryBegin
+// aborted the transaction, Last is the next offset before that entry.
+type AbortedRange struct {
+	Producer    id.Producer
+	First, Last id.Offset
+}
+
+// TransactionProgress is the replicated state of an open transaction.
+type TransactionProgress struct {
+	Begin
+	First   id.Offset    // the next offset when it began
+	Started id.Timestamp // the entry time when it began
+	// Readable is the end of the last record below First that is known to be committed. It is the
+	// readable end while this is the oldest open transaction.
+	Readable id.Offset
+	// Spans cover its batches, in order. A span ends with one of its batches, and a new span starts
+	// only if another transaction began in between. So a commit can update Readable of the others.
+	Spans []Span
+}
+
+// MaxSpans bounds TransactionProgress.Spans. Beyond it, the readable end can be too high, though
+// never above the stable offset, until the transactions that began within a span have ended.
+const MaxSpans = 32
+
+// Withhold turns offsets into distances. DeleteRecords can move the log start past both.
+func Withhold(start, readable, stable, next id.Offset) Withheld {
+	return Withheld{Unstable: next - max(start, stable), Unreadable: next - max(start, readable)}
 }

@@ -18,6 +18,7 @@ import (
 	"troupe/partitions/catalog"
 	"troupe/partitions/groups"
 	"troupe/partitions/id"
+	"troupe/partitions/replica"
 	"troupe/partitions/schemas"
 	"troupe/partitions/transactions"
 	"troupe/simulation/internal/disk"
@@ -179,7 +180,7 @@ func (b *Broker) nodeOptions() actors.Options {
 			InternalLogBytes: w.long.internalLogBytes(), LeaderDelay: w.options.LeaderDelay,
 			DemoteAfter: w.options.demoteAfter(), PromoteAfter: w.options.demoteAfter(),
 		},
-		Replicas: partitions.Limits{
+		Replicas: replica.Limits{
 			TailBytes: w.options.Tail, CheckpointBytes: w.options.Checkpoint, UncommittedBytes: w.options.UncommittedBytes,
 			AbortedRanges: w.options.Transactions.AbortedRanges, TierSegmentBytes: w.options.Tiering.SegmentBytes,
 			MinSegmentMillis: int(w.options.RestAfter.Milliseconds()),

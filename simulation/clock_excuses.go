@@ -6,9 +6,9 @@ import (
 	"slices"
 	"time"
 
-	"troupe/partitions"
 	"troupe/partitions/catalog"
 	"troupe/partitions/id"
+	"troupe/partitions/replica"
 	"troupe/simulation/internal/engine"
 	"troupe/simulation/oracle"
 )
@@ -86,8 +86,8 @@ func (w *World) believedClocks() (all []*oracle.WrongClock) {
 			continue
 		}
 		lingers := clockDelay
-		if c.Ahead < -partitions.JumpMost { // its correction is a jump ahead
-			lingers += partitions.JumpTrust
+		if c.Ahead < -replica.JumpMost { // its correction is a jump ahead
+			lingers += replica.JumpTrust
 		}
 		all = append(all, &oracle.WrongClock{Since: c.Since, Until: min(c.allRight, oracle.Never-lingers) + lingers, Ahead: c.Ahead})
 	}
@@ -146,12 +146,12 @@ func (w *World) leaderTime(p id.Partition) (t leaderTime) {
 		return t
 	}
 	now := w.scheduler.Time()
-	replica := *l.owner // Believe would change the original
-	lag := time.Duration(now-replica.Believe(b.node.Router().Now()).Time) * time.Millisecond
-	if behind, _ := w.believedError(w.scheduler.Now()); behind > 0 && lag > partitions.JumpMost {
+	r := *l.owner // Believe would change the original
+	lag := time.Duration(now-r.Believe(b.node.Router().Now()).Time) * time.Millisecond
+	if behind, _ := w.believedError(w.scheduler.Now()); behind > 0 && lag > replica.JumpMost {
 		t.lag = min(lag, behind+clockDelay)
 	}
-	first, _ := replica.TimeRange()
+	first, _ := r.TimeRange()
 	t.ahead = max(0, time.Duration(first-now)*time.Millisecond+clockTolerance)
 	t.repairs = t.ahead > clockTolerance && t.lag == 0 && !b.hasNoPeer() &&
 		b.node.Router().Catalog().Level >= catalog.Integrity

@@ -14,6 +14,7 @@ import (
 	"troupe/partitions/catalog"
 	"troupe/partitions/id"
 	"troupe/partitions/queues"
+	"troupe/partitions/replica"
 	"troupe/simulation/oracle"
 )
 
@@ -246,7 +247,7 @@ func (c *compactionChecker) committed(g *group, last entryKey) {
 
 // leaderApplied extends a history to what a leader has applied. A leader may apply entries, and
 // start a pass, before its own log has all of them.
-func (c *compactionChecker) leaderApplied(l *recordedLog, s partitions.RaftStatus) {
+func (c *compactionChecker) leaderApplied(l *recordedLog, s replica.RaftStatus) {
 	if h := c.histories[l.partition]; h == nil || s.Role != partitions.RoleLeader || s.Applied <= h.index {
 		return
 	}
@@ -428,7 +429,7 @@ func (c *compactionChecker) fetching(p id.Partition, from id.Offset) func(*parti
 	point, invoked := h.point(), c.world.scheduler.Now()
 	return func(a *partitions.FetchAnswer) {
 		if a.Follower {
-			if point = h.pointBefore(invoked - partitions.ReadLease - lateTicks); point.entry == nil {
+			if point = h.pointBefore(invoked - replica.ReadLease - lateTicks); point.entry == nil {
 				return
 			}
 		}

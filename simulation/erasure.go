@@ -14,6 +14,7 @@ import (
 	"troupe/partitions/batch"
 	"troupe/partitions/catalog"
 	"troupe/partitions/id"
+	"troupe/partitions/replica"
 	"troupe/simulation/internal/disk"
 	"troupe/simulation/oracle"
 	"troupe/wal"
@@ -60,7 +61,7 @@ func (w *World) watchDeleted(p id.Partition, offset id.Offset) func(*partitions.
 		switch {
 		case len(a.Batches) == 0 || offset >= known.offset:
 		case w.damageMap.sole(p) != nil: // the log start may be lost
-		case a.Follower && (a.Term < known.term || invoked < known.at+partitions.ReadLease):
+		case a.Follower && (a.Term < known.term || invoked < known.at+replica.ReadLease):
 		case !a.Verified && a.Term < known.term && w.mayBeStale(p, invoked): // from a deposed leader
 		default:
 			w.violate(oracle.NewViolation("deleted-served",

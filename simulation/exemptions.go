@@ -8,6 +8,7 @@ import (
 	"troupe/gateway/protocol"
 	"troupe/partitions"
 	"troupe/partitions/id"
+	"troupe/partitions/replica"
 )
 
 // A fault exempts only the replicas, offsets and requests that it can affect, and only while it
@@ -48,7 +49,7 @@ type staleLeaders struct {
 }
 
 // turned records a replica's status after its turn.
-func (l *staleLeaders) turned(s partitions.RaftStatus, now time.Duration) {
+func (l *staleLeaders) turned(s replica.RaftStatus, now time.Duration) {
 	if term, led := l.terms[s.Replica]; led && term < l.newest {
 		l.acted = now
 	}

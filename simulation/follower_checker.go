@@ -7,6 +7,7 @@ import (
 	"troupe/gateway/protocol"
 	"troupe/partitions"
 	"troupe/partitions/id"
+	"troupe/partitions/replica"
 	"troupe/simulation/internal/engine"
 	"troupe/simulation/oracle"
 )
@@ -26,7 +27,7 @@ func (w *World) checkFollowerRead(b *Broker, p id.Partition, f partitions.Fetch,
 			"the follower of %v on %s responded to a fetch of offset %d with offsets %d to %d and error %v, "+
 				"without asking the leader", p, b.name, f.Offset, a.LogStart, a.HighWatermark, a.Err))
 	case a.Err == nil:
-		w.checkRecent("the follower on "+b.name, p, a.Term, a.HighWatermark, invoked-partitions.ReadLease)
+		w.checkRecent("the follower on "+b.name, p, a.Term, a.HighWatermark, invoked-replica.ReadLease)
 	}
 	if len(a.Batches) > 0 {
 		w.marks.count(MarkFollowerRead)
@@ -68,7 +69,7 @@ func (c *Consumer) checkRackRead(p id.Partition, result *protocol.FetchedPartiti
 	// A Kafka response has no term, so its bounds may be those of a deposed leader.
 	if c.client.kafka == nil && result.HighWatermark != protocol.NoOffset {
 		ticked := tickedSince(c.client.broker.instance, invoked)
-		w.checkRecent("a fetch of "+c.client.name, p, result.Term, result.HighWatermark, ticked-partitions.ReadLease)
+		w.checkRecent("a fetch of "+c.client.name, p, result.Term, result.HighWatermark, ticked-replica.ReadLease)
 	}
 }
 

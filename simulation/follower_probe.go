@@ -5,6 +5,7 @@ import (
 
 	"troupe/partitions"
 	"troupe/partitions/id"
+	"troupe/partitions/replica"
 )
 
 // followerProbe fetches from a follower that offers to serve although it has lagged for longer than a
@@ -46,7 +47,7 @@ func (f *followerProbe) applied(at placement, index, committed id.Index) {
 		case lag == nil:
 		case lag.applied >= lag.goal:
 			lag.goal, lag.since = committed, now
-		case now-lag.since > partitions.ReadLease && b.Up() && !b.instance.Paused() && b.node.Router().Follows(at.partition):
+		case now-lag.since > replica.ReadLease && b.Up() && !b.instance.Paused() && b.node.Router().Follows(at.partition):
 			f.world.scheduler.At(b.instance, 0, func() { fetchAtEnd(b, at.partition) })
 		}
 	}

@@ -9,8 +9,8 @@ import (
 	"time"
 
 	"troupe/actors"
-	"troupe/partitions"
 	"troupe/partitions/catalog"
+	"troupe/partitions/replica"
 	"troupe/simulation/internal/engine"
 	"troupe/simulation/internal/hosting"
 	"troupe/simulation/oracle"
@@ -118,7 +118,7 @@ func (h *host) adapt(o *actors.Options) {
 	o.Limits = actors.Limits{
 		ReplaceAfter: o.Limits.ReplaceAfter, ScrubBytes: o.Limits.ScrubBytes, ScrubEvery: o.Limits.ScrubEvery,
 	}
-	o.Replicas = partitions.Limits{CheckpointBytes: o.Replicas.CheckpointBytes, TrimDelayTicks: o.Replicas.TrimDelayTicks}
+	o.Replicas = replica.Limits{CheckpointBytes: o.Replicas.CheckpointBytes, TrimDelayTicks: o.Replicas.TrimDelayTicks}
 }
 
 // topicSettings returns the settings of a topic in the scenario. Compaction starts within seconds,

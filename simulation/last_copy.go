@@ -6,9 +6,9 @@ import (
 	"slices"
 	"time"
 
-	"troupe/partitions"
 	"troupe/partitions/catalog"
 	"troupe/partitions/id"
+	"troupe/partitions/replica"
 	"troupe/simulation/internal/engine"
 	"troupe/simulation/oracle"
 )
@@ -61,7 +61,7 @@ func (c *lastCopies) shrink(a catalog.Assignment, node id.Node, h *damagedReplic
 	}
 }
 
-func (c *lastCopies) check(l *recordedLog, s partitions.RaftStatus) {
+func (c *lastCopies) check(l *recordedLog, s replica.RaftStatus) {
 	if s.Ready && s.Joint {
 		c.joint[l.replica] = true
 		return

@@ -9,6 +9,7 @@ import (
 	"troupe/partitions"
 	"troupe/partitions/batch"
 	"troupe/partitions/id"
+	"troupe/partitions/replica"
 	"troupe/simulation/internal/disk"
 	"troupe/simulation/oracle"
 )
@@ -23,7 +24,7 @@ type logRecorder struct {
 }
 
 // watch checks a replica after each of its turns.
-func (d *logRecorder) watch(r *partitions.Replica) {
+func (d *logRecorder) watch(r *replica.Replica) {
 	s := r.RaftStatus()
 	l := d.logs[s.Replica]
 	if l == nil {
@@ -78,7 +79,7 @@ func (d *logRecorder) leaderless() string {
 
 // settle checks whether damaged replicas have been removed from a partition for good. Until a
 // membership change is sealed, the replicas that it removes may still be needed.
-func (d *logRecorder) settle(l *recordedLog, r *partitions.Replica) {
+func (d *logRecorder) settle(l *recordedLog, r *replica.Replica) {
 	w := d.broker.world
 	if w.damageMap.unhealthy(l.partition) == 0 || w.scheduler.Now() < l.membersCheckedAt+100*time.Millisecond {
 		return
@@ -183,10 +184,10 @@ type recordedLog struct {
 	// checkedSchemas is the last entry after which its schemas were checked.
 	checkedSchemas id.Index
 	// raft is its replica's status after its last turn.
-	raft             partitions.RaftStatus
-	owner            *partitions.Replica // its replica in the current or last instance
-	ended, closed    bool                // the instance ends first; the log is closed after its last job
-	membersCheckedAt time.Duration       // when settle last queried the replica's members
+	raft             replica.RaftStatus
+	owner            *replica.Replica // its replica in the current or last instance
+	ended, closed    bool             // the instance ends first; the log is closed after its last job
+	membersCheckedAt time.Duration    // when settle last queried the replica's members
 }
 
 // runs reports whether the log's replica takes turns.
@@ -205,7 +206,7 @@ func (l *recordedLog) term(i id.Index) id.Term {
 
 // electedInMemory reports whether the last applied entry is a sole voter's election that is not durable
 // yet. It has no effect, so the replica applies it at once, and a crash may lose it.
-func (l *recordedLog) electedInMemory(s partitions.RaftStatus) bool {
+func (l *recordedLog) electedInMemory(s replica.RaftStatus) bool {
 	if s.Voters != 1 || l.term(s.Applied) != s.Term {
 		return false
 	}

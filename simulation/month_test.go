@@ -8,10 +8,10 @@ import (
 
 	"troupe/actors"
 	"troupe/gateway/protocol"
-	"troupe/partitions"
 	"troupe/partitions/catalog"
 	"troupe/partitions/groups"
 	"troupe/partitions/id"
+	"troupe/partitions/replica"
 	"troupe/partitions/transactions"
 	"troupe/simulation/testenv"
 )
@@ -103,7 +103,7 @@ func newCalendar(t *testing.T, seed uint64) *calendar {
 		o.Limits.Groups.IdleGroups = 1
 		o.KeepDeletedTopics = true
 		o.Limits.Schemas.LogBytes = 1 << 10
-		o.Replicas = partitions.Limits{TailBytes: 1 << 10, AbortedRanges: 4}
+		o.Replicas = replica.Limits{TailBytes: 1 << 10, AbortedRanges: 4}
 	}
 	c := &calendar{
 		T: t, world: w, client: w.newClient("short-lived"), random: w.streams.Named("names"),

@@ -4,7 +4,7 @@ package simulation
 var plantedInClocks = []bug{
 	{
 		name:    "a time in the future is never repaired",
-		changes: []change{{"partitions/redate.go", "case ahead && trusted:", "case ahead && trusted && false:"}},
+		changes: []change{{"partitions/replica/redate.go", "case ahead && trusted:", "case ahead && trusted && false:"}},
 		found:   []string{"time-in-future"},
 		nodes:   "3", faults: "clock-jump,crash,blackout",
 	},
@@ -12,7 +12,7 @@ var plantedInClocks = []bug{
 		name: "a new leader ends locks by a clock that the others contradict",
 		changes: []change{
 			{"actors/cluster_clock.go", "now.Time = v.timeAt(now.Elapsed)", ""},
-			{"partitions/queue.go", "s.host.doubtsTime(now)", "false"},
+			{"partitions/replica/queue.go", "s.host.doubtsTime(now)", "false"},
 		},
 		found: []string{"queue-early", "queue-two-holders"},
 		nodes: "3", faults: "clock-jump,crash,rolling-restart", workloads: "queues",

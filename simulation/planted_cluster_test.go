@@ -20,21 +20,21 @@ var plantedAmongSeveral = []bug{
 	},
 	{
 		name:    "a change of the voters forgotten",
-		changes: []change{{"partitions/configuration.go", "proven, changed = max(proven, changed), e.Index", "proven, changed = max(proven, 0*changed), e.Index"}},
+		changes: []change{{"partitions/replica/configuration.go", "proven, changed = max(proven, changed), e.Index", "proven, changed = max(proven, 0*changed), e.Index"}},
 		found:   []string{"two-leaders", "leader-completeness", "applied-differs", "not-live"},
 		nodes:   "3",
 		length:  "40s",
 	},
 	{
 		name: "followers acknowledge before they have synced",
-		changes: []change{{"partitions/writes.go", "\tr.submit(w, p)\n}\n\n// noteState",
+		changes: []change{{"partitions/replica/writes.go", "\tr.submit(w, p)\n}\n\n// noteState",
 			"\tearly := p.responses\n\tp.responses = nil\n\tr.submit(w, p)\n\tfor _, m := range early {\n\t\tr.deliver(m)\n\t}\n}\n\n// noteState"}},
 		found: []string{"ack-before-durable", "vote-forgotten", "term-forgotten", "leader-completeness", "entries-lost"},
 		nodes: "3",
 	},
 	{
 		name: "a vote for whoever asks",
-		changes: []change{{"partitions/peers.go", "func() error { return r.node.Step(r.voteAfterRemoval(m).raft) }", "func() error {\n" +
+		changes: []change{{"partitions/replica/peers.go", "func() error { return r.node.Step(r.voteAfterRemoval(m).raft) }", "func() error {\n" +
 			"\t\tif k := m.Kind(); k == KindVote || k == KindPreVote {\n\t\t\tnewest := uint64(1 << 40)\n\t\t\tm.raft.LogTerm, m.raft.Index = &newest, &newest\n\t\t}\n" +
 			"\t\treturn r.node.Step(m.raft)\n\t}"}},
 		found: []string{"leader-completeness", "applied-differs"},
@@ -42,7 +42,7 @@ var plantedAmongSeveral = []bug{
 	},
 	{
 		name:    "producers are not part of a checkpoint",
-		changes: []change{{"partitions/apply.go", "\ta.producers.restore(c.Producers)\n\ta.producers.restoreTimes(c)\n", ""}},
+		changes: []change{{"partitions/replica/apply.go", "\ta.producers.restore(c.Producers)\n\ta.producers.restoreTimes(c)\n", ""}},
 		found:   []string{"sequence-twice", "sequence-forgotten", "duplicate", "replica: a producer's sequences must be consecutive"},
 		nodes:   "3",
 	},
@@ -57,7 +57,7 @@ var plantedAmongSeveral = []bug{
 	},
 	{
 		name:    "a watermark one too high",
-		changes: []change{{"partitions/fetch.go", "\ta.Batches, a.Follower =", "\ta.HighWatermark++\n\ta.Batches, a.Follower ="}},
+		changes: []change{{"partitions/replica/fetch.go", "\ta.Batches, a.Follower =", "\ta.HighWatermark++\n\ta.Batches, a.Follower ="}},
 		found:   []string{"watermark-fell", "uncommitted-read"},
 		nodes:   "3",
 	},

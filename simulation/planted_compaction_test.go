@@ -9,7 +9,7 @@ package simulation
 var plantedInCompaction = []bug{
 	{
 		name:    "the log is trimmed to the compaction point",
-		changes: []change{{"partitions/trim.go", "required: t.compactor.manifest.Through", "required: t.applied.compaction.Through"}},
+		changes: []change{{"partitions/replica/trim.go", "required: t.compactor.manifest.Through", "required: t.applied.compaction.Through"}},
 		found:   []string{"trimmed-uncompacted"}, workloads: "compaction", nodes: "1", length: "4s", faults: "none",
 	},
 	{
@@ -30,7 +30,7 @@ var plantedInCompaction = []bug{
 	},
 	{
 		name:    "a snapshot is installed before its segments are pulled",
-		changes: []change{{"partitions/compactor.go", "if m.Kind() != KindSnapshot {", "if true {"}},
+		changes: []change{{"partitions/replica/compactor.go", "if m.Kind() != KindSnapshot {", "if true {"}},
 		found:   []string{"trimmed-uncompacted"}, scenario: "compacted_follower_away",
 	},
 	{
@@ -44,13 +44,13 @@ var plantedInCompaction = []bug{
 	},
 	{
 		name: "a leader ignores Settled",
-		changes: []change{{"partitions/compaction_leader.go", "return max(c.manifest.Through, c.applied.logStart) < c.applied.compaction.Settled",
+		changes: []change{{"partitions/replica/compaction_leader.go", "return max(c.manifest.Through, c.applied.logStart) < c.applied.compaction.Settled",
 			"return false"}},
 		found: []string{"superseded-read"}, scenario: "compacted_leader_behind",
 	},
 	{
 		name:    "the tail cache is read below the compacted end",
-		changes: []change{{"partitions/fetch.go", "if f.Offset < r.segmentsEnd() {", "if false {"}},
+		changes: []change{{"partitions/replica/fetch.go", "if f.Offset < r.segmentsEnd() {", "if false {"}},
 		found:   []string{"superseded-read"}, workloads: "compaction", nodes: "1", length: "6s", faults: "none",
 	},
 	{
@@ -70,7 +70,7 @@ var plantedInCompaction = []bug{
 	},
 	{
 		name:    "min.compaction.lag.ms is ignored",
-		changes: []change{{"partitions/compaction_plan.go", "case age < p.Settings.MinLag ||", "case false ||"}},
+		changes: []change{{"partitions/replica/compaction_plan.go", "case age < p.Settings.MinLag ||", "case false ||"}},
 		found:   []string{"compacted-young"}, workloads: "compaction", nodes: "1", length: "2s", faults: "none",
 	},
 	{

@@ -29,7 +29,7 @@ var plantedInDisasters = []bug{
 	{
 		name: "a quarantined replica hides its damage from a fetch",
 		changes: []change{
-			{"partitions/quarantine.go", "q.bounds.FetchAnswer(f.Request, q.Err())", "q.bounds.FetchAnswer(f.Request, nil)"},
+			{"partitions/replica/quarantine.go", "q.bounds.FetchAnswer(f.Request, q.Err())", "q.bounds.FetchAnswer(f.Request, nil)"},
 		},
 		found: []string{"lost-write"},
 		nodes: "3", length: "1ms", faults: "disaster,cut-file",

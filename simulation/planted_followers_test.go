@@ -4,8 +4,8 @@ package simulation
 var plantedInFollowers = []bug{
 	{
 		name: "a follower serves the records that it has stored, committed or not",
-		changes: []change{{"partitions/fetch.go", "\tif i == ReadUncommitted {\n\t\treturn r.",
-			"\tif r.role == RoleFollower && r.log.tail.next > r.applied.next {\n\t\treturn r.log.tail.next\n\t}\n\tif i == ReadUncommitted {\n\t\treturn r."},
+		changes: []change{{"partitions/replica/fetch.go", "\tif i == partitions.ReadUncommitted {\n\t\treturn r.",
+			"\tif r.role == partitions.RoleFollower && r.log.tail.next > r.applied.next {\n\t\treturn r.log.tail.next\n\t}\n\tif i == partitions.ReadUncommitted {\n\t\treturn r."},
 			{"simulation/broker.go", "Check: true, Watch: b.logs.watch", "Check: false, Watch: b.logs.watch"},
 			{"gateway/exchange/fetch_rest.go", "\tif !e.local {\n\t\treturn f.Until", "\tif f.Follower {\n\t\treturn false\n\t}\n\tif !e.local {\n\t\treturn f.Until"}},
 		found: []string{"follower-uncommitted"},
@@ -14,9 +14,9 @@ var plantedInFollowers = []bug{
 	{
 		name: "a follower that is cut off keeps serving",
 		changes: []change{
-			{"partitions/read_lease.go", "return l.held && until-l.since < ReadLease", "return l.held"},
-			{"partitions/follower_reads.go", "f.failure == nil && f.host.following() != 0 &&", "f.failure == nil && !f.ready &&"},
-			{"partitions/writes.go", "\tr.role = role\n\tr.followerReads.reset()", "\tr.role = role"},
+			{"partitions/replica/read_lease.go", "return l.held && until-l.since < ReadLease", "return l.held"},
+			{"partitions/replica/follower_reads.go", "f.failure == nil && f.host.following() != 0 &&", "f.failure == nil && !f.ready &&"},
+			{"partitions/replica/writes.go", "\tr.role = role\n\tr.followerReads.reset()", "\tr.role = role"},
 		},
 		found: []string{"follower-stale"},
 		nodes: "3", faults: "cut-alone,cut-one-way,cut-halves,cut-leader,cut-bridge",
@@ -36,7 +36,7 @@ var plantedInFollowers = []bug{
 	},
 	{
 		name:    "a follower takes its lease before it has caught up",
-		changes: []change{{"partitions/read_lease.go", "l.next.index == 0 || index < l.next.index {", "l.next.index == 0 {"}},
+		changes: []change{{"partitions/replica/read_lease.go", "l.next.index == 0 || index < l.next.index {", "l.next.index == 0 {"}},
 		found:   []string{"follower-stale", "superseded-read"},
 		// A follower with a full disk receives heartbeats, but stays behind.
 		nodes: "3", faults: "disk-full,no-room",
@@ -51,8 +51,8 @@ var plantedInFollowers = []bug{
 	},
 	{
 		name: "a follower serves aborted records",
-		changes: []change{{"partitions/fetch.go", "!ok || f.Isolation == ReadUncommitted {",
-			"!ok || f.Isolation == ReadUncommitted || r.role == RoleFollower {"}},
+		changes: []change{{"partitions/replica/fetch.go", "!ok || f.Isolation == partitions.ReadUncommitted {",
+			"!ok || f.Isolation == partitions.ReadUncommitted || r.role == partitions.RoleFollower {"}},
 		found:     []string{"aborted-read"},
 		nodes:     "3",
 		workloads: "transactions",

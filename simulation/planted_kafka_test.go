@@ -23,7 +23,7 @@ var plantedInKafka = []bug{
 	},
 	{
 		name:    "a leader appends a batch whose predecessor it has refused",
-		changes: []change{{"partitions/streams.go", "return last == l.After", "return last == l.After || true"}},
+		changes: []change{{"partitions/replica/streams.go", "return last == l.After", "return last == l.After || true"}},
 		found:   []string{"overtaken"},
 	},
 	{

@@ -6,14 +6,14 @@ var plantedInMirrors = []bug{
 		name: "a mirror accepts writes before its cut-over",
 		changes: []change{
 			{"gateway/exchange/catalog_view.go", "		return partitions.ErrMirrored\n", "		return s.Holds(t, number)\n"},
-			{"partitions/append.go", "case r.options.Settings.Writers == MirrorOnly:", "case false:"},
+			{"partitions/replica/append.go", "case r.options.Settings.Writers == partitions.MirrorOnly:", "case false:"},
 		},
 		found: []string{"mirror-written-early", "mirror-overwritten"}, workloads: "mirrors", nodes: "1", length: "4s", faults: "none",
 	},
 	{
 		name: "only the gateway's catalog fences a copy",
 		changes: []change{
-			{"partitions/restore.go", "case r.options.Settings.Writers == ClientsOnly:", "case false:"},
+			{"partitions/replica/restore.go", "case r.options.Settings.Writers == partitions.ClientsOnly:", "case false:"},
 			{"gateway/mirror.go", "case !t.Restore.Mirroring():", "case false:"},
 		},
 		found: []string{"mirror-overwritten"}, workloads: "mirrors", nodes: "3", length: "10s",
@@ -21,12 +21,12 @@ var plantedInMirrors = []bug{
 	},
 	{
 		name:    "a copied batch is appended although its predecessor is missing",
-		changes: []change{{"partitions/restore.go", "case p.ExpectEnd != l.next:", "case p.ExpectEnd != l.next && len(p.Batch) == 0:"}},
+		changes: []change{{"partitions/replica/restore.go", "case p.ExpectEnd != l.next:", "case p.ExpectEnd != l.next && len(p.Batch) == 0:"}},
 		found:   []string{"mirror-differs", "mirror-skipped", "mirror-overwritten"}, workloads: "mirrors", length: "10s",
 	},
 	{
 		name: "a repeated copy is acknowledged before the first is committed",
-		changes: []change{{"partitions/restore.go", "return r.respondDuplicate(p, p.ExpectEnd)",
+		changes: []change{{"partitions/replica/restore.go", "return r.respondDuplicate(p, p.ExpectEnd)",
 			"return r.respondDuplicate(p, -1)"}},
 		found: []string{"ack-before-durable"}, workloads: "mirrors", length: "10s",
 	},

@@ -43,7 +43,7 @@ var plantedInQueues = []bug{
 	},
 	{
 		name:    "a read_uncommitted queue skips aborted records",
-		changes: []change{{"partitions/queue.go", "MaxBytes: maxBytes, Isolation: ReadUncommitted}", "MaxBytes: maxBytes}"}},
+		changes: []change{{"partitions/replica/queue.go", "MaxBytes: maxBytes, Isolation: partitions.ReadUncommitted}", "MaxBytes: maxBytes}"}},
 		found:   []string{"queue-unfinished"}, workloads: "queues transactions", nodes: "1", length: "5s", faults: "none",
 	},
 	{

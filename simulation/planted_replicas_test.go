@@ -6,8 +6,8 @@ var plantedInReplicas = []bug{
 	{
 		name: "a quorum is the leader's own disk",
 		changes: []change{
-			{"partitions/append.go", "			if w.acks == AcksLeader {", "			if w.acks == AcksLeader || r.options.Fold == nil {"},
-			{"partitions/append.go", "return w.acks == AcksLeader", "return w.acks == AcksLeader || r.options.Fold == nil"},
+			{"partitions/replica/append.go", "			if w.acks == partitions.AcksLeader {", "			if w.acks == partitions.AcksLeader || r.options.Fold == nil {"},
+			{"partitions/replica/append.go", "return w.acks == partitions.AcksLeader", "return w.acks == partitions.AcksLeader || r.options.Fold == nil"},
 		},
 		found: []string{"ack-before-durable"},
 		nodes: "3",
@@ -15,20 +15,20 @@ var plantedInReplicas = []bug{
 	{
 		name: "retention deletes what is half as old",
 		changes: []change{
-			{"partitions/retention.go", "clock-id.Timestamp(retention.Millis)", "clock-id.Timestamp(retention.Millis/2)"},
-			{"partitions/retention.go", "s.until, retention.Grace())", "s.until, retention.Grace()/2)"},
+			{"partitions/replica/retention.go", "clock-id.Timestamp(retention.Millis)", "clock-id.Timestamp(retention.Millis/2)"},
+			{"partitions/replica/retention.go", "s.until, retention.Grace())", "s.until, retention.Grace()/2)"},
 		},
 		found: []string{"deleted-young"},
 	},
 	{
 		name:    "a vote is given before it is durable",
-		changes: []change{{"partitions/writes.go", "elected = state.Term != r.writes.state.Term || state.Vote != r.writes.state.Vote", "elected = false"}},
+		changes: []change{{"partitions/replica/writes.go", "elected = state.Term != r.writes.state.Term || state.Vote != r.writes.state.Vote", "elected = false"}},
 		found:   []string{"two-leaders", "vote-forgotten"},
 		nodes:   "3",
 	},
 	{
 		name:    "a restart forgets the vote",
-		changes: []change{{"partitions/raft_storage.go", "Vote: new(uint64(s.state.Vote))", "Vote: new(uint64(0))"}},
+		changes: []change{{"partitions/replica/raft_storage.go", "Vote: new(uint64(s.state.Vote))", "Vote: new(uint64(0))"}},
 		found:   []string{"voted-twice"},
 		nodes:   "3",
 	},
@@ -45,9 +45,9 @@ var plantedInReplicas = []bug{
 	{
 		name: "a producer that is not known is believed, and a checkpoint forgets them",
 		changes: []change{
-			{"partitions/apply.go", "	a.producers.restore(c.Producers)\n", ""},
-			{"partitions/apply.go", "	a.producers.restoreTimes(c)\n", ""},
-			{"partitions/producers.go", "	case s == nil && h.FirstSequence == 0:", "	case s == nil:"},
+			{"partitions/replica/apply.go", "	a.producers.restore(c.Producers)\n", ""},
+			{"partitions/replica/apply.go", "	a.producers.restoreTimes(c)\n", ""},
+			{"partitions/replica/producers.go", "	case s == nil && h.FirstSequence == 0:", "	case s == nil:"},
 		},
 		found: []string{"sequence-twice"},
 		nodes: "3",
@@ -76,16 +76,16 @@ var plantedInReplicas = []bug{
 	{
 		name: "what is proposed counts as committed",
 		changes: []change{
-			{"partitions/fetch.go", "if f.Offset < r.readEnd(f.Isolation) {\n		r.read(f)", "if f.Offset < r.leading.next {\n		r.read(f)"},
-			{"partitions/fetch.go", "r.log.tail.batches(f.Offset, until, f.MaxBytes)", "r.log.tail.batches(f.Offset, r.leading.next, f.MaxBytes)"},
-			{"partitions/fetch.go", "\ta.Batches, a.Follower =", "\ta.HighWatermark = max(r.applied.next, r.leading.next)\n\ta.Batches, a.Follower ="},
+			{"partitions/replica/fetch.go", "if f.Offset < r.readEnd(f.Isolation) {\n		r.read(f)", "if f.Offset < r.leading.next {\n		r.read(f)"},
+			{"partitions/replica/fetch.go", "r.log.tail.batches(f.Offset, until, f.MaxBytes)", "r.log.tail.batches(f.Offset, r.leading.next, f.MaxBytes)"},
+			{"partitions/replica/fetch.go", "\ta.Batches, a.Follower =", "\ta.HighWatermark = max(r.applied.next, r.leading.next)\n\ta.Batches, a.Follower ="},
 		},
 		found: []string{"watermark-fell", "inconsistent-offsets"},
 		nodes: "3",
 	},
 	{
 		name: "a leader serves before its term's first entry",
-		changes: []change{{"partitions/writes.go", "		r.counts.Elections++", `		r.counts.Elections++
+		changes: []change{{"partitions/replica/writes.go", "		r.counts.Elections++", `		r.counts.Elections++
 		r.ready = true
 		r.leading = leading{next: r.applied.next, clock: r.applied.clock, producers: map[id.Producer]*inFlight{}}`}},
 		found: []string{"watermark-fell", "dense-offsets", "replica: offsets must be consecutive", "replica: the next offset must equal the end offset of the last proposal"},
@@ -93,7 +93,7 @@ var plantedInReplicas = []bug{
 	},
 	{
 		name:    "what a deposed leader proposed is told as not done",
-		changes: []change{{"partitions/append.go", "ErrOutcomeUnknown), nil)", "ErrNotReady), nil)"}},
+		changes: []change{{"partitions/replica/append.go", "partitions.ErrOutcomeUnknown), nil)", "partitions.ErrNotReady), nil)"}},
 		found:   []string{"aborted-read"},
 		nodes:   "3",
 	},
@@ -122,15 +122,15 @@ var plantedInReplicas = []bug{
 	},
 	{
 		name: "a leader that was deposed goes on answering",
-		changes: []change{{"partitions/fetch.go", "} else if err = r.serving(); err == nil && (",
-			"} else if r.failure != nil || r.role != RoleFollower || r.applied.index == 0 {\n\t\terr = r.serving()\n\t}\n" +
+		changes: []change{{"partitions/replica/fetch.go", "} else if err = r.serving(); err == nil && (",
+			"} else if r.failure != nil || r.role != partitions.RoleFollower || r.applied.index == 0 {\n\t\terr = r.serving()\n\t}\n" +
 				"\tif err == nil && !f.Follower && ("}},
 		found: []string{"stale-leader", "watermark-fell"},
 		nodes: "3",
 	},
 	{
 		name: "where a partition ends is answered without a quorum",
-		changes: []change{{"partitions/offsets.go", `		r.latest = append(r.latest, latest{list: l})
+		changes: []change{{"partitions/replica/offsets.go", `		r.latest = append(r.latest, latest{list: l})
 		r.requestConfirmation(l.Request)
 		r.drain()`, "\t\tr.respondOffsets(l, r.applied.next, nil)\n\t\t_ = binary.LittleEndian"}},
 		found: []string{"watermark-fell", "not-linearizable"},
@@ -138,13 +138,13 @@ var plantedInReplicas = []bug{
 	},
 	{
 		name:    "a snapshot is sent without producers",
-		changes: []change{{"partitions/peers.go", "	c, to := *r.trimmer.snapshotBase(), id.Replica(m.GetTo())", "	c, to := *r.trimmer.snapshotBase(), id.Replica(m.GetTo())\n	c.Producers = nil"}},
+		changes: []change{{"partitions/replica/peers.go", "	c, to := *r.trimmer.snapshotBase(), id.Replica(m.GetTo())", "	c, to := *r.trimmer.snapshotBase(), id.Replica(m.GetTo())\n	c.Producers = nil"}},
 		found:   []string{"sequence-twice", "duplicate", "sequence-forgotten", "producer-forgotten"},
 		nodes:   "3",
 	},
 	{
 		name:    "a snapshot is installed without producers",
-		changes: []change{{"partitions/peers.go", "	r.applied.restore(c)\n", "	r.applied.restore(c)\n	r.applied.producers.restore(nil)\n"}},
+		changes: []change{{"partitions/replica/peers.go", "	r.applied.restore(c)\n", "	r.applied.restore(c)\n	r.applied.producers.restore(nil)\n"}},
 		found:   []string{"sequence-twice", "duplicate", "sequence-forgotten", "producer-forgotten"},
 		nodes:   "3",
 	},
@@ -178,15 +178,15 @@ var plantedInReplicas = []bug{
 		f.Until = 0
 	}
 `},
-			{"partitions/replica.go", "	r.endWaits(now)\n", "	r.clock.since = max(r.clock.since, now)\n	r.endWaits(r.clock.since)\n"},
-			{"partitions/fetch.go", "\tif f.Until <= now {\n\t\tr.respondFetch(f, nil, nil)\n\t\treturn\n\t}\n\tif len",
+			{"partitions/replica/replica.go", "	r.endWaits(now)\n", "	r.clock.since = max(r.clock.since, now)\n	r.endWaits(r.clock.since)\n"},
+			{"partitions/replica/fetch.go", "\tif f.Until <= now {\n\t\tr.respondFetch(f, nil, nil)\n\t\treturn\n\t}\n\tif len",
 				"\tr.clock.since = max(r.clock.since, now)\n\tif f.Until <= r.clock.since {\n\t\tr.respondFetch(f, nil, nil)\n\t\treturn\n\t}\n\tif len"},
 		},
 		found: []string{"consumer-hurried"},
 	},
 	{
 		name:    "LogAppendTime never falls",
-		changes: []change{{"partitions/append.go", "batch.StampAppendTime(stored, now.Time)", "batch.StampAppendTime(stored, max(r.leading.clock, now.Time))"}},
+		changes: []change{{"partitions/replica/append.go", "batch.StampAppendTime(stored, now.Time)", "batch.StampAppendTime(stored, max(r.leading.clock, now.Time))"}},
 		found:   []string{"time-astray"},
 	},
 }

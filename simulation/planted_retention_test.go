@@ -19,22 +19,22 @@ var plantedInRetention = []bug{
 	},
 	{
 		name:    "retention.bytes is a maximum",
-		changes: []change{{"partitions/tier_log.go", "log.StartKeeping(s.retention.Bytes)", "log.StartKeeping(s.retention.Bytes / 2)"}},
+		changes: []change{{"partitions/replica/tier_log.go", "log.StartKeeping(s.retention.Bytes)", "log.StartKeeping(s.retention.Bytes / 2)"}},
 		found:   []string{"deleted-too-much", "deleted-young"},
 	},
 	{
 		name:    "a kept state lacks the clock",
-		changes: []change{{"partitions/summary.go", "		s.debt = stateSpacing", "		summary.State.Clock = 0\n		s.debt = stateSpacing"}},
+		changes: []change{{"partitions/replica/summary.go", "		s.debt = stateSpacing", "		summary.State.Clock = 0\n		s.debt = stateSpacing"}},
 		found:   []string{"replica: a kept state must equal the replayed state"}, nodes: "1", faults: "none",
 	},
 	{
 		name:    "a kept state in a file lacks the voters",
-		changes: []change{{"partitions/summary.go", "		s.debt = stateSpacing", "		summary.State.Configuration.Voters = nil\n		s.debt = stateSpacing"}},
+		changes: []change{{"partitions/replica/summary.go", "		s.debt = stateSpacing", "		summary.State.Configuration.Voters = nil\n		s.debt = stateSpacing"}},
 		found:   []string{"replica: a kept state must equal the replayed state"}, disk: "real", nodes: "1", faults: "none",
 	},
 	{
 		name:    "records expire without a grace period",
-		changes: []change{{"partitions/retention.go", "s.until, retention.Grace())", "s.until, 0)"}},
+		changes: []change{{"partitions/replica/retention.go", "s.until, retention.Grace())", "s.until, 0)"}},
 		found:   []string{"deleted-unread"},
 	},
 	{
@@ -44,7 +44,7 @@ var plantedInRetention = []bug{
 	},
 	{
 		name:    "erasure skips the last segment",
-		changes: []change{{"partitions/trim_erasure.go", "if !t.roll {", "if true {"}},
+		changes: []change{{"partitions/replica/trim_erasure.go", "if !t.roll {", "if true {"}},
 		found:   []string{"not-erased"}, nodes: "1", disk: "real",
 	},
 	{

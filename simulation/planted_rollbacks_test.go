@@ -5,8 +5,8 @@ var plantedInRollbacks = []bug{
 	{
 		name: "a follower does not compare its log with its leader's",
 		changes: []change{
-			{"partitions/peers.go", "m, admitted := r.logCheck.admit(m)", "admitted := true"},
-			{"partitions/term_skip.go", "if !s.pending ||", "if true ||"},
+			{"partitions/replica/peers.go", "m, admitted := r.logCheck.admit(m)", "admitted := true"},
+			{"partitions/replica/term_skip.go", "if !s.pending ||", "if true ||"},
 		},
 		found: []string{"ack-before-durable", "replicas-differ", "divergence-missed", "lost-write"},
 		nodes: "3", length: "1ms", faults: "rollback,restore",
@@ -19,7 +19,7 @@ var plantedInRollbacks = []bug{
 	},
 	{
 		name:    "a majority of restored replicas does not wait for the newest",
-		changes: []change{{"partitions/restored_election.go", "if !e.pending || m.Kind()", "if true || m.Kind()"}},
+		changes: []change{{"partitions/replica/restored_election.go", "if !e.pending || m.Kind()", "if true || m.Kind()"}},
 		found:   []string{"false-quarantine", "lost-write"},
 		nodes:   "3", length: "1ms", faults: "restore",
 	},
@@ -31,7 +31,7 @@ var plantedInRollbacks = []bug{
 	},
 	{
 		name: "an uncommitted tail counts as diverged",
-		changes: []change{{"partitions/log_check.go",
+		changes: []change{{"partitions/replica/log_check.go",
 			"return max(c.writes.state.Commit, c.applied.index)", "return c.log.last"}},
 		found: []string{"false-quarantine"},
 		nodes: "3",

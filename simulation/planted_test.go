@@ -61,13 +61,13 @@ var planted = []bug{
 	},
 	{
 		name:    "no check of sequences",
-		changes: []change{{"partitions/append.go", "v, err := checkSequence(r.producer(h.Producer), h)", "v, err := sequenceResult{}, error(nil)"}},
+		changes: []change{{"partitions/replica/append.go", "v, err := checkSequence(r.producer(h.Producer), h)", "v, err := sequenceResult{}, error(nil)"}},
 		found:   []string{"replica: a producer's sequences must be consecutive"},
 	},
 	{
 		name: "no check of sequences, seen only by clients",
 		changes: []change{
-			{"partitions/append.go", "v, err := checkSequence(r.producer(h.Producer), h)", "v, err := sequenceResult{}, error(nil)"},
+			{"partitions/replica/append.go", "v, err := checkSequence(r.producer(h.Producer), h)", "v, err := sequenceResult{}, error(nil)"},
 			{"simulation/broker.go", "Check: true, Watch: b.logs.watch", "Check: false"},
 		},
 		found: []string{"duplicate"},
@@ -80,13 +80,13 @@ var planted = []bug{
 	},
 	{
 		name: "an expectation that is only a lower bound",
-		changes: []change{{"partitions/append.go", "p.ExpectEnd != NoExpectation && p.ExpectEnd != r.leading.next",
-			"p.ExpectEnd != NoExpectation && p.ExpectEnd > r.leading.next"}},
+		changes: []change{{"partitions/replica/append.go", "p.ExpectEnd != partitions.NoExpectation && p.ExpectEnd != r.leading.next",
+			"p.ExpectEnd != partitions.NoExpectation && p.ExpectEnd > r.leading.next"}},
 		found: []string{"expectation-ignored"},
 	},
 	{
 		name:    "serve a damaged log without saying so",
-		changes: []change{{"partitions/quarantine.go", "	a.Verified = true\n	until :=", "	a.Err = nil\n	until :="}},
+		changes: []change{{"partitions/replica/quarantine.go", "	a.Verified = true\n	until :=", "	a.Err = nil\n	until :="}},
 		// The log has lost its tail, so it ends before offsets that clients have seen, and returns
 		// no error.
 		found: []string{"damage-hidden", "watermark-fell"},
@@ -130,7 +130,7 @@ var planted = []bug{
 	},
 	{
 		name: "a read from disk releases its buffers before the response is sent",
-		changes: []change{{"partitions/read.go", "a.Batches, a.Lease = batches, lease",
+		changes: []change{{"partitions/replica/read.go", "a.Batches, a.Lease = batches, lease",
 			"if a.Batches = batches; lease != nil {\ndefer lease.Release()\n}"}},
 		found: []string{"damage-served", "false-damage"},
 		nodes: "1", length: "5s", faults: "none", disk: "real",

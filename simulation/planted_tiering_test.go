@@ -4,13 +4,13 @@ package simulation
 var plantedInTiering = []bug{
 	{
 		name: "a leader trims records before their upload is committed",
-		changes: []change{{"partitions/trim.go", "trim.End = max(trim.required, trim.tier.End)",
+		changes: []change{{"partitions/replica/trim.go", "trim.End = max(trim.required, trim.tier.End)",
 			"trim.End = max(trim.required, trim.tier.End, t.tiering.leader.last.until)"}},
 		found: []string{"trimmed-untiered"}, workloads: "tiering",
 	},
 	{
 		name:    "a base checkpoint lacks the tier state that allowed the trim",
-		changes: []change{{"partitions/trim_base.go", "c.Tier.Newer(t.tier)", "c.Tier"}},
+		changes: []change{{"partitions/replica/trim_base.go", "c.Tier.Newer(t.tier)", "c.Tier"}},
 		found:   []string{"tier-forgotten"}, workloads: "tiering",
 	},
 	{
@@ -24,7 +24,7 @@ var plantedInTiering = []bug{
 	},
 	{
 		name: "a failed upload's key is used again",
-		changes: []change{{"partitions/tiering.go", "	t.leader.attempts++\n",
+		changes: []change{{"partitions/replica/tiering.go", "	t.leader.attempts++\n",
 			"	t.leader.attempts = t.applied.tier.Name.Attempt%1e9 + 1\n"}},
 		found: []string{"key-reused"}, workloads: "tiering",
 	},
@@ -51,7 +51,7 @@ var plantedInTiering = []bug{
 	},
 	{
 		name:    "aborted records are uploaded",
-		changes: []change{{"partitions/tier_upload.go", "MaxBytes: u.stepBytes, aborted: u.aborted}", "MaxBytes: u.stepBytes}"}},
+		changes: []change{{"partitions/replica/tier_upload.go", "MaxBytes: u.stepBytes, aborted: u.aborted}", "MaxBytes: u.stepBytes}"}},
 		found:   []string{"tiered-content"}, workloads: "tiering transactions", nodes: "1",
 	},
 	{

@@ -34,7 +34,7 @@ var plantedInTransactions = []bug{
 		// the responses by 200 ms, and clients abort more often in that time.
 		name: "a transaction begins after its marker",
 		changes: []change{
-			{"partitions/transaction_write.go", "if e.number <= max(ended, e.ended) || open != nil", "if open != nil"},
+			{"partitions/replica/transaction_write.go", "if e.number <= max(ended, e.ended) || open != nil", "if open != nil"},
 			{"actors/partition_transactions.go", "resume(func() { enlisted(resp, t.host.moment()) })",
 				"t.router.After(200e6, func() { resume(func() { enlisted(resp, t.host.moment()) }) })"},
 			{"simulation/transaction_producer.go", "engine.Chance(s.random, 10) { // abort", "engine.Chance(s.random, 70) { // abort"},
@@ -46,20 +46,21 @@ var plantedInTransactions = []bug{
 		// The simulated brokers never fill their producer tables, so the bug also lowers the limit.
 		name: "a producer with an open transaction is forgotten",
 		changes: []change{
-			{"partitions/producers.go", "p.order.Len() > p.limit && e != p.order.Back()", "p.order.Len() > 2 && e != p.order.Back()"},
-			{"partitions/producers.go", "transactions.find(producer) == nil", "transactions.find(producer) != nil"},
+			{"partitions/replica/producers.go", "p.order.Len() > p.limit && e != p.order.Back()", "p.order.Len() > 2 && e != p.order.Back()"},
+			{"partitions/replica/producers.go", "transactions.find(producer) == nil", "transactions.find(producer) != nil"},
 		},
 		found: []string{"producer-forgotten"}, workloads: "transactions", nodes: "1", faults: "none",
 	},
 	{
 		name:    "the stable offset is inclusive",
-		changes: []change{{"partitions/fetch.go", "	return r.applied.stable()\n", "	return min(r.applied.stable()+1, r.applied.next)\n"}},
+		changes: []change{{"partitions/replica/fetch.go", "	return r.applied.stable()\n", "	return min(r.applied.stable()+1, r.applied.next)\n"}},
 		found:   []string{"open-read"}, workloads: "transactions", nodes: "1", length: "5s", faults: "none",
 	},
 	{
 		name: "aborted ranges are dropped early",
-		changes: []change{{"partitions/aborted.go", "	a.Recent = append(a.Recent, state.aborted...)\n",
-			"	a.Recent = append(endingAfter(a.Recent, state.stable()-50), state.aborted...)\n"}},
+		changes: []change{{"partitions/replica/apply.go", "	a.Recent = append(a.Recent, state.aborted...)\n",
+			"	for len(a.Recent) > 0 && a.Recent[0].Last <= state.stable()-50 {\n		a.Recent = a.Recent[1:]\n	}\n" +
+				"	a.Recent = append(a.Recent, state.aborted...)\n"}},
 		found: []string{"aborted-read"}, workloads: "transactions", nodes: "1", faults: "none",
 	},
 	{
@@ -90,7 +91,7 @@ var plantedInTransactions = []bug{
 	},
 	{
 		name:    "an aborted record wins a compaction pass",
-		changes: []change{{"partitions/compaction_job.go", "h.Control() || aborted.Covers(&h)", "h.Control() || false && aborted.Covers(&h)"}},
+		changes: []change{{"partitions/replica/compaction_job.go", "h.Control() || aborted.Covers(&h)", "h.Control() || false && aborted.Covers(&h)"}},
 		found:   []string{"compacted-content"}, workloads: "transactions compaction", nodes: "1", length: "4s", faults: "none",
 	},
 }

@@ -5,6 +5,7 @@ import (
 	"time"
 
 	"troupe/partitions"
+	"troupe/partitions/replica"
 	"troupe/simulation/internal/disk"
 	"troupe/simulation/internal/engine"
 	"troupe/simulation/timeline"
@@ -139,7 +140,7 @@ func (b *Broker) panicSoon() {
 }
 
 // mayPanicAsleep is called at the end of a replica's turn.
-func (b *Broker) mayPanicAsleep(r *partitions.Replica) {
+func (b *Broker) mayPanicAsleep(r *replica.Replica) {
 	if !b.drift.panicsAsleep || !r.SleepStatus().Asleep {
 		return
 	}

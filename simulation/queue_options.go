@@ -7,6 +7,7 @@ import (
 	"time"
 
 	"troupe/partitions"
+	"troupe/partitions/replica"
 	"troupe/simulation/internal/engine"
 	"troupe/simulation/oracle"
 )
@@ -36,7 +37,7 @@ var queueEntry = &Workload{
 		h.start.add(w.queues.start)
 		h.drain.add(w.queues.finish)
 		h.owners.add(topicOwner{w.isQueueTopic, &w.queues.topics})
-		h.turned.add(func(l *recordedLog, s partitions.RaftStatus) { w.queues.checkReplica(l, s.Applied) })
+		h.turned.add(func(l *recordedLog, s replica.RaftStatus) { w.queues.checkReplica(l, s.Applied) })
 		h.installed.add(func(_ *recordedLog, s *partitions.Checkpoint) {
 			if s.Queues != nil {
 				w.marks.count(MarkQueueInstalled)

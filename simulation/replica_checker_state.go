@@ -8,6 +8,7 @@ import (
 	"troupe/partitions"
 	"troupe/partitions/batch"
 	"troupe/partitions/id"
+	"troupe/partitions/replica"
 	"troupe/simulation/oracle"
 )
 
@@ -62,7 +63,7 @@ func (l *ReplicaChecker) saved(log *recordedLog, c *partitions.Checkpoint) {
 type producerWindows map[id.Producer]producerWindow
 
 type producerWindow struct {
-	last   [partitions.WindowBatches]partitions.Appended // the newest count batches
+	last   [replica.WindowBatches]partitions.Appended // the newest count batches
 	count  int
 	epoch  int16
 	newest id.Index // of its last batch or marker

@@ -6,6 +6,7 @@ import (
 	"troupe/partitions"
 	"troupe/partitions/batch"
 	"troupe/partitions/id"
+	"troupe/partitions/replica"
 	"troupe/simulation/internal/engine"
 )
 
@@ -183,14 +184,14 @@ func TestAChangeOfVotersLastsUntilItsSeal(t *testing.T) {
 	s := newCheckerFixture()
 	s.world.scheduler = engine.NewScheduler(engine.NewStreams(0).Named("scheduler"), s.world.trace)
 	for _, step := range []struct {
-		status       partitions.RaftStatus
+		status       replica.RaftStatus
 		stableVoters int
 	}{
-		{partitions.RaftStatus{Voters: 1, Sealed: true}, 1},
-		{partitions.RaftStatus{Voters: 1}, 1}, // learners are added
-		{partitions.RaftStatus{Voters: 3, Joint: true}, 0},
-		{partitions.RaftStatus{Voters: 3}, 0},
-		{partitions.RaftStatus{Voters: 3, Sealed: true}, 3},
+		{replica.RaftStatus{Voters: 1, Sealed: true}, 1},
+		{replica.RaftStatus{Voters: 1}, 1}, // learners are added
+		{replica.RaftStatus{Voters: 3, Joint: true}, 0},
+		{replica.RaftStatus{Voters: 3}, 0},
+		{replica.RaftStatus{Voters: 3, Sealed: true}, 3},
 	} {
 		s.recordVoters(somewhere, step.status)
 		s.world.scheduler.Run(s.world.scheduler.Now()+settleTime, func() bool { return false })
@@ -233,7 +234,7 @@ func TestOnlyASoleVotersElectionIsAppliedBeforeItIsDurable(t *testing.T) {
 	s.write(1, empty(2, 2), batched(3, 2, 0, 7, 0))
 	check := func(what string, voters int, applied id.Index, want bool) {
 		t.Helper()
-		if got := s.logs[1].electedInMemory(partitions.RaftStatus{Term: 2, Voters: voters, Applied: applied}); got != want {
+		if got := s.logs[1].electedInMemory(replica.RaftStatus{Term: 2, Voters: voters, Applied: applied}); got != want {
 			t.Errorf("%s: exempt is %v, want %v", what, got, want)
 		}
 	}

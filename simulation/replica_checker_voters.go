@@ -3,14 +3,14 @@ package simulation
 import (
 	"time"
 
-	"troupe/partitions"
 	"troupe/partitions/batch"
 	"troupe/partitions/catalog"
 	"troupe/partitions/id"
+	"troupe/partitions/replica"
 )
 
 // recordVoters records a ready leader's number of voters, and whether its configuration is joint.
-func (l *ReplicaChecker) recordVoters(p id.Partition, s partitions.RaftStatus) {
+func (l *ReplicaChecker) recordVoters(p id.Partition, s replica.RaftStatus) {
 	g := l.group(p)
 	if s.Voters != g.voters || s.Joint != g.joint {
 		g.prevVoters, g.voters, g.joint, g.changed, g.sealed = g.voters, s.Voters, s.Joint, l.world.scheduler.Now(), false

@@ -11,6 +11,7 @@ import (
 	"troupe/partitions"
 	"troupe/partitions/catalog"
 	"troupe/partitions/id"
+	"troupe/partitions/replica"
 	"troupe/simulation/internal/disk"
 	"troupe/simulation/oracle"
 )
@@ -60,7 +61,7 @@ type forkDisk struct {
 	*logRecorder
 	checker *forkChecker
 	open    map[id.Replica]partitions.Log
-	status  map[id.Replica]partitions.RaftStatus // after the last turn with the open log
+	status  map[id.Replica]replica.RaftStatus // after the last turn with the open log
 }
 
 func newForkChecker(x *rollback) *forkChecker {
@@ -74,7 +75,7 @@ func newForkChecker(x *rollback) *forkChecker {
 
 // attach returns the disk for a new instance of a broker.
 func (c *forkChecker) attach(b *Broker) *forkDisk {
-	c.disks[b] = &forkDisk{b.logs, c, map[id.Replica]partitions.Log{}, map[id.Replica]partitions.RaftStatus{}}
+	c.disks[b] = &forkDisk{b.logs, c, map[id.Replica]partitions.Log{}, map[id.Replica]replica.RaftStatus{}}
 	return c.disks[b]
 }
 
@@ -170,7 +171,7 @@ func equalEntries(a, b partitions.Entry) bool {
 	return a.Term == b.Term && a.Type == b.Type && a.AppendTime == b.AppendTime && bytes.Equal(a.Payload, b.Payload)
 }
 
-func (d *forkDisk) watch(r *partitions.Replica) {
+func (d *forkDisk) watch(r *replica.Replica) {
 	s := r.RaftStatus()
 	known := d.checker.replicas[d.placed(s.Replica)]
 	if s.Role == partitions.RoleLeader && d.status[s.Replica].Role != s.Role {
@@ -227,7 +228,7 @@ func (d *forkDisk) SaveQuarantine(p id.Partition, r id.Replica, q partitions.Sto
 }
 
 // leader returns a partition's ready leader and its log, or nil.
-func (c *forkChecker) leader(a catalog.Assignment) (newest partitions.RaftStatus, log partitions.Log) {
+func (c *forkChecker) leader(a catalog.Assignment) (newest replica.RaftStatus, log partitions.Log) {
 	for _, r := range a.Replicas {
 		if s, l := c.replica(r); s.Ready && s.Term > newest.Term {
 			newest, log = s, l
@@ -237,13 +238,13 @@ func (c *forkChecker) leader(a catalog.Assignment) (newest partitions.RaftStatus
 }
 
 // replica returns the status and the log of a replica. The status is zero unless it takes part in Raft.
-func (c *forkChecker) replica(r partitions.Placed) (partitions.RaftStatus, partitions.Log) {
+func (c *forkChecker) replica(r partitions.Placed) (replica.RaftStatus, partitions.Log) {
 	for _, b := range c.phase.brokers {
 		if b.identity == r.Node && b.Up() {
 			return c.disks[b].status[r.Replica], c.disks[b].open[r.Replica]
 		}
 	}
-	return partitions.RaftStatus{}, nil
+	return replica.RaftStatus{}, nil
 }
 
 // stranded reports whether a partition follows a reassignment that the restored catalog has

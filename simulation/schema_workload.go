@@ -9,6 +9,7 @@ import (
 
 	"troupe/partitions"
 	"troupe/partitions/id"
+	"troupe/partitions/replica"
 	"troupe/partitions/schemas"
 	"troupe/simulation/internal/engine"
 	"troupe/simulation/internal/schemacheck"
@@ -37,7 +38,7 @@ var schemaEntry = &Workload{
 		w.schemas = newSchemaWorkload(w)
 		h.start.add(w.schemas.start)
 		h.finish.add(w.schemas.finish)
-		h.turned.add(func(l *recordedLog, s partitions.RaftStatus) { w.schemas.checkReplica(l, s.Applied) })
+		h.turned.add(func(l *recordedLog, s replica.RaftStatus) { w.schemas.checkReplica(l, s.Applied) })
 		h.opened.add(func(l *recordedLog) {
 			w.schemas.countSnapshot(MarkSchemaRestored, l.partition, cmp.Or(l.Recovered().Newest, l.Recovered().Base))
 		})

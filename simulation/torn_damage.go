@@ -3,8 +3,8 @@ package simulation
 import (
 	"slices"
 
-	"troupe/partitions"
 	"troupe/partitions/id"
+	"troupe/partitions/replica"
 	"troupe/simulation/internal/disk"
 )
 
@@ -46,7 +46,7 @@ func (b *Broker) hasTornReplica() bool {
 }
 
 // regained ends the damage of a replica that has applied and stored as much as it lost.
-func (a *DamageMap) regained(l *recordedLog, s partitions.RaftStatus) {
+func (a *DamageMap) regained(l *recordedLog, s replica.RaftStatus) {
 	if h := a.byReplica[l.replica]; h != nil && h.tornThrough > 0 && min(s.Applied, l.synced) >= h.tornThrough {
 		h.tornThrough = 0
 		a.markIntact(l.replica)

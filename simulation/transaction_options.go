@@ -4,7 +4,7 @@ import (
 	"math/rand/v2"
 	"strings"
 
-	"troupe/partitions"
+	"troupe/partitions/replica"
 	"troupe/simulation/internal/engine"
 )
 
@@ -38,7 +38,7 @@ var transactionEntry = &Workload{
 		h.drain.add(w.transactions.finish)
 		h.finish.add(w.transactions.readAll)
 		h.owners.add(topicOwner{w.isTransactionTopic, &w.transactions.topics})
-		h.turned.add(func(l *recordedLog, s partitions.RaftStatus) { w.transactions.checkReplica(l, s.Applied) })
+		h.turned.add(func(l *recordedLog, s replica.RaftStatus) { w.transactions.checkReplica(l, s.Applied) })
 	},
 }
 

@@ -7,6 +7,7 @@ import (
 
 	"troupe/partitions"
 	"troupe/partitions/id"
+	"troupe/partitions/replica"
 	"troupe/simulation/internal/engine"
 )
 
@@ -122,7 +123,7 @@ type hooks struct {
 	opened    hook[func(*recordedLog)]
 	appending hook[func(*recordedLog, []partitions.Write)]
 	installed hook[func(*recordedLog, *partitions.Checkpoint)] // a snapshot replaces the log
-	turned    hook[func(*recordedLog, partitions.RaftStatus)]  // its actor has had a turn
+	turned    hook[func(*recordedLog, replica.RaftStatus)]     // its actor has had a turn
 }
 
 // topicOwner keeps a workload's topics from the other clients.

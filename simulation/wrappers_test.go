@@ -10,7 +10,7 @@ import (
 	"strings"
 	"testing"
 
-	"troupe/partitions"
+	"troupe/partitions/replica"
 	"troupe/partitions/tier"
 	"troupe/simulation/internal/disk"
 	"troupe/wal"
@@ -19,7 +19,7 @@ import (
 // A wrapper that embeds an interface hides every other method, and the broker then silently takes its
 // fallback path. So a wrapper must implement each of the broker's interfaces that the wrapped type does.
 func TestWrappersKeepOptionalInterfaces(t *testing.T) {
-	interfaces := declaredInterfaces(t, "partitions", "actors", "actors/internal/*")
+	interfaces := declaredInterfaces(t, "partitions", "partitions/replica", "actors", "actors/internal/*")
 	for _, c := range []struct {
 		inner, wrapper any
 		hides          []string
@@ -31,7 +31,7 @@ func TestWrappersKeepOptionalInterfaces(t *testing.T) {
 		{inner: &wal.Directory{}, wrapper: &RealDisk{}},
 		{inner: &wal.Directory{}, wrapper: &logRecorder{}},
 		{
-			inner: &wal.Log{}, wrapper: partitions.WithTier(nil, tier.View{State: tier.State{Name: tier.Name{Term: 1}}}),
+			inner: &wal.Log{}, wrapper: replica.WithTier(nil, tier.View{State: tier.State{Name: tier.Name{Term: 1}}}),
 			// It is only read.
 			hides: []string{"Commit", "ReserveReplay", "TryCommit"},
 		},

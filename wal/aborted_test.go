@@ -15,6 +15,7 @@ import (
 	"troupe/partitions"
 	"troupe/partitions/batch"
 	"troupe/partitions/id"
+	"troupe/partitions/replica"
 	"troupe/wal/internal/format"
 )
 
@@ -328,7 +329,7 @@ func TestQuarantineReadsCommitted(t *testing.T) {
 	quarantined := func(files map[string][]byte) (fetchFunc, id.Offset) {
 		k.put(files)
 		k.reopen()
-		q := partitions.NewQuarantine(k.log, partitions.ErrDamaged)
+		q := replica.NewQuarantine(k.log, partitions.ErrDamaged)
 		a, _ := q.ListOffsets(partitions.ListOffsets{At: partitions.OffsetLatest})
 		return func(f partitions.Fetch) (partitions.FetchAnswer, error) {
 			a, read := q.Fetch(f)

@@ -20,6 +20,7 @@ import (
 	"troupe/partitions/compaction"
 	"troupe/partitions/id"
 	"troupe/partitions/queues"
+	"troupe/partitions/replica"
 	"troupe/wal/internal/fsys"
 )
 
@@ -35,7 +36,7 @@ type keyedRecord struct {
 type keyedLog struct {
 	*bench
 	log     *Log
-	replica *partitions.Replica
+	replica *replica.Replica
 	now     partitions.Moment
 	random  *rand.Rand
 	history []keyedRecord
@@ -45,7 +46,7 @@ type keyedLog struct {
 }
 
 // keyedLimits make a few kilobytes into several segments of several blocks.
-var keyedLimits = partitions.Limits{Compaction: compaction.Limits{SegmentBytes: 600, BlockBytes: 256}, AbortedRanges: 4}
+var keyedLimits = replica.Limits{Compaction: compaction.Limits{SegmentBytes: 600, BlockBytes: 256}, AbortedRanges: 4}
 
 var keyedSettings = partitions.Settings{MaxBatchBytes: 1 << 20, Compaction: partitions.CompactionSettings{
 	Enabled: true, MaxLag: math.MaxInt64, DirtyRatio: 1, SegmentBytes: 1 << 30, SegmentMillis: 1 << 30,
@@ -63,7 +64,7 @@ func newKeyedLog(t testing.TB, options Options) *keyedLog {
 func (k *keyedLog) lead() {
 	k.t.Helper()
 	var err error
-	k.replica, err = partitions.New(partitions.Options{
+	k.replica, err = replica.New(replica.Options{
 		Partition: testPartition, Replica: testReplica, Node: 9, Log: k.log, Limits: keyedLimits,
 		Settings: keyedSettings, Queues: func(queues.ID) (*queues.Config, bool) { return keyedQueue, false },
 		Integrity: func() bool { return true },
@@ -105,7 +106,7 @@ func (k *keyedLog) settle() (err error) {
 	return err
 }
 
-func (k *keyedLog) trim(t *partitions.Trim) error {
+func (k *keyedLog) trim(t *replica.Trim) error {
 	if _, err := t.Prepare(replayCounter{k.log, &k.replayed}); err != nil {
 		return err
 	}

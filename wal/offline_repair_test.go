@@ -14,6 +14,7 @@ import (
 
 	"troupe/partitions"
 	"troupe/partitions/id"
+	"troupe/partitions/replica"
 	"troupe/simulation/testenv"
 	"troupe/wal/internal/format"
 	"troupe/wal/internal/offline"
@@ -123,7 +124,7 @@ func (s *scene) checkUsable() partitions.Status {
 			s.t.Fatalf("entry %d is %v (%v), was %s", want.Index, got, err, line(*want))
 		}
 	}
-	r, err := partitions.New(partitions.Options{Partition: testPartition, Replica: testReplica, Node: 9, Log: log}, partitions.Moment{})
+	r, err := replica.New(replica.Options{Partition: testPartition, Replica: testReplica, Node: 9, Log: log}, partitions.Moment{})
 	must(s.t, err)
 	settle := func() {
 		for {
@@ -321,7 +322,7 @@ func TestForgottenEnd(t *testing.T) {
 			t.Fatalf("%s: term %d", c.name, status.Term)
 		}
 	}
-	if got := partitions.DefaultLimits.UncommittedBytes / 61; got != offline.ForgottenEntries {
+	if got := replica.DefaultLimits.UncommittedBytes / 61; got != offline.ForgottenEntries {
 		t.Fatalf("a group commit holds %d entries, not %d", got, offline.ForgottenEntries)
 	}
 }

@@ -4,8 +4,8 @@ import (
 	"testing"
 	"time"
 
-	"troupe/partitions"
 	"troupe/partitions/id"
+	"troupe/partitions/replica"
 )
 
 // A single broker runs for a while with a wrong clock. Once that is corrected, records and tombstones
@@ -57,7 +57,7 @@ func TestCompactionAfterAWrongClock(t *testing.T) {
 func TestPlanDoesNotOutliveARedate(t *testing.T) {
 	k, settings := newKeyedLog(t, Options{}), keyedSettings
 	defer func() { must(t, k.log.Discard()) }()
-	lag := (partitions.JumpTrust + 30*time.Second).Milliseconds() // ends in the minute of the repair
+	lag := (replica.JumpTrust + 30*time.Second).Milliseconds() // ends in the minute of the repair
 	settings.Compaction.MinLag, settings.Compaction.MaxLag = lag, lag
 	for _, jump := range []time.Duration{24 * time.Hour, -24 * time.Hour} {
 		k.produce(10)

@@ -14,6 +14,7 @@ import (
 	"troupe/partitions"
 	"troupe/partitions/batch"
 	"troupe/partitions/id"
+	"troupe/partitions/replica"
 	"troupe/wal/internal/format"
 )
 
@@ -174,7 +175,7 @@ func TestWaitForAStateIsLimited(t *testing.T) {
 	k := newSummarizedLog(t)
 	k.fillSegments(20, 2100)
 	k.deleteBelow(2)
-	for tick := range partitions.DefaultLimits.TrimDelayTicks + 1 {
+	for tick := range replica.DefaultLimits.TrimDelayTicks + 1 {
 		if k.log.front != 1 {
 			t.Fatalf("after %d ticks the files start at offset %d", tick, k.log.front)
 		}

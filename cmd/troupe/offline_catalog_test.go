@@ -17,6 +17,7 @@ import (
 	"troupe/partitions/batch"
 	"troupe/partitions/catalog"
 	"troupe/partitions/id"
+	"troupe/partitions/replica"
 	"troupe/simulation/testenv"
 	"troupe/wal"
 )
@@ -36,7 +37,7 @@ func catalogOf(t *testing.T, voters int) (path string) {
 	for i, n := range nodes[:voters] {
 		founders = append(founders, partitions.Placed{Replica: id.Replica(i + 1), Node: n})
 	}
-	birth, state := partitions.Birth(founders)
+	birth, state := replica.Birth(founders)
 	w := partitions.Write{HardState: state, Changed: true}
 	var offset id.Offset
 	for i, c := range []catalog.Command{

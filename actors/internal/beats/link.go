@@ -8,6 +8,7 @@ import (
 
 	"troupe/partitions"
 	"troupe/partitions/id"
+	"troupe/partitions/replica"
 )
 
 const (
@@ -20,7 +21,7 @@ const (
 	longSilence = 1 << 16
 )
 
-// Notice is a partitions.SleepNotice between two brokers.
+// Notice is a replica.SleepNotice between two brokers.
 type Notice struct {
 	Partition id.Partition
 	Term      id.Term
@@ -67,8 +68,8 @@ type Link struct {
 }
 
 // Contact returns what the link shows of the other broker.
-func (l *Link) Contact() partitions.Contact {
-	return partitions.Contact{
+func (l *Link) Contact() replica.Contact {
+	return replica.Contact{
 		Incarnation: l.incarnation.Load(), Silent: longSilence - int(l.fresh.Load()),
 		Confirmed: time.Duration(l.confirmed.Load()), Crashed: l.crashed.Load(),
 	}

@@ -4,8 +4,8 @@ import (
 	"time"
 
 	"troupe/actors/internal/env"
-	"troupe/partitions"
 	"troupe/partitions/id"
+	"troupe/partitions/replica"
 )
 
 // Leaders returns a partition's leader and highest term. Each is 0 if it is unknown.
@@ -27,7 +27,7 @@ func NewFlow(b env.Broker, leaders Leaders, bytesASecond int64, inFlightBytes in
 }
 
 // QuotaOf returns the quota of one partition.
-func (f *Flow) QuotaOf(p id.Partition) partitions.ThrottledQuota { return partitionQuota{f, p} }
+func (f *Flow) QuotaOf(p id.Partition) replica.ThrottledQuota { return partitionQuota{f, p} }
 
 // Written records bytes that producers have appended.
 func (f *Flow) Written(bytes int64) { f.quota.written(bytes) }

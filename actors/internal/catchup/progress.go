@@ -10,6 +10,7 @@ import (
 	"troupe/partitions"
 	"troupe/partitions/catalog"
 	"troupe/partitions/id"
+	"troupe/partitions/replica"
 )
 
 // A catch-up cannot finish if the follower takes no more bytes than producers add. A leader's broker
@@ -152,7 +153,7 @@ func (b *Followers) find(r id.Replica) *behindFollower {
 }
 
 // Sending notes a message of the leader. An append replaces those whose entries it sends again.
-func (b *Followers) Sending(m partitions.Message) {
+func (b *Followers) Sending(m replica.Message) {
 	f, first := b.find(m.To), m.FirstEntry()
 	if f == nil || first == 0 {
 		return

@@ -15,7 +15,7 @@ import (
 // two followers and a new replica of one partition may lag at once, and each must gain ground.
 // After a few seconds without writes there is no limit.
 //
-// It implements partitions.CatchUpQuota, and partitions use it concurrently.
+// It implements replica.CatchUpQuota, and partitions use it concurrently.
 type quota struct {
 	auto      bool         // no rate is set, so only windows limits the reads
 	tickBytes int64        // the limit per tick while producers are writing
@@ -41,7 +41,7 @@ func newQuota(bytesASecond int64) *quota {
 	return &quota{auto: bytesASecond == 0, tickBytes: bytesASecond / int64(time.Second/env.TickTime)}
 }
 
-// Allowance implements partitions.CatchUpQuota.
+// Allowance implements replica.CatchUpQuota.
 func (p *quota) Allowance() int {
 	switch left := p.left.Load(); {
 	case left <= 0:
@@ -54,7 +54,7 @@ func (p *quota) Allowance() int {
 	}
 }
 
-// Spend implements partitions.CatchUpQuota.
+// Spend implements replica.CatchUpQuota.
 func (p *quota) Spend(bytes int, urgent bool) {
 	p.spent.Add(int64(bytes))
 	if !urgent {

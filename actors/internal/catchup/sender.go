@@ -6,6 +6,7 @@ import (
 	"troupe/actors/internal/env"
 	"troupe/partitions"
 	"troupe/partitions/id"
+	"troupe/partitions/replica"
 )
 
 // catchUpAckTicks is how long unacknowledged entries count toward their window. One replica that is stuck
@@ -17,15 +18,15 @@ type Sender struct {
 	quota partitionQuota
 	host  env.Partition
 
-	parts    []*backlogPart       // for each follower, at most one is not sent yet
-	backlogs []partitions.Backlog // reused
-	paused   bool                 // until the next tick, after a read that was throttled or in vain
+	parts    []*backlogPart    // for each follower, at most one is not sent yet
+	backlogs []replica.Backlog // reused
+	paused   bool              // until the next tick, after a read that was throttled or in vain
 }
 
 // backlogPart is one read for a follower, from its request until its acknowledgement.
 type backlogPart struct {
 	follower id.Replica
-	priority partitions.ReadPriority
+	priority replica.ReadPriority
 	ticket   *ticket
 	reading  bool
 	last     id.Index // its last entry; 0 until it is sent
@@ -73,13 +74,13 @@ func (c *Sender) EndTurn() {
 }
 
 // backlog returns a follower's entry in backlogs, or the zero value.
-func (c *Sender) backlog(follower id.Replica) partitions.Backlog {
+func (c *Sender) backlog(follower id.Replica) replica.Backlog {
 	for _, b := range c.backlogs {
 		if b.Replica == follower {
 			return b
 		}
 	}
-	return partitions.Backlog{}
+	return replica.Backlog{}
 }
 
 // releaseIfEnded releases a part that was acknowledged or lost, or that waits for nothing or in the wrong window.
@@ -97,7 +98,7 @@ func (c *Sender) releaseIfEnded(p *backlogPart) (ended bool) {
 	return ended
 }
 
-func (c *Sender) request(b partitions.Backlog) {
+func (c *Sender) request(b replica.Backlog) {
 	p, resume := &backlogPart{follower: b.Replica, priority: b.Priority}, c.host.Resumer()
 	p.ticket = c.quota.flow.windows.request(b.Node, b.Priority, func(maxBytes int) { resume(func() { c.read(p, maxBytes) }) })
 	c.parts = append(c.parts, p)
@@ -108,24 +109,24 @@ func (c *Sender) read(p *backlogPart, maxBytes int) {
 	if !slices.Contains(c.parts, p) {
 		return
 	}
-	replica, throttle := c.host.Replica(), c.quota
-	c.backlogs = replica.AppendBacklogs(c.backlogs[:0])
+	r, throttle := c.host.Replica(), c.quota
+	c.backlogs = r.AppendBacklogs(c.backlogs[:0])
 	b, charge := c.backlog(p.follower), func(int) {}
-	if b.Priority != partitions.ReadUrgent {
+	if b.Priority != replica.ReadUrgent {
 		maxBytes, charge = min(maxBytes, throttle.throttleAllowance()), throttle.chargeThrottle
 	}
-	if !b.Readable || b.Priority == partitions.ReadBulk && !throttle.hasTurn(maxBytes > 0) || maxBytes == 0 {
+	if !b.Readable || b.Priority == replica.ReadBulk && !throttle.hasTurn(maxBytes > 0) || maxBytes == 0 {
 		c.abandon(p)
 		return
 	}
 	charge(maxBytes)
-	read := replica.ReadBacklog(b, maxBytes)
+	read := r.ReadBacklog(b, maxBytes)
 	p.reading = true
 	c.host.RunJob(readWork(p.priority), "read for a follower", func(j env.Job) error { return read.Run(j.Log) }, func(err error) {
 		if !c.host.Running() {
 			return
 		}
-		last, bytes := replica.SendBacklog(read, err)
+		last, bytes := r.SendBacklog(read, err)
 		if charge(bytes - maxBytes); last == 0 {
 			c.abandon(p)
 			return
@@ -149,7 +150,7 @@ func (c *Sender) Stop() {
 }
 
 // ReadPoint reads what the comparison with another replica's log needs.
-func (c *Sender) ReadPoint(read *partitions.PointRead) {
+func (c *Sender) ReadPoint(read *replica.PointRead) {
 	c.host.RunJob(readWork(read.Priority), "read to compare logs", func(j env.Job) error {
 		read.Run(j.Log)
 		return nil
@@ -161,8 +162,8 @@ func (c *Sender) ReadPoint(read *partitions.PointRead) {
 }
 
 // readWork returns the kind of job for a read on behalf of another replica.
-func readWork(priority partitions.ReadPriority) env.Work {
-	if priority == partitions.ReadBulk {
+func readWork(priority replica.ReadPriority) env.Work {
+	if priority == replica.ReadBulk {
 		return env.WorkCatchUp
 	}
 	return env.WorkRead

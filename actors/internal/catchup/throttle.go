@@ -9,9 +9,9 @@ import (
 	"sync"
 	"time"
 
-	"troupe/partitions"
 	"troupe/partitions/catalog"
 	"troupe/partitions/id"
+	"troupe/partitions/replica"
 )
 
 const (
@@ -188,7 +188,7 @@ type partitionQuota struct {
 	partition id.Partition
 }
 
-var _ partitions.ThrottledQuota = partitionQuota{}
+var _ replica.ThrottledQuota = partitionQuota{}
 
 // eachLimit calls f with each bucket that limits the partition, under the throttle's lock.
 func (q partitionQuota) eachLimit(f func(*rateBucket)) {
@@ -217,7 +217,7 @@ func (q partitionQuota) chargeThrottle(bytes int) {
 	q.eachLimit(func(b *rateBucket) { b.tokens -= float64(bytes) })
 }
 
-// Allowance implements partitions.CatchUpQuota.
+// Allowance implements replica.CatchUpQuota.
 func (q partitionQuota) Allowance() int {
 	allowed := q.throttleAllowance()
 	if !q.hasTurn(allowed > 0) {
@@ -229,7 +229,7 @@ func (q partitionQuota) Allowance() int {
 	return allowed
 }
 
-// Spend implements partitions.CatchUpQuota.
+// Spend implements replica.CatchUpQuota.
 func (q partitionQuota) Spend(bytes int, urgent bool) {
 	q.flow.quota.Spend(bytes, urgent)
 	if !urgent {
@@ -237,7 +237,7 @@ func (q partitionQuota) Spend(bytes int, urgent bool) {
 	}
 }
 
-// Throttled implements partitions.ThrottledQuota.
+// Throttled implements replica.ThrottledQuota.
 func (q partitionQuota) Throttled() (throttled bool) {
 	q.eachLimit(func(*rateBucket) { throttled = true })
 	return throttled

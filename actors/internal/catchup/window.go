@@ -8,6 +8,7 @@ import (
 	"troupe/actors/internal/env"
 	"troupe/partitions"
 	"troupe/partitions/id"
+	"troupe/partitions/replica"
 )
 
 const (
@@ -45,7 +46,7 @@ type windows struct {
 
 type window struct {
 	node     id.Node
-	priority partitions.ReadPriority
+	priority replica.ReadPriority
 
 	size     int
 	inFlight int // the bytes of its tickets
@@ -80,7 +81,7 @@ const (
 
 // request queues a read. start is called when it may begin, on any goroutine, and must neither block nor
 // call c. The caller must release the ticket.
-func (c *windows) request(node id.Node, priority partitions.ReadPriority, start func(maxBytes int)) *ticket {
+func (c *windows) request(node id.Node, priority replica.ReadPriority, start func(maxBytes int)) *ticket {
 	c.mu.Lock()
 	defer c.mu.Unlock()
 	i := slices.IndexFunc(c.windows, func(w *window) bool { return w.node == node && w.priority == priority })
@@ -155,7 +156,7 @@ func (c *windows) startRead(w *window) bool {
 		return false
 	}
 	t := w.waiting[0]
-	if w.priority != partitions.ReadUrgent {
+	if w.priority != replica.ReadUrgent {
 		if bytes = min(bytes, c.quota.Allowance()); bytes == 0 || c.yields {
 			return false
 		}
@@ -174,7 +175,7 @@ func (c *windows) copiesTo(node id.Node) bool {
 	c.mu.Lock()
 	defer c.mu.Unlock()
 	return slices.ContainsFunc(c.windows, func(w *window) bool {
-		return w.node == node && w.priority == partitions.ReadBulk && (w.inFlight > 0 || len(w.waiting) > 0)
+		return w.node == node && w.priority == replica.ReadBulk && (w.inFlight > 0 || len(w.waiting) > 0)
 	})
 }
 

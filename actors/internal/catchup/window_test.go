@@ -4,8 +4,8 @@ import (
 	"testing"
 	"time"
 
-	"troupe/partitions"
 	"troupe/partitions/id"
+	"troupe/partitions/replica"
 )
 
 // testReceiver has an endless backlog, and acknowledges a fixed number of bytes per tick.
@@ -25,7 +25,7 @@ func (r *testReceiver) tick(c *windows, now, delay int) {
 	}
 	for {
 		if len(r.tickets) == len(r.arrivals) {
-			r.tickets = append(r.tickets, c.request(r.node, partitions.ReadBulk, func(int) {}))
+			r.tickets = append(r.tickets, c.request(r.node, replica.ReadBulk, func(int) {}))
 		}
 		t := r.tickets[len(r.arrivals)]
 		if t.state == ticketWaiting {
@@ -62,7 +62,7 @@ func TestCatchUpWindowsFollowTheirReceivers(t *testing.T) {
 				t.Errorf("%+v: %d bytes per tick, with up to %d in flight", test, r.acked/ticks, peak)
 			}
 		}
-		if c.request(1, partitions.ReadUrgent, func(int) {}).state != ticketReading {
+		if c.request(1, replica.ReadUrgent, func(int) {}).state != ticketReading {
 			t.Errorf("%+v: an urgent read waits", test)
 		}
 	}

@@ -6,6 +6,7 @@ import (
 	"time"
 
 	"troupe/partitions"
+	"troupe/partitions/replica"
 )
 
 // ErrJobCanceled is the result of a job whose instance ended before the job did.
@@ -33,7 +34,7 @@ type Partition interface {
 	// Running reports whether the log is open with a replica, and not in quarantine.
 	Running() bool
 	// Replica and Log return those of the current instance.
-	Replica() *partitions.Replica
+	Replica() *replica.Replica
 	Log() partitions.Log
 	// RunJob calls work on the pool, and then done in the actor, exactly once, while the log is still open.
 	RunJob(kind Work, name string, work func(Job) error, done func(error))

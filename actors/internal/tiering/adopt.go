@@ -9,6 +9,7 @@ import (
 	"troupe/actors/internal/bucket"
 	"troupe/actors/internal/env"
 	"troupe/partitions"
+	"troupe/partitions/replica"
 	"troupe/partitions/tier"
 )
 
@@ -99,7 +100,7 @@ func (a *adoption) compareRecords() {
 }
 
 // resolve decides once the records are compared.
-func (a *adoption) resolve(sample *partitions.TierSample, same bool) {
+func (a *adoption) resolve(sample *replica.TierSample, same bool) {
 	a.compared = sample.Until
 	switch {
 	case same && a.abandoned: // the log has its records, and its leader may still delete it

@@ -33,7 +33,7 @@ type Backlog struct {
 	Replicas []partitions.Placed
 }
 
-// UploadEarly asks a leader to upload its backlog. See partitions.Tiering.UploadEarly.
+// UploadEarly asks a leader to upload its backlog. See replica.Tiering.UploadEarly.
 type UploadEarly struct {
 	env.Unlogged
 	backlog  int64

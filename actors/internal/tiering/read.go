@@ -9,6 +9,7 @@ import (
 	"troupe/actors/internal/env"
 	"troupe/partitions"
 	"troupe/partitions/batch"
+	"troupe/partitions/replica"
 	"troupe/partitions/tier"
 )
 
@@ -107,7 +108,7 @@ func (r *Runner) Read(q *Read) {
 	if len(q.pinned) > 0 {
 		view.Cache = pinnedParts{view.Cache, q.pinned}
 	}
-	log := partitions.WithTier(r.host.Log(), view)
+	log := replica.WithTier(r.host.Log(), view)
 	r.host.RunJob(q.Kind, q.Name, func(env.Job) error { return q.Work(log) }, func(err error) {
 		miss, missed := errors.AsType[*tier.Miss](err)
 		switch {
@@ -173,7 +174,7 @@ func (r *Runner) downloaded(q *Read, part *tier.Part, err error, manifest tier.N
 
 // ReadAhead starts the downloads that the consumer of a successful read will need next. It reports
 // whether the read began in the tier.
-func (r *Runner) ReadAhead(read *partitions.Read) bool {
+func (r *Runner) ReadAhead(read *replica.Read) bool {
 	if read.From >= r.state().End {
 		return false
 	}

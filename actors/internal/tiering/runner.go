@@ -11,6 +11,7 @@ import (
 	"troupe/actors/internal/env"
 	"troupe/partitions"
 	"troupe/partitions/id"
+	"troupe/partitions/replica"
 	"troupe/partitions/tier"
 )
 
@@ -47,7 +48,7 @@ type Host interface {
 	env.Partition
 	Self() *actor.PID
 	// Quarantine returns that of the current instance, or nil if it has a replica.
-	Quarantine() *partitions.Quarantine
+	Quarantine() *replica.Quarantine
 	// LogOpen reports whether the partition has a running or a quarantined replica.
 	LogOpen() bool
 	// Leaving reports whether the partition is about to stop.
@@ -77,7 +78,7 @@ func (r *Runner) Stop() {
 	r.stall.Store(nil)
 }
 
-func (r *Runner) tiering() *partitions.Tiering { return r.host.Replica().Tiering() }
+func (r *Runner) tiering() *replica.Tiering { return r.host.Replica().Tiering() }
 
 // leadsIn reports whether the replica leads in a term, and is not about to stop.
 func (r *Runner) leadsIn(term id.Term) bool {

@@ -12,6 +12,7 @@ import (
 	"troupe/actors/internal/slots"
 	"troupe/partitions"
 	"troupe/partitions/id"
+	"troupe/partitions/replica"
 	"troupe/partitions/tier"
 )
 
@@ -154,7 +155,7 @@ func (t *task) startPacking() {
 }
 
 // pack runs the next step of an upload on the pool.
-func (t *task) pack(u *partitions.TierUpload) {
+func (t *task) pack(u *replica.TierUpload) {
 	r, done := t.r, false
 	r.host.RunJob(env.WorkCompact, "pack segment", func(j env.Job) (err error) {
 		done, err = u.Step(j.Log)
@@ -177,7 +178,7 @@ func (t *task) pack(u *partitions.TierUpload) {
 	})
 }
 
-func (t *task) putSegment(u *partitions.TierUpload) {
+func (t *task) putSegment(u *replica.TierUpload) {
 	segment, data := u.Result()
 	if data == nil {
 		t.r.tiering().Skip(u)

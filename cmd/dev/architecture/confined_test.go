@@ -26,7 +26,7 @@ var confined = []struct {
 		"wal/index_cache.go", "wal/internal/journal/writer.go", "wal/internal/fsys/tail.go",
 	}, true},
 	{"ProtoMethods", mentions("ProtoMethods"), []string{
-		"gateway/schema/internal/protobuf/runtime.go", "partitions/raft_clone.go",
+		"gateway/schema/internal/protobuf/runtime.go", "partitions/replica/raft_clone.go",
 	}, true},
 	{"a change to the whole process", patchesProcess, []string{
 		"simulation/internal/stage/bridge.go", "simulation/real_root.go", "simulation/run.go", "simulation/simtest/once.go",

@@ -31,7 +31,7 @@ const (
 )
 
 var brokerPackages = []string{
-	"partitions", "partitions/id", "partitions/batch", "partitions/catalog", "partitions/codec", "partitions/compaction", "partitions/excerpt", "partitions/groups", "partitions/queues", "partitions/schemas", "partitions/transactions", "partitions/sizing", "partitions/sorted", "partitions/tier", "wal", "membership", "actors",
+	"partitions", "partitions/replica", "partitions/id", "partitions/batch", "partitions/catalog", "partitions/codec", "partitions/compaction", "partitions/excerpt", "partitions/groups", "partitions/queues", "partitions/schemas", "partitions/transactions", "partitions/sizing", "partitions/sorted", "partitions/tier", "wal", "membership", "actors",
 	"gateway", "gateway/access", "gateway/exchange", "gateway/kafka", "gateway/protocol", "gateway/client", "gateway/troupetest",
 }
 
@@ -57,7 +57,16 @@ var commandImports = []string{
 var commandLibraries = []string{"github.com/spf13/cobra", "github.com/spf13/pflag", "github.com/dustin/go-humanize"}
 
 var layers = []layer{
-	{folder: "partitions", imports: []string{"partitions/id", "partitions/batch", "partitions/compaction", "partitions/queues", "partitions/tier"}, libraries: []string{raft, "google.golang.org/protobuf/proto", "google.golang.org/protobuf/runtime/protoiface"},
+	{folder: "partitions", imports: []string{"partitions/id", "partitions/batch", "partitions/compaction", "partitions/queues", "partitions/tier", "partitions/internal/fixed"},
+		banned:    []string{"os", "net", "sync", "math/rand", "crypto/rand"},
+		clockless: true, sequential: true, ordered: true},
+	// The Raft core. It lies above the shared types, which never import it.
+	{folder: "partitions/replica",
+		imports:   []string{"partitions", "partitions/id", "partitions/batch", "partitions/compaction", "partitions/queues", "partitions/tier", "partitions/internal/fixed"},
+		libraries: []string{raft, "google.golang.org/protobuf/proto", "google.golang.org/protobuf/runtime/protoiface"},
+		banned:    []string{"os", "net", "sync", "math/rand", "crypto/rand"},
+		clockless: true, sequential: true, ordered: true},
+	{folder: "partitions/internal/fixed",
 		banned:    []string{"os", "net", "sync", "math/rand", "crypto/rand"},
 		clockless: true, sequential: true, ordered: true},
 	{folder: "partitions/id", banned: []string{"os", "net", "sync", "crypto/rand"},
@@ -99,12 +108,18 @@ var layers = []layer{
 	{folder: "partitions/tier", imports: []string{"partitions/id", "partitions/batch", "partitions/compaction"},
 		banned:    []string{"os", "net", "sync", "math/rand", "crypto/rand"},
 		clockless: true, sequential: true, ordered: true},
-	{folder: "wal", imports: []string{"partitions", "partitions/id", "partitions/batch", "partitions/compaction", "partitions/queues", "partitions/tier"},
+	{folder: "wal", imports: []string{"partitions", "partitions/id", "partitions/batch", "partitions/compaction", "partitions/queues", "partitions/tier", "wal/internal/offline"},
+		tests:     []string{"partitions/replica"},
 		libraries: []string{"github.com/tidwall/wal", "golang.org/x/sys/unix"}, banned: []string{"net", "crypto/rand"},
 		clockless: true, sequential: true},
+	// A repair replays transactions as a replica does.
+	{folder: "wal/internal/offline",
+		imports: []string{"wal", "partitions", "partitions/replica", "partitions/id", "partitions/batch", "partitions/compaction", "partitions/queues", "partitions/tier"},
+		tests:   []string{"golang.org/x/sys/unix"},
+		banned:  []string{"net", "crypto/rand"}, clockless: true, sequential: true},
 	{folder: "membership", imports: []string{"partitions/id"}, libraries: []string{"github.com/hashicorp/serf", "github.com/hashicorp/memberlist", "github.com/hashicorp/go-msgpack", "github.com/cespare/xxhash/v2"}},
 	{folder: "actors",
-		imports:   []string{"actors/internal/capacity", "actors/internal/delta", "actors/internal/demotion", "actors/planner", "partitions", "partitions/id", "partitions/batch", "partitions/catalog", "partitions/codec", "partitions/compaction", "partitions/excerpt", "partitions/groups", "partitions/queues", "partitions/schemas", "partitions/transactions", "partitions/sizing", "partitions/sorted", "partitions/tier", "membership"},
+		imports:   []string{"actors/internal/capacity", "actors/internal/delta", "actors/internal/demotion", "actors/planner", "partitions", "partitions/replica", "partitions/id", "partitions/batch", "partitions/catalog", "partitions/codec", "partitions/compaction", "partitions/excerpt", "partitions/groups", "partitions/queues", "partitions/schemas", "partitions/transactions", "partitions/sizing", "partitions/sorted", "partitions/tier", "membership"},
 		tests:     []string{"wal"},
 		libraries: []string{protoactor, "github.com/orcaman/concurrent-map"}, banned: []string{"os", "net", "math/rand", "crypto/rand"},
 		exempt:    []string{"actors/world.go", "actors/internal/env/clock.go", "actors/internal/env/crew.go", "actors/internal/env/pool.go"},
@@ -201,7 +216,7 @@ var layers = []layer{
 		libraries: []string{"github.com/twmb/franz-go", "golang.org/x/sys/unix"}, tests: []string{"cmd/dev/released"}},
 	{folder: "simulation/seaweed"},
 	{folder: "cmd/troupe", imports: append([]string{"cmd/internal/manual", commands}, commandImports...), libraries: commandLibraries,
-		tests: []string{"simulation/browsertest", "cmd/troupe/internal/objectstore/s3test", "gateway/tools/oidctest", "cmd/dev/released", "cmd/dev/released/kafkaview", "gateway/troupetest", "simulation/leaks", "github.com/twmb/franz-go", "go.yaml.in/yaml/v3", "golang.org/x/sys/unix", "go.opentelemetry.io/proto/otlp", "google.golang.org/protobuf/proto"}},
+		tests: []string{"partitions/replica", "simulation/browsertest", "cmd/troupe/internal/objectstore/s3test", "gateway/tools/oidctest", "cmd/dev/released", "cmd/dev/released/kafkaview", "gateway/troupetest", "simulation/leaks", "github.com/twmb/franz-go", "go.yaml.in/yaml/v3", "golang.org/x/sys/unix", "go.opentelemetry.io/proto/otlp", "google.golang.org/protobuf/proto"}},
 	{folder: commands, imports: commandImports, libraries: commandLibraries, tests: []string{"gateway/troupetest"}, separate: true},
 	{folder: "cmd/troupe/internal/cli", imports: commandImports, libraries: commandLibraries},
 	{folder: "cmd/troupe/internal/delivery", imports: []string{"gateway/client", "partitions/id"}, banned: []string{"os", "net"}},
@@ -299,7 +314,7 @@ var layers = []layer{
 	{folder: "cmd/troupe/metrics",
 		imports:   []string{"actors", "gateway", "gateway/exchange", "gateway/kafka", "gateway/protocol", "membership", "partitions", "partitions/catalog", "partitions/groups", "partitions/queues", "partitions/transactions", "partitions/id"},
 		libraries: []string{"github.com/prometheus/client_golang/prometheus", "github.com/prometheus/client_model/go"},
-		tests:     []string{"gateway/troupetest", "partitions/batch", "simulation/real", "wal"}},
+		tests:     []string{"gateway/troupetest", "partitions/batch", "partitions/replica", "simulation/real", "wal"}},
 	{folder: "cmd/troupe/login", imports: []string{"cmd/troupe/internal/smallfile", "partitions", "actors/remote", "gateway/charset", "cmd/troupe/internal/yamltext", "cmd/troupe/terminal", "gateway/certfile", "gateway/client"},
 		libraries: []string{"github.com/spf13/pflag", "go.yaml.in/yaml/v3", "golang.org/x/term"}, banned: []string{"os/exec", "net/http"},
 		exempt: []string{"cmd/troupe/login/token.go"}},

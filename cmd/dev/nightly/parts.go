@@ -33,7 +33,7 @@ var parts = []part{
 	}},
 	{"schedules", []check{{"schedules",
 		"TROUPE_SCHEDULES=100000 TROUPE_SCHEDULE_SEED=$SEED " +
-			"go test -count=1 -timeout 40m -run TestShortSchedules ./partitions"}}},
+			"go test -count=1 -timeout 40m -run TestShortSchedules ./partitions/replica"}}},
 	{"simtest", []check{
 		{"current-clients", "make sim-applications SEED=$SEED"},
 		{"reported-bugs", "make sim-reported"},

@@ -8,8 +8,8 @@ import (
 	"github.com/prometheus/client_golang/prometheus"
 
 	"troupe/actors"
-	"troupe/partitions"
 	"troupe/partitions/catalog"
+	"troupe/partitions/replica"
 )
 
 func TestHeldRecordsAreExportedByQueue(t *testing.T) {
@@ -19,11 +19,11 @@ func TestHeldRecordsAreExportedByQueue(t *testing.T) {
 	registry := prometheus.NewRegistry()
 	registry.MustRegister(prometheus.CollectorFunc(func(to chan<- prometheus.Metric) {
 		collectHeldRecords(to, []actors.HeldRecords{
-			{Topic: jobs, Hold: partitions.Hold{Name: "mail", Records: 7, Bytes: 9}, MaxBytes: 9},
-			{Topic: dead, Hold: partitions.Hold{Name: catalog.RedrivePrefix + "mail", Records: 2, Bytes: 8}, MaxBytes: 9},
-			{Topic: dead, Hold: partitions.Hold{Name: "mail", Records: 1, Bytes: 4}, MaxBytes: 9},
-			{Topic: jobs, Hold: partitions.Hold{Name: "\xff"}},
-			{Topic: dead + 1, Hold: partitions.Hold{Name: "deleted"}},
+			{Topic: jobs, Hold: replica.Hold{Name: "mail", Records: 7, Bytes: 9}, MaxBytes: 9},
+			{Topic: dead, Hold: replica.Hold{Name: catalog.RedrivePrefix + "mail", Records: 2, Bytes: 8}, MaxBytes: 9},
+			{Topic: dead, Hold: replica.Hold{Name: "mail", Records: 1, Bytes: 4}, MaxBytes: 9},
+			{Topic: jobs, Hold: replica.Hold{Name: "\xff"}},
+			{Topic: dead + 1, Hold: replica.Hold{Name: "deleted"}},
 		}, node.Router().Catalog())
 	}))
 	families, err := registry.Gather()

@@ -14,6 +14,7 @@ import (
 	"troupe/partitions"
 	"troupe/partitions/batch"
 	"troupe/partitions/id"
+	"troupe/partitions/replica"
 	"troupe/simulation/internal/engine"
 	"troupe/simulation/internal/fault"
 	"troupe/simulation/oracle"
@@ -90,7 +91,7 @@ func (w *rig) boot(t *testing.T, random *rand.Rand, crash, fail int) *Disk {
 
 // initialState returns the initial checkpoint and hard state of a sole voter's log.
 func initialState() (partitions.Checkpoint, partitions.HardState) {
-	return partitions.Birth([]partitions.Placed{{Replica: twinReplica, Node: 5}})
+	return replica.Birth([]partitions.Placed{{Replica: twinReplica, Node: 5}})
 }
 
 // testBatch builds a record batch as a leader stamps it.

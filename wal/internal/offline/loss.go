@@ -50,7 +50,7 @@ const (
 	// bits.
 	maxEntryOffsets = 1 << 31
 	// ForgottenEntries is the max number of entries in one group commit (see
-	// partitions.Limits.UncommittedBytes). That many may have been acknowledged without a trace in
+	// replica.Limits.UncommittedBytes). That many may have been acknowledged without a trace in
 	// any other frame or slot.
 	ForgottenEntries = 64 << 20 / batch.HeaderSize
 )

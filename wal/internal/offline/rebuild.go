@@ -9,6 +9,7 @@ import (
 
 	"troupe/partitions"
 	"troupe/partitions/id"
+	"troupe/partitions/replica"
 	"troupe/wal/internal/format"
 	"troupe/wal/internal/fsys"
 )
@@ -237,7 +238,7 @@ func (b *rebuilder) finish() error {
 }
 
 // correctCheckpoints rewrites the checkpoints that follow a gap in the rebuilt log, so that they abort
-// the same transactions as a replay of the log does. See partitions.TransactionReplay.
+// the same transactions as a replay of the log does. See replica.TransactionReplay.
 func (b *rebuilder) correctCheckpoints(i *Inspection, l *Loss) error {
 	gap := slices.IndexFunc(l.Holes, func(h Hole) bool { return h.Offsets.First < h.Offsets.Next })
 	if gap < 0 || l.base == nil { // without a base, no replica can replay the log
@@ -253,7 +254,7 @@ func (b *rebuilder) correctCheckpoints(i *Inspection, l *Loss) error {
 	if len(stale) == 0 {
 		return nil
 	}
-	replay, saved := partitions.NewTransactionReplay(l.base), 0
+	replay, saved := replica.NewTransactionReplay(l.base), 0
 	return journalOverlay{}.frames(Stored{Path: b.to, Replica: b.owner}, l.first, func(s Stretch) (more bool, err error) {
 		if s.Bad {
 			return true, nil // salvage verifies the rebuilt log

@@ -11,6 +11,7 @@ import (
 	"troupe/partitions/batch"
 	"troupe/partitions/catalog"
 	"troupe/partitions/id"
+	"troupe/partitions/replica"
 	"troupe/wal"
 )
 
@@ -66,15 +67,15 @@ func (c *Catalog) read(earlier []id.Replica) (unfinished bool, err error) {
 	if found.Damage != nil || len(lost) > 0 || found.Newest != nil && found.Base == nil {
 		return false, c.readDamaged(found, log, lost)
 	}
-	replica, err := partitions.New(partitions.Options{
+	r, err := replica.New(replica.Options{
 		Partition: catalog.Partition(), Replica: c.Replica, Node: c.Identity.Node, Log: log,
 		Fold: func() partitions.StateMachine { return catalog.NewStateMachine() },
 	}, partitions.Moment{})
 	if err != nil {
 		return false, cannotSalvage(err)
 	}
-	c.Status = replica.Status()
-	machine := replica.StateMachine().(*catalog.StateMachine)
+	c.Status = r.Status()
+	machine := r.StateMachine().(*catalog.StateMachine)
 	if found.Newest == nil {
 		c.State = machine.State()
 		return false, nil

@@ -1,0 +1,41 @@
+package replica
+
+import "troupe/partitions"
+
+// connect gives each part of a replica its host, and the other parts that it uses.
+func (r *Replica) connect(now partitions.Moment) {
+	r.compactor = compactor{
+		replicaState: &r.replicaState, host: r, trimmer: &r.trimmer, retainer: &r.retainer, peers: &r.peers,
+		store: r.options.Log.Compacted(), manifest: partitions.ManifestOf(r.options.Log),
+	}
+	r.queues = queueServer{replicaState: &r.replicaState, host: r, compactor: &r.compactor, aborted: &r.aborted}
+	r.transactions = transactionWriter{replicaState: &r.replicaState, host: r}
+	r.tiering = Tiering{replicaState: &r.replicaState, host: r, retainer: &r.retainer, aborted: &r.aborted}
+	r.summarizer = summarizer{replicaState: &r.replicaState, store: r.options.Log.Summaries()}
+	r.followerReads = followerReads{
+		replicaState: &r.replicaState, host: r, compactor: &r.compactor, peers: &r.peers,
+		lease: readLease{opened: now.Elapsed, now: now.Elapsed},
+	}
+	r.choice = leaderChoice{
+		replicaState: &r.replicaState, host: r, node: &r.node, peers: &r.peers, want: &r.reconfiguration.want,
+	}
+	r.logCheck = logCheck{logPoints: logPoints{&r.replicaState, &r.trimmer.trimming}, host: r, node: &r.node, writes: &r.writes}
+	r.sleep = sleeper{
+		replicaState: &r.replicaState, host: r, node: &r.node, peers: &r.peers, reads: &r.followerReads,
+		checks: &r.logCheck.progress, now: now.Elapsed, lastTick: now.Elapsed,
+	}
+	r.crash = crashElection{replicaState: &r.replicaState, host: r, node: &r.node, choice: &r.choice}
+	r.restored = restoredElection{replicaState: &r.replicaState, want: &r.reconfiguration.want, pending: r.options.Restored != nil}
+	r.trimmer = trimmer{
+		replicaState: &r.replicaState, host: r, checkpoint: &r.checkpoint, compactor: &r.compactor, peers: &r.peers,
+		summarizer: &r.summarizer, tiering: &r.tiering, writes: &r.writes, aborted: &r.aborted,
+	}
+	r.retainer = retainer{
+		replicaState: &r.replicaState, host: r, compactor: &r.compactor, leading: &r.leading, node: &r.node,
+		trimmer: &r.trimmer, queues: &r.queues, clock: &r.clock,
+	}
+	r.reconfiguration = reconfiguration{
+		replicaState: &r.replicaState, host: r, node: &r.node, leading: &r.leading, choice: &r.choice,
+		compactor: &r.compactor, leader: &r.leader, peers: &r.peers, restored: &r.restored, trimming: &r.trimmer.trimming,
+	}
+}

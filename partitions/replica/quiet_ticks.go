@@ -1,0 +1,50 @@
+package replica
+
+import (
+	"time"
+
+	"troupe/partitions"
+)
+
+// maxQuietParked bounds the parked fetches whose deadlines QuietTicks examines.
+const maxQuietParked = 8
+
+// QuietTicks returns how many of the next ticks would only advance counters: they send no message
+// and end no wait. The owner may defer them, and deliver them before the next Step or the next tick
+// that is due. Any call that changes the replica can change the result.
+//
+// A follower that receives heartbeats needs no tick of its own, and a leader one for each
+// heartbeat.
+func (r *Replica) QuietTicks(now time.Duration) int {
+	if r.failure != nil || r.stateMachine != nil || !r.reconfiguration.isSealed() || !r.reconfiguration.settled() || r.checkpoint.turn.waiting {
+		return 0
+	}
+	if r.role == partitions.RoleFollower && r.leader != 0 && len(r.parked) == 0 && !r.crash.running() && !r.sleep.promise.open {
+		return max(0, overdueTicks-r.peers.silentTicks)
+	}
+	if !r.ready || len(r.parked) > maxQuietParked || r.transactions.waiting() || len(r.peers.snapshots) > 0 {
+		return 0
+	}
+	if r.mayTransfer() {
+		return 0
+	}
+	ticks := partitions.HeartbeatTicks - (r.peers.ticks - r.peers.lastHeartbeat)
+	for i := range r.parked {
+		ticks = min(ticks, int((r.parked[i].Until-now)/(partitions.TickMillis*time.Millisecond)))
+	}
+	return max(0, int(min(time.Duration(ticks), (r.queues.wakeAt()-max(now, 0))/(partitions.TickMillis*time.Millisecond))))
+}
+
+// mayTransfer reports whether a leader has a reason to transfer its leadership.
+func (r *Replica) mayTransfer() bool {
+	want := r.reconfiguration.want.Replicas
+	return len(want) > 0 && want[0].Replica != r.options.Replica && r.choice.accepts(want[0].Replica) ||
+		r.choice.outranked() || r.log.baseMissing
+}
+
+// Deferrable reports whether m is the response to a periodic heartbeat. A leader that has applied its
+// whole log does not need it before its next tick.
+func (m Message) Deferrable() bool { return m.Kind() == KindHeartbeatReply && !m.Urgent() }
+
+// AppliedAll reports whether every entry in the log is applied.
+func (r *Replica) AppliedAll() bool { return r.applied.index == r.log.last }
