@@ -11,15 +11,6 @@ import (
 	"troupe/partitions/id"
 )
 
-// abandoningDisk is implemented by a Disk that can keep the log of a removed replica. See
-// wal.Directory for the methods.
-type abandoningDisk interface {
-	Abandon(p id.Partition, r id.Replica, now id.Timestamp) (path string, err error)
-	HasAbandoned() bool
-	Abandoned() ([]partitions.AbandonedLog, error)
-	DeleteAbandoned(partitions.AbandonedLog) error
-}
-
 // maxAbandonedMargin bounds the free space above the disk reserve that abandoned logs must leave.
 // It is what a fast disk writes during a few measurements.
 const maxAbandonedMargin = 4 << 30
@@ -28,16 +19,10 @@ const maxAbandonedMargin = 4 << 30
 // their limits. It is safe for concurrent use.
 type abandonedLogs struct {
 	*shared
-	disk  abandoningDisk // nil if the disk cannot keep logs
-	bytes atomic.Int64   // the size of the logs that the last job has kept
+	bytes atomic.Int64 // the size of the logs that the last job has kept
 	// expiring is set while a job is queued or running. That job owns failing.
 	expiring atomic.Bool
 	failing  bool
-}
-
-func newAbandonedLogs(s *shared) *abandonedLogs {
-	disk, _ := s.seams.Disk.(abandoningDisk)
-	return &abandonedLogs{shared: s, disk: disk}
 }
 
 // AbandonedBytes returns the size of the logs that recoveries have abandoned, and that this broker
@@ -58,10 +43,7 @@ func isAbandoned(s *catalog.State, p id.Partition, r id.Replica) bool {
 
 // setAside removes a replica but keeps its log. It runs on the pool.
 func (a *abandonedLogs) setAside(p id.Partition, r id.Replica) error {
-	if a.disk == nil {
-		return a.seams.Disk.Remove(p, r)
-	}
-	path, err := a.disk.Abandon(p, r, a.seams.Clock.Now().Time)
+	path, err := a.seams.Disk.Abandon(p, r, a.seams.Clock.Now().Time)
 	if errors.Is(err, partitions.ErrDiskFull) {
 		a.log.Warn("deleting an abandoned replica, because the disk is full", "partition", a.title(p),
 			"replica", uint64(r), "error", err)
@@ -77,7 +59,7 @@ func (a *abandonedLogs) setAside(p id.Partition, r id.Replica) error {
 
 // expireSoon starts a job that enforces the limits, unless there is one or no log is kept.
 func (a *abandonedLogs) expireSoon() {
-	if a.disk == nil || !a.disk.HasAbandoned() || a.expiring.Swap(true) {
+	if !a.seams.Disk.HasAbandoned() || a.expiring.Swap(true) {
 		return
 	}
 	a.seams.Pool.Run(WorkOpen, func() { // background work could wait until the disk is full
@@ -94,7 +76,7 @@ func (a *abandonedLogs) expireSoon() {
 
 // expire deletes the oldest logs until the others are within the limits.
 func (a *abandonedLogs) expire() error {
-	logs, failed := a.disk.Abandoned()
+	logs, failed := a.seams.Disk.Abandoned()
 	space, err := a.seams.Disk.Space() // the last measurement may precede the last deletion
 	if err != nil {
 		return err
@@ -111,7 +93,7 @@ func (a *abandonedLogs) expire() error {
 		l := logs[i]
 		if reason == "" {
 			kept += l.Bytes
-		} else if err := a.disk.DeleteAbandoned(l); err != nil {
+		} else if err := a.seams.Disk.DeleteAbandoned(l); err != nil {
 			kept, failed = kept+l.Bytes, err
 		} else {
 			a.log.Warn("deleted an abandoned replica", "directory", l.Path, "bytes", l.Bytes, "reason", reason)

@@ -9,12 +9,9 @@ import (
 	"troupe/partitions"
 	"troupe/partitions/catalog"
 	"troupe/partitions/id"
-	"troupe/wal"
 )
 
-var _ abandoningDisk = (*wal.Directory)(nil)
-
-// keepingDisk adds abandoningDisk to a memoryDisk. Each log has 100 MiB.
+// keepingDisk is a memoryDisk that keeps abandoned logs. Each has 100 MiB.
 type keepingDisk struct {
 	*memoryDisk
 	kept []partitions.AbandonedLog

@@ -96,7 +96,10 @@ func TestRealWorld(t *testing.T) {
 }
 
 // nullDisk creates logs that store nothing and report every write as durable.
-type nullDisk struct{ creations sync.Map }
+type nullDisk struct {
+	plainDisk
+	creations sync.Map
+}
 
 func (d *nullDisk) Create(_ id.Partition, r id.Replica, c *partitions.Checkpoint, s partitions.HardState) error {
 	d.creations.Store(r, nullLog{replica: r, birth: c, state: s})

@@ -19,12 +19,6 @@ type (
 	retry struct{ unlogged }
 )
 
-// unregisteredDisk is implemented by a Disk on which a failed Create can leave files. See
-// wal.Directory.
-type unregisteredDisk interface {
-	RemoveUnregistered(p id.Partition, r id.Replica) error
-}
-
 // eraseDoomed deletes this node's doomed replicas that have no actor, for example after a crash
 // between the deletion of a topic and that of its files. It starts up to maxErasures jobs, and the
 // rest when those have ended. It sets aside those that a recovery has abandoned.
@@ -51,8 +45,8 @@ func (c *catalogActor) eraseDoomed() {
 			defer s.RecoverPanic("erase", func(err error) { m.err = err })
 			if s.seams.Disk.Registered(d.Replica) {
 				m.err = s.quarantines.remove(d.Partition, d.Replica, erase)
-			} else if disk, ok := s.seams.Disk.(unregisteredDisk); ok { // unassigned before its creation ended
-				m.err = disk.RemoveUnregistered(d.Partition, d.Replica)
+			} else { // unassigned before its creation ended
+				m.err = s.seams.Disk.RemoveUnregistered(d.Partition, d.Replica)
 			}
 		})
 	}

@@ -7,10 +7,7 @@ import (
 	"troupe/partitions"
 	"troupe/partitions/catalog"
 	"troupe/partitions/id"
-	"troupe/wal"
 )
-
-var _ unregisteredDisk = (*wal.Directory)(nil)
 
 // unregisteringDisk creates the directories of users' topics, and then fails to register them.
 type unregisteringDisk struct {

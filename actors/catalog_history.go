@@ -28,11 +28,6 @@ func coordinatorSettings(l *Limits) map[string]string {
 	}
 }
 
-// compactingDisk is implemented by a Disk that can forget removed replicas. See wal.Directory.
-type compactingDisk interface {
-	CompactRegister(below id.Replica) error
-}
-
 // registerCompaction runs the jobs that compact the disk's register, one at a time.
 type registerCompaction struct {
 	running atomic.Bool
@@ -42,15 +37,14 @@ type registerCompaction struct {
 // noteRemoved counts removed replicas, and may start a job. A job scans the whole catalog, so it waits
 // for a number of removals that grows with the hosted replicas.
 func (k *registerCompaction) noteRemoved(s *shared, state *catalog.State, removed, hosted int) {
-	disk, ok := s.seams.Disk.(compactingDisk)
-	if k.removed += removed; !ok || k.removed < hosted/64 || k.running.Swap(true) {
+	if k.removed += removed; k.removed < hosted/64 || k.running.Swap(true) {
 		return
 	}
 	k.removed = 0
 	s.seams.Pool.Run(WorkBackground, func() {
 		defer k.running.Store(false)
 		defer s.RecoverPanic("register", func(error) {})
-		if err := disk.CompactRegister(firstUncreated(state, s.node, s.seams.Disk.Registered)); err != nil {
+		if err := s.seams.Disk.CompactRegister(firstUncreated(state, s.node, s.seams.Disk.Registered)); err != nil {
 			s.log.Warn("cannot compact the list of this broker's replicas", "error", err,
 				"next", "this is retried when more replicas are deleted; check the disk if it persists")
 		}

@@ -8,10 +8,7 @@ import (
 	"troupe/partitions"
 	"troupe/partitions/catalog"
 	"troupe/partitions/id"
-	"troupe/wal"
 )
-
-var _ compactingDisk = (*wal.Directory)(nil)
 
 func TestCatalogLogIsTrimmedFromItsLevelOn(t *testing.T) {
 	c := newMixedCluster(t, Limits{InternalLogBytes: 256}, catalog.NewestLevel, catalog.BoundedHistory-1)

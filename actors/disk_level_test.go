@@ -8,8 +8,6 @@ import (
 )
 
 var (
-	_ LeveledDisk  = (*wal.Directory)(nil)
-	_ JournalDisk  = (*wal.Directory)(nil)
 	_ DeferringLog = (*wal.Log)(nil)
 )
 

@@ -16,6 +16,7 @@ var errDisk = errors.New("test: disk error")
 // memoryDisk keeps logs in memory, discards unsynced data in a crash, and injects the failures that
 // a test sets.
 type memoryDisk struct {
+	plainDisk
 	mu       sync.Mutex
 	replicas map[id.Replica]*memory
 	removed  []id.Replica

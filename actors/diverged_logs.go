@@ -14,7 +14,6 @@ import (
 // has removed them. It is safe for concurrent use.
 type divergedLogs struct {
 	*shared
-	disk quarantiningDisk // nil if the disk cannot keep logs
 
 	paths   atomic.Pointer[[]string] // as last listed; nil before the first listing
 	listing sync.Mutex               // orders the listings, so that the last one is stored
@@ -23,7 +22,7 @@ type divergedLogs struct {
 
 // keep removes a replica but keeps its log. It runs on the pool.
 func (d *divergedLogs) keep(p id.Partition, r id.Replica) error {
-	path, err := d.disk.KeepDiverged(p, r, d.seams.Clock.Now().Time)
+	path, err := d.seams.Disk.KeepDiverged(p, r, d.seams.Clock.Now().Time)
 	if path != "" {
 		d.log.Warn("set aside a diverged replica; it may have the only copy of some records",
 			"partition", d.title(p), "directory", path,
@@ -43,7 +42,7 @@ func (d *divergedLogs) keep(p id.Partition, r id.Replica) error {
 
 // refreshSoon starts a job that lists the logs, unless there is one or no log is kept.
 func (d *divergedLogs) refreshSoon() {
-	if known := d.paths.Load(); d.disk == nil || known != nil && len(*known) == 0 || d.queued.Swap(true) {
+	if known := d.paths.Load(); known != nil && len(*known) == 0 || d.queued.Swap(true) {
 		return
 	}
 	d.seams.Pool.Run(WorkOpen, func() {
@@ -51,7 +50,7 @@ func (d *divergedLogs) refreshSoon() {
 		defer d.RecoverPanic("diverged logs", func(error) {})
 		d.listing.Lock()
 		defer d.listing.Unlock()
-		if paths, err := d.disk.Diverged(); err == nil {
+		if paths, err := d.seams.Disk.Diverged(); err == nil {
 			d.paths.Store(&paths)
 		}
 	})

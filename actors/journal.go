@@ -7,16 +7,6 @@ import (
 	"troupe/partitions"
 )
 
-// JournalDisk is implemented by a Disk that has a commit journal.
-type JournalDisk interface {
-	Disk
-	// UseJournal gives the journal a way to run its I/O, and to report errors that lose no write.
-	// Neither function blocks, and run does not call the job before it returns.
-	UseJournal(run func(job func()), report func(error))
-	// TickJournal drives the journal's periodic work with the monotonic clock. It must not block.
-	TickJournal(now time.Duration)
-}
-
 // CommitLog is implemented by a Log whose writes can share an fsync with those of other logs.
 type CommitLog interface {
 	partitions.Log
@@ -37,23 +27,19 @@ type DeferringLog interface {
 // journal as long again to write what was deferred within a second.
 const journalTicks = 500 / partitions.TickMillis
 
-// useJournal connects the disk's journal, if it has one, to the pool.
+// useJournal connects the disk's journal to the pool.
 func (s *shared) useJournal() {
-	if disk, ok := s.seams.Disk.(JournalDisk); ok {
-		disk.UseJournal(func(job func()) { s.seams.Pool.Run(WorkWrite, job) }, func(err error) {
-			// The journal holds a lock that partitions need, and the log's writer may block.
-			s.seams.Pool.Run(WorkBackground, func() {
-				s.log.Warn("commit journal error; writes stay durable, but may be slower until it is resolved", "error", err)
-			})
+	s.seams.Disk.UseJournal(func(job func()) { s.seams.Pool.Run(WorkWrite, job) }, func(err error) {
+		// The journal holds a lock that partitions need, and the log's writer may block.
+		s.seams.Pool.Run(WorkBackground, func() {
+			s.log.Warn("commit journal error; writes stay durable, but may be slower until it is resolved", "error", err)
 		})
-		s.tickJournal()
-	}
+	})
+	s.tickJournal()
 }
 
 func (s *shared) tickJournal() {
-	if disk, ok := s.seams.Disk.(JournalDisk); ok {
-		disk.TickJournal(s.seams.Clock.Now().Elapsed)
-	}
+	s.seams.Disk.TickJournal(s.seams.Clock.Now().Elapsed)
 }
 
 // pendingCommit is the commit that a partition's storage has in progress on a CommitLog.

@@ -135,16 +135,16 @@ func NewNode(o Options) (*Node, error) {
 		}))
 	}
 	n := &Node{options: o, routing: newRoutingTable()}
-	n.routing.disk, _ = o.Seams.Disk.(LeveledDisk)
+	n.routing.disk = o.Seams.Disk
 	n.shared = &shared{
 		system: o.System, seams: o.Seams, log: o.Log, meter: o.Meter, limits: o.Limits.orDefaults(), node: o.Node,
 		incarnation: o.Incarnation, leaders: newLeaders(), space: &diskSpace{reserve: partitions.Reserve{Bytes: o.DiskReserve}}, check: o.Check, watch: o.Watch,
 		ended: o.Ended, newest: &n.routing.latest,
 	}
 	n.shared.useClusterClock()
-	n.shared.abandoned = newAbandonedLogs(n.shared)
+	n.shared.abandoned = &abandonedLogs{shared: n.shared}
 	n.shared.quarantines = newQuarantines(n.shared)
-	n.shared.diverged = &divergedLogs{shared: n.shared, disk: n.shared.quarantines.disk}
+	n.shared.diverged = &divergedLogs{shared: n.shared}
 	n.shared.readmission.withAll = o.Readmission == ReadmittedWithAll
 	n.shared.readmission.active.Store(o.Readmission != NotReadmitted && o.Seams.Peers != nil)
 	n.shared.openings = slots.New(n.shared.limits.Openings, o.Seams.Clock, n.shared.send)

@@ -73,20 +73,12 @@ type salvaging struct {
 	report            func(lost []partitions.Hole)
 }
 
-// salvageDisk is implemented by a Disk that can read what is left of a damaged log.
-type salvageDisk interface {
-	// Salvage opens a log for reading. If it is damaged, the result is an intact copy in which gaps
-	// replace the lost entries. The replica's own files do not change.
-	Salvage(p id.Partition, r id.Replica) (log partitions.Log, lost []partitions.Hole, err error)
-}
-
 // openSurvivor opens the survivor's log, and starts its inheritance.
 func (i *inheriting) openSurvivor() (from partitions.Log, own *partitions.Inheritance, err error) {
 	var lost []partitions.Hole
-	disk, salvages := i.disk.(salvageDisk)
-	salvages = salvages && i.salvage != nil
+	salvages := i.salvage != nil
 	if salvages {
-		from, lost, err = disk.Salvage(i.partition, i.survivor)
+		from, lost, err = i.disk.Salvage(i.partition, i.survivor)
 	} else {
 		from, err = i.disk.Open(i.partition, i.survivor)
 	}

@@ -54,9 +54,8 @@ func (s *shared) scrubOverdue() time.Duration {
 // newScrubber returns the actor that verifies old segments.
 func (r *root) newScrubber() actor.Actor {
 	l := &r.limits
-	disk, _ := r.seams.Disk.(scrub.Disk)
 	limits := scrub.Limits{Bytes: l.ScrubBytes, Auto: l.ScrubAuto, Every: l.ScrubEvery, Patience: l.ScrubPatience, Delay: l.RestAfter}
-	return scrub.New(brokerHost{r.shared}, limits, &r.scrubState, disk, func() []*address {
+	return scrub.New(brokerHost{r.shared}, limits, &r.scrubState, r.seams.Disk, func() []*address {
 		return r.routing.published.Load().addresses()
 	})
 }

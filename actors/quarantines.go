@@ -12,20 +12,10 @@ import (
 	"troupe/partitions/replica"
 )
 
-// quarantiningDisk is implemented by a Disk that can store a quarantine, and keep a diverged log. See
-// wal.Directory for the methods.
-type quarantiningDisk interface {
-	SaveQuarantine(p id.Partition, r id.Replica, q partitions.StoredQuarantine) error
-	LoadQuarantine(p id.Partition, r id.Replica) (partitions.StoredQuarantine, error)
-	KeepDiverged(p id.Partition, r id.Replica, now id.Timestamp) (path string, err error)
-	Diverged() ([]string, error)
-}
-
 // quarantines remembers the replicas that a leader has shown to be outdated or diverged. Their files
 // verify, so a restart would otherwise let them vote again. It is safe for concurrent use.
 type quarantines struct {
 	*shared
-	disk quarantiningDisk // nil if the disk cannot store them
 
 	mu sync.Mutex
 	// unsaved has the quarantines that are not on disk: not yet, or the feature level is too low.
@@ -35,9 +25,8 @@ type quarantines struct {
 }
 
 func newQuarantines(s *shared) *quarantines {
-	disk, _ := s.seams.Disk.(quarantiningDisk)
 	return &quarantines{
-		shared: s, disk: disk,
+		shared:  s,
 		unsaved: map[id.Replica]partitions.StoredQuarantine{}, rebuilding: map[id.Replica]int64{},
 	}
 }
@@ -61,10 +50,10 @@ func (q *quarantines) pending(r id.Replica) (partitions.StoredQuarantine, bool) 
 // save writes a replica's quarantine, if it has one that is not on disk. It runs on the pool.
 func (q *quarantines) save(p id.Partition, r id.Replica) error {
 	stored, found := q.pending(r)
-	if !found || q.disk == nil || q.level() < catalog.Integrity {
+	if !found || q.level() < catalog.Integrity {
 		return nil
 	}
-	if err := q.disk.SaveQuarantine(p, r, stored); err != nil {
+	if err := q.seams.Disk.SaveQuarantine(p, r, stored); err != nil {
 		return fmt.Errorf("cannot record that %s: %w", stored.Reason, err)
 	}
 	q.mu.Lock()
@@ -75,10 +64,10 @@ func (q *quarantines) save(p id.Partition, r id.Replica) error {
 
 // load returns a replica's quarantine, or the zero value. It runs on the pool.
 func (q *quarantines) load(p id.Partition, r id.Replica) (partitions.StoredQuarantine, error) {
-	if stored, found := q.pending(r); found || q.disk == nil {
+	if stored, found := q.pending(r); found {
 		return stored, nil
 	}
-	return q.disk.LoadQuarantine(p, r)
+	return q.seams.Disk.LoadQuarantine(p, r)
 }
 
 // reserveRoom reports whether the disk can hold a successor of a diverged replica beside its log, and
@@ -109,7 +98,7 @@ func (q *quarantines) remove(p id.Partition, r id.Replica, erase func(id.Partiti
 		return err
 	}
 	uncompared := q.readmission.active.Load() && stored.Err() == nil
-	if (stored.Diverged || uncompared) && q.disk != nil {
+	if stored.Diverged || uncompared {
 		erase = q.diverged.keep
 	}
 	if err := erase(p, r); err != nil && !(errors.Is(err, partitions.ErrMisplaced) && q.reused(p, r)) {

@@ -194,7 +194,7 @@ func (r *rejoining) round(c *catalogActor) {
 		return
 	}
 	var strays map[id.Replica]id.Partition
-	if c.state.Level >= catalog.Integrity && c.shared.diverged.disk != nil {
+	if c.state.Level >= catalog.Integrity {
 		strays = c.unlistedReplicas()
 	}
 	s := c.shared

@@ -9,12 +9,9 @@ import (
 	"troupe/partitions"
 	"troupe/partitions/catalog"
 	"troupe/partitions/id"
-	"troupe/wal"
 )
 
-var _ quarantiningDisk = (*wal.Directory)(nil)
-
-// copiedDisk is a snapshot of a memoryDisk, with the methods of quarantiningDisk.
+// copiedDisk is a snapshot of a memoryDisk that stores quarantines.
 type copiedDisk struct {
 	*memoryDisk
 	quarantines map[id.Replica]partitions.StoredQuarantine

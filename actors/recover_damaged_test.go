@@ -24,7 +24,7 @@ func (d *memoryDisk) Salvage(p id.Partition, r id.Replica) (partitions.Log, []pa
 }
 
 func (d *walDisk) Salvage(p id.Partition, r id.Replica) (partitions.Log, []partitions.Hole, error) {
-	return d.of(p).(salvageDisk).Salvage(p, r)
+	return d.of(p).Salvage(p, r)
 }
 
 // loseJournal crashes brokers and restarts them with all their replicas of a partition damaged.

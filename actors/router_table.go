@@ -25,8 +25,8 @@ type routingTable struct {
 	// strays lists the replicas on this disk that the catalog does not know, or is nil.
 	strays atomic.Pointer[string]
 	bucket *bucket.Access // nil in tests without a node
-	// disk receives the feature level of every newer state. It may be nil.
-	disk LeveledDisk
+	// disk receives the feature level of every newer state. It is nil in tests without a node.
+	disk Disk
 }
 
 // table holds the addresses of a topic's replicas here, by partition number; nil for partitions without one.

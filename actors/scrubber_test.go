@@ -114,7 +114,7 @@ func TestScrubberOutlivesPartitions(t *testing.T) {
 		}
 		logs = append(logs, w.memory(topic, 0))
 	}
-	w.holding = true // the disk hangs
+	w.disk.onScrubStart = func() { w.holding = true } // the disk hangs
 	w.pass(w.node.shared.limits.RestAfter + 3*(w.node.shared.limits.ScrubPatience+time.Millisecond))
 	w.holding = false
 	w.run()

@@ -5,7 +5,6 @@ import (
 
 	"github.com/asynkron/protoactor-go/actor"
 
-	"troupe/partitions"
 	"troupe/partitions/id"
 )
 
@@ -46,37 +45,4 @@ type QueuedPeers interface {
 	Peers
 	// Queued returns about how many bytes wait to be sent to a node.
 	Queued(to id.Node) int
-}
-
-// Disk creates, opens and removes replicas' logs. Its register of replicas outlives the logs, so a
-// registered replica whose log is missing counts as data loss, never as a new replica.
-type Disk interface {
-	// Create durably creates a replica's log, and registers it. birth is a founder's initial
-	// checkpoint. If it is nil, the replica is empty and waits for its first snapshot. Creating an
-	// existing replica succeeds and changes nothing.
-	Create(p id.Partition, r id.Replica, birth *partitions.Checkpoint, state partitions.HardState) error
-	// Open recovers and opens a log. A damaged log opens read-only: see Recovered().Damage. If
-	// nothing can be read, the error wraps partitions.ErrDamaged.
-	Open(p id.Partition, r id.Replica) (partitions.Log, error)
-	// Registered reports whether a replica was ever created here.
-	Registered(r id.Replica) bool
-	// Replicas returns the replicas of a partition that were created here and not removed, in
-	// ascending order. A starting broker uses it to find its catalog replica before it can reach
-	// any peer.
-	Replicas(p id.Partition) []id.Replica
-	// Held returns every replica that was created here and not removed, with its partition.
-	Held() map[id.Replica]id.Partition
-	// Remove permanently deletes a replica's log, and records in the register that this was
-	// intended.
-	Remove(p id.Partition, r id.Replica) error
-	// Space measures the free space.
-	Space() (partitions.Space, error)
-}
-
-// LeveledDisk is implemented by a Disk whose formats depend on the cluster's feature level.
-type LeveledDisk interface {
-	Disk
-	// SetFeatureLevel allows the formats up to a level. It must not block, and ignores a level that is
-	// lower than an earlier one.
-	SetFeatureLevel(id.Level)
 }

@@ -132,8 +132,8 @@ func TestStopDoesNotWaitForRemovals(t *testing.T) {
 	if err := w.boot(nil); err != nil {
 		t.Fatal(err)
 	}
-	if limit > maxErasures { // the other removals, and the catalog's write about the earlier ones
-		t.Errorf("%d jobs waited on the pool behind a removal, want at most %d", limit, maxErasures)
+	if limit > maxErasures+1 { // the other removals, the catalog's write about the earlier ones, and the register's compaction
+		t.Errorf("%d jobs waited on the pool behind a removal, want at most %d", limit, maxErasures+1)
 	}
 	for r, p := range w.disk.Held() {
 		if p.Topic == topic.ID {

@@ -72,6 +72,14 @@ func (d *walDisk) Registered(r id.Replica) bool {
 func (d *walDisk) Replicas(p id.Partition) []id.Replica      { return d.of(p).Replicas(p) }
 func (d *walDisk) Remove(p id.Partition, r id.Replica) error { return d.of(p).Remove(p, r) }
 
+func (d *walDisk) Abandon(p id.Partition, r id.Replica, _ id.Timestamp) (string, error) {
+	return "", d.Remove(p, r)
+}
+
+func (d *walDisk) KeepDiverged(p id.Partition, r id.Replica, _ id.Timestamp) (string, error) {
+	return "", d.Remove(p, r)
+}
+
 func (d *walDisk) Held() map[id.Replica]id.Partition {
 	held := d.directory.Held()
 	maps.Copy(held, d.memoryDisk.Held())

@@ -4,7 +4,6 @@ import (
 	"errors"
 	"time"
 
-	"troupe/actors"
 	"troupe/partitions"
 	"troupe/partitions/id"
 	"troupe/wal"
@@ -54,12 +53,6 @@ func (d *logRecorder) Salvage(p id.Partition, r id.Replica) (partitions.Log, []p
 	return log, nil, err
 }
 
-// The recorder hides the optional interfaces of the disk below it, so it forwards them.
-var (
-	_ actors.JournalDisk = (*logRecorder)(nil)
-	_ actors.LeveledDisk = (*logRecorder)(nil)
-)
-
 // CompactRegister compacts the register if the disk has real files.
 func (d *logRecorder) CompactRegister(below id.Replica) error {
 	if disk, ok := d.Logs.(*RealDisk); ok {
@@ -90,7 +83,7 @@ func (d *logRecorder) Congested() bool {
 	return ok && disk.Congested()
 }
 
-// SetFeatureLevel implements actors.LeveledDisk.
+// SetFeatureLevel implements actors.Disk.
 func (d *logRecorder) SetFeatureLevel(level id.Level) {
 	disk, ok := d.Logs.(*RealDisk)
 	if !ok {
@@ -103,14 +96,14 @@ func (d *logRecorder) SetFeatureLevel(level id.Level) {
 	disk.SetFeatureLevel(level)
 }
 
-// UseJournal implements actors.JournalDisk.
+// UseJournal implements actors.Disk.
 func (d *logRecorder) UseJournal(run func(job func()), report func(error)) {
 	if disk, ok := d.Logs.(*RealDisk); ok {
 		disk.UseJournal(run, report)
 	}
 }
 
-// TickJournal implements actors.JournalDisk.
+// TickJournal implements actors.Disk.
 func (d *logRecorder) TickJournal(now time.Duration) {
 	if disk, ok := d.Logs.(*RealDisk); ok {
 		disk.TickJournal(now)

@@ -21,7 +21,7 @@ const (
 	scrubOpenWait = 10 * time.Minute
 )
 
-// Disk is implemented by a Disk that stores the scrub's progress and knows its own load. See
+// Disk stores the scrub's progress and knows its own load. See
 // wal.Directory for the methods.
 type Disk interface {
 	LoadScrubProgress() partitions.ScrubProgress
@@ -148,8 +148,6 @@ func (s *scrubber[R]) load() {
 	switch {
 	case !s.state.started.Load():
 		s.cancel = s.broker.SendAfter(scrubReviewEvery, s.self, scrubStart{})
-	case s.disk == nil:
-		s.begin(partitions.ScrubProgress{})
 	default:
 		s.broker.Run(env.WorkBackground, func() {
 			var m scrubLoaded
@@ -225,7 +223,7 @@ func (s *scrubber[R]) segmentDone(m scrubbed) {
 	if m.skipped {
 		s.skipped++
 	} else {
-		pause = scrubPause(m.bytes, s.rate, now-s.requestedAt, s.disk != nil && s.disk.Congested())
+		pause = scrubPause(m.bytes, s.rate, now-s.requestedAt, s.disk.Congested())
 	}
 	s.cancel = s.broker.SendAfter(pause, s.self, scrubStep{turn: s.turn})
 }
@@ -245,7 +243,7 @@ func (s *scrubber[R]) finish(now partitions.Moment) {
 
 // save stores the progress on the pool.
 func (s *scrubber[R]) save() {
-	if s.unsaved = s.saving; s.saving || s.disk == nil || s.broker.Level() < catalog.SteadyState {
+	if s.unsaved = s.saving; s.saving || s.broker.Level() < catalog.SteadyState {
 		return
 	}
 	s.saving = true

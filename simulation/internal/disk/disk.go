@@ -13,14 +13,10 @@ import (
 	"troupe/wal"
 )
 
-// Logs stores the logs of one broker instance, either in the twin or in wal over real files. See
-// wal.Directory for the quarantines that must outlast a restart, and for diverged logs.
+// Logs stores the logs of one broker instance, either in the twin or in wal over real files.
 type Logs interface {
-	actors.Disk
-	SaveQuarantine(p id.Partition, r id.Replica, q partitions.StoredQuarantine) error
-	LoadQuarantine(p id.Partition, r id.Replica) (partitions.StoredQuarantine, error)
-	KeepDiverged(p id.Partition, r id.Replica, now id.Timestamp) (string, error)
-	Diverged() ([]string, error)
+	actors.ReplicaStore
+	actors.QuarantineStore
 }
 
 // instanceDisk adds what the methods of Drive with the same names need.
