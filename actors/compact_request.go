@@ -18,7 +18,7 @@ const reqCompact = 22
 
 // Compact asks a partition's leader to compact all records that min.compaction.lag.ms allows. It
 // completes when the compaction point is committed; each replica's Status.Compaction then shows its
-// progress. It may be repeated after any error. See replica.Replica.Compact.
+// progress. It may be repeated after any error. See replica.Compactor.Request.
 func (r *Router) Compact(p id.Partition, done func(partitions.CompactAnswer)) {
 	q := &compactRequest{done: done}
 	if err := r.shared.fence.err(); err != nil {
@@ -54,7 +54,9 @@ func (q *compactRequest) size() int                                 { return 0 }
 func (q *compactRequest) until() time.Duration                      { return 0 }
 func (q *compactRequest) appendTo(b []byte, _ time.Duration) []byte { return b }
 
-func (q *compactRequest) passTo(r *replica.Replica, _ partitions.Moment) { r.Compact(q.request) }
+func (q *compactRequest) passTo(r *replica.Replica, _ partitions.Moment) {
+	r.Compaction().Request(q.request)
+}
 
 func (q *compactRequest) respond(a partitions.CompactAnswer) {
 	if !q.routed.redirected(q, a.Err) {

@@ -7,7 +7,7 @@ import (
 
 // stallReason returns why the replica's compaction cannot proceed, or "".
 func (c *compactionRunner) stallReason() string {
-	if c.status.Waiting != "" && (c.host.active().replica.NeedsPass() || c.dropRetry.failures > 0) {
+	if c.status.Waiting != "" && (c.host.active().replica.Compaction().NeedsPass() || c.dropRetry.failures > 0) {
 		return strings.TrimPrefix(c.status.Waiting, "partitions: ")
 	}
 	if c.planErrors.reported != "" && c.leads.Load() != 0 && c.host.topicSettings().Compaction.Enabled {

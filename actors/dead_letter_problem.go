@@ -57,7 +57,7 @@ func (r *queueRunner) tendDeadLetters(now time.Duration) {
 			continue
 		}
 		if statuses == nil {
-			statuses = r.host.active().replica.QueueStatuses()
+			statuses = r.host.active().replica.Queues().Statuses()
 		}
 		if !slices.ContainsFunc(statuses, func(s queues.Status) bool { return s.Queue == queue && s.Dead > 0 }) {
 			r.lettersWritten(queue, w) // the queue no longer has a dead-letter topic

@@ -86,19 +86,19 @@ func (c *compactionRunner) slotGranted(by *slots.Slots) {
 func (c *compactionRunner) startJob() {
 	replica := c.host.active().replica
 	c.setCompactionWaiting(c.stallReason())
-	if !replica.Compacts() && c.slots == nil || c.job != nil {
+	if !replica.Compaction().Active() && c.slots == nil || c.job != nil {
 		return
 	}
-	if !c.retains.Load() && replica.Compacts() {
+	if !c.retains.Load() && replica.Compaction().Active() {
 		c.retains.Store(true)
 	}
 	allowed := !c.suspended && !c.host.leaving() && !c.host.steppingAside()
 	if allowed && !c.dropRetry.blocked {
-		c.job = replica.StartDrop()
+		c.job = replica.Compaction().StartDrop()
 	}
 	switch {
 	case c.job != nil:
-	case !allowed || c.passRetry.blocked || !replica.NeedsPass():
+	case !allowed || c.passRetry.blocked || !replica.Compaction().NeedsPass():
 		c.releaseSlot()
 	case replica.Trimming():
 		if c.granted { // a request that is still waiting keeps its place
@@ -107,7 +107,7 @@ func (c *compactionRunner) startJob() {
 	case c.slots == nil:
 		c.requestSlot()
 	case c.granted:
-		if c.job = replica.StartPass(); c.job != nil {
+		if c.job = replica.Compaction().StartPass(); c.job != nil {
 			c.counted = true
 			c.compactions.passes.Add(1)
 		}
@@ -186,7 +186,7 @@ func (c *compactionRunner) countStep(completed bool) int64 {
 	if completed && c.job.Pass() {
 		passes = 1
 	}
-	c.host.active().replica.CountCompaction(step, passes)
+	c.host.active().replica.Compaction().Count(step, passes)
 	if c.space.spent(step.Written) {
 		c.send(c.diskMonitor, reserveReached{})
 	}
@@ -267,7 +267,7 @@ func (c *compactionRunner) jobFailed(err error) {
 func (c *compactionRunner) endJob() {
 	c.job, c.status.Percent = nil, 0
 	c.releaseSlot()
-	c.host.active().replica.CompactionEnded()
+	c.host.active().replica.Compaction().JobEnded()
 	if waiter := c.waiter; waiter != nil {
 		c.waiter = nil
 		waiter()
@@ -303,7 +303,7 @@ func (c *compactionRunner) suspend(then func()) {
 func (c *compactionRunner) resume() {
 	c.suspended, c.waiter = false, nil
 	if c.host.running() {
-		c.host.active().replica.ManifestChanged()
+		c.host.active().replica.Compaction().ManifestChanged()
 	}
 }
 

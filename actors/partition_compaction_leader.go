@@ -54,13 +54,13 @@ func (c *compactionRunner) countPlanError(err error) {
 
 func (c *compactionRunner) checkDue() {
 	agreed := c.clocks.agrees() // first, as in retain
-	c.host.active().replica.TickCompaction(c.seams.Clock.Now(), agreed)
+	c.host.active().replica.Compaction().Tick(c.seams.Clock.Now(), agreed)
 }
 
 func (c *compactionRunner) pollEnd(follower partitions.Placed) {
 	resume := c.host.resumer()
 	c.router.DescribeReplica(c.partition, follower, func(status partitions.Status) {
-		resume(func() { c.host.active().replica.Polled(follower.Replica, status.Compaction.End) })
+		resume(func() { c.host.active().replica.Compaction().Polled(follower.Replica, status.Compaction.End) })
 	})
 }
 
@@ -79,5 +79,5 @@ func (c *compactionRunner) confirmPlan(plan *replica.CompactionPlan) {
 }
 
 func (c *compactionRunner) planned(plan *replica.CompactionPlan, err error) {
-	c.host.active().replica.Planned(plan, err, c.seams.Clock.Now())
+	c.host.active().replica.Compaction().Planned(plan, err, c.seams.Clock.Now())
 }

@@ -188,7 +188,7 @@ func compressLetters(plain []byte, settings partitions.Settings) []byte {
 
 func (j letterJob) produce(b *letterBatch) {
 	if j.r.leads.Load() != uint64(j.w.term) || j.r.host.leaving() { // the next leader writes the same dead letters
-		j.r.host.active().replica.DeadLettersDone(j.DeadLetters, 0, "")
+		j.r.host.active().replica.Queues().DeadLettersDone(j.DeadLetters, 0, "")
 		return
 	}
 	j.r.letters.producing++
@@ -205,7 +205,7 @@ func (j letterJob) produced(b *letterBatch, err error) {
 	case err == nil:
 		w.sequence, w.unconfirmed = batch.NextSequence(w.sequence, b.count), nil
 		j.r.lettersWritten(j.Queue, w)
-		j.r.host.active().replica.DeadLettersDone(j.DeadLetters, b.through, "")
+		j.r.host.active().replica.Queues().DeadLettersDone(j.DeadLetters, b.through, "")
 		return
 	case errors.Is(err, partitions.ErrOutcomeUnknown):
 		w.unconfirmed = b
@@ -230,5 +230,5 @@ func mayRetryBatch(err error) bool {
 func (j letterJob) fail(err error) {
 	problem := fmt.Sprintf("cannot write dead letters to topic %q: %v", j.Config.DeadLetterTopic, err)
 	j.w.failed(problem, j.r.seams.Clock.Now().Elapsed)
-	j.r.host.active().replica.DeadLettersDone(j.DeadLetters, 0, problem)
+	j.r.host.active().replica.Queues().DeadLettersDone(j.DeadLetters, 0, problem)
 }

@@ -82,7 +82,7 @@ func (r *queueRunner) catalogRefreshed(n partitions.Request, err error) {
 func (r *queueRunner) endWait(q *queueRequest) {
 	switch {
 	case !q.awaitsCatalog:
-		r.host.active().replica.EndQueueWait(q.number())
+		r.host.active().replica.Queues().EndWait(q.number())
 	case r.host.leaving():
 		q.awaitsCatalog = false
 		r.host.finish(q.number()).reject(r.host.leaveReason())
@@ -93,15 +93,15 @@ func (r *queueRunner) endWait(q *queueRequest) {
 
 // serve lets the queues' leader act on everything that has happened in this turn.
 func (r *queueRunner) serve() {
-	if r.host.active().replica.QueuesDue() {
-		r.host.active().replica.ServeQueues(r.seams.Clock.Now())
+	if r.host.active().replica.Queues().Due() {
+		r.host.active().replica.Queues().Serve(r.seams.Clock.Now())
 	}
 }
 
 // step serves the queues again if taking the outbox has committed records for them. The
 // replica asks for a tick if that is not enough.
 func (r *queueRunner) step() {
-	if r.host.running() && r.host.active().replica.QueuesDue() {
+	if r.host.running() && r.host.active().replica.Queues().Due() {
 		r.host.carryOutReplica()
 	}
 }
@@ -115,7 +115,7 @@ func (r *queueRunner) handle(message any) {
 func (r *queueRunner) tend() {
 	if r.host.serving() {
 		now := r.seams.Clock.Now()
-		r.host.active().replica.TendQueues(now)
+		r.host.active().replica.Queues().Tend(now)
 		r.tendDeadLetters(now.Elapsed)
 	}
 }
@@ -130,7 +130,7 @@ func (r *queueRunner) stop() {
 
 // endTurn publishes whether the partition needs tendQueues.
 func (r *queueRunner) endTurn() (needsTicks bool) {
-	if has := r.host.active().replica.HasQueues() || len(r.letters.byQueue) > 0; has != r.hasQueues.Load() {
+	if has := r.host.active().replica.Queues().InUse() || len(r.letters.byQueue) > 0; has != r.hasQueues.Load() {
 		r.hasQueues.Store(has)
 	}
 	r.scheduled.endTurn(r.host.active().replica)
@@ -177,7 +177,7 @@ func (r *queueRunner) read(read *replica.QueueRead) {
 		return err
 	}, Done: func(err error) {
 		if !r.host.rebuildAborted(err) && r.host.running() {
-			r.host.active().replica.QueueReadDone(read, r.host.clientReadError(err))
+			r.host.active().replica.Queues().ReadDone(read, r.host.clientReadError(err))
 		}
 	}})
 }

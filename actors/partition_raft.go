@@ -86,7 +86,7 @@ func (p *partition) stepReplica() {
 		switch {
 		case !p.running():
 		case m.notice != nil:
-			p.current.replica.Notified(*m.notice)
+			p.current.replica.Sleep().Notified(*m.notice)
 		default:
 			p.current.replica.Step(m.from.node, m.message)
 		}

@@ -110,7 +110,7 @@ func (p *partition) retain() {
 		p.tier.runner.CheckDue()
 		now := p.seams.Clock.Now()
 		if pause, known := p.current.replica.RetentionPause(now); known {
-			p.schedule.retainsOnly.Store(!p.current.replica.Compacts() && !p.settings.Tiering.Used)
+			p.schedule.retainsOnly.Store(!p.current.replica.Compaction().Active() && !p.settings.Tiering.Used)
 			p.schedule.retainAt.Store(int64(now.Elapsed + min(pause, maxChorePause)))
 		}
 	}

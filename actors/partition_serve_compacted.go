@@ -57,7 +57,7 @@ func (t *segmentTransfer) serveChunk(q *chunkRequest) {
 	}
 	if t.host.running() {
 		if partitions.ManifestOf(t.host.active().log).Lists(q.segment) {
-			t.host.active().replica.HoldCompaction()
+			t.host.active().replica.Compaction().Hold()
 		}
 		if !t.host.active().replica.ReserveCatchUp(cost) {
 			q.reject(partitions.ErrThrottled)
@@ -101,7 +101,7 @@ func readChunk(files compaction.Files, s compaction.Segment, data []byte, positi
 
 func (t *segmentTransfer) serveRecordDigest(q *recordDigestRequest) {
 	if t.host.running() {
-		t.host.active().replica.HoldCompactionToCompare()
+		t.host.active().replica.Compaction().HoldToCompare()
 	}
 	var d partitions.RecordDigest
 	t.host.runJob(WorkBackground, "compute a digest of compacted records", func(j env.Job) (err error) {

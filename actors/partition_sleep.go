@@ -88,7 +88,7 @@ func (r *sleepRunner) post(n replica.SleepNotice) {
 
 func (r *sleepRunner) handle(message any) {
 	if _, ok := message.(contactsChanged); ok && r.host.running() {
-		r.host.active().replica.CheckContacts(r.seams.Clock.Now().Elapsed)
+		r.host.active().replica.Sleep().CheckContacts(r.seams.Clock.Now().Elapsed)
 	}
 }
 
@@ -103,7 +103,7 @@ func (r *sleepRunner) beginTurn() {
 // the linkWatch may have passed it over meanwhile.
 func (r *sleepRunner) endTurn() (needsTicks bool) {
 	replica := r.host.active().replica
-	s, raft := replica.SleepStatus(), replica.RaftStatus()
+	s, raft := replica.Sleep().Status(), replica.RaftStatus()
 	if raft.Applied != r.applied {
 		r.applied = raft.Applied
 		r.schedule.noteChange()

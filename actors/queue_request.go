@@ -107,7 +107,7 @@ func (q *queueRequest) until() time.Duration          { return q.req.Until }
 func (q *queueRequest) reject(err error)              { q.respond(queues.Answer{Err: err}) }
 
 func (q *queueRequest) passTo(r *replica.Replica, now partitions.Moment) {
-	r.Queue(q.request, q.req, now)
+	r.Queues().Handle(q.request, q.req, now)
 }
 
 func (q *queueRequest) appendTo(b []byte, now time.Duration) []byte {

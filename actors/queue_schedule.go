@@ -28,7 +28,7 @@ type scheduleRunner struct {
 }
 
 func (r *scheduleRunner) endTurn(self *replica.Replica) {
-	at, cached := self.QueueSchedule()
+	at, cached := self.Queues().Schedule()
 	r.hold(cached)
 	if at != replica.NoDeadline {
 		r.startTimer(at)

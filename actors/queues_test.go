@@ -465,7 +465,7 @@ func TestDeletedQueueLeavesNothing(t *testing.T) {
 	c := newQueueCluster(t, 3, func(o *Options) {
 		o.Watch = func(r *replica.Replica) {
 			if r.Describe().Partition.Topic >= catalog.FirstUserTopic {
-				states[o.Node] = len(r.QueueState().States)
+				states[o.Node] = len(r.Queues().State().States)
 			}
 		}
 	})

@@ -47,7 +47,7 @@ func TestLostOrLateOfferCausesNoElection(t *testing.T) {
 				t.Fatal("nothing was held")
 			}
 			r.releaseHeld()
-			if r.replicas[r.lead.id].SleepStatus().Open || r.replicas[r.second.id].SleepStatus().Open {
+			if r.replicas[r.lead.id].Sleep().Status().Open || r.replicas[r.second.id].Sleep().Status().Open {
 				t.Error("a mark from before the write has put a replica to sleep")
 			}
 			if r.pass(5 * time.Second); r.count(replica.KindPreVote) > 0 || r.highWatermark(r.second) != 2 {
@@ -62,8 +62,8 @@ func TestLostOrLateOfferCausesNoElection(t *testing.T) {
 func TestOneCutLinkCausesNoElection(t *testing.T) {
 	r := newSleepRig(t, sleepSetup{})
 	r.silence([2]*testBroker{r.lead, r.last}, [2]*testBroker{r.last, r.lead})
-	if r.pass(3 * time.Second); r.count(replica.KindPreVote) == 0 || !r.replicas[r.second.id].SleepStatus().Asleep {
-		t.Errorf("%d pre-votes; the other follower: %+v", r.count(replica.KindPreVote), r.replicas[r.second.id].SleepStatus())
+	if r.pass(3 * time.Second); r.count(replica.KindPreVote) == 0 || !r.replicas[r.second.id].Sleep().Status().Asleep {
+		t.Errorf("%d pre-votes; the other follower: %+v", r.count(replica.KindPreVote), r.replicas[r.second.id].Sleep().Status())
 	}
 	r.drop = nil
 	r.awaitSleep(r.lead, r.second, r.last)

@@ -171,7 +171,7 @@ func (r *sleepRig) awaitSleep(brokers ...*testBroker) {
 	r.t.Helper()
 	r.until("asleep", func() bool {
 		return !slices.ContainsFunc(brokers, func(b *testBroker) bool {
-			return !r.replicas[b.id].SleepStatus().Asleep || b.node.router.find(r.p).ticking.Load()
+			return !r.replicas[b.id].Sleep().Status().Asleep || b.node.router.find(r.p).ticking.Load()
 		})
 	})
 }

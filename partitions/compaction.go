@@ -9,7 +9,7 @@ import (
 // ErrNotCompacted means that a topic's cleanup.policy does not include compact.
 var ErrNotCompacted = errors.New("partitions: the topic is not compacted")
 
-// CompactAnswer is the response to Replica.Compact.
+// CompactAnswer is the response to replica.Compactor.Request.
 type CompactAnswer struct {
 	Request Request
 	Err     error

@@ -141,7 +141,7 @@ func (b *Broker) panicSoon() {
 
 // mayPanicAsleep is called at the end of a replica's turn.
 func (b *Broker) mayPanicAsleep(r *replica.Replica) {
-	if !b.drift.panicsAsleep || !r.SleepStatus().Asleep {
+	if !b.drift.panicsAsleep || !r.Sleep().Status().Asleep {
 		return
 	}
 	if b.drift.panicsAsleep = false; b.world.plan.Strike(FaultActorPanic, b.name) {

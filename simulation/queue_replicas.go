@@ -27,7 +27,7 @@ func (x *queueWorkload) checkReplica(l *recordedLog, applied id.Index) {
 	}
 	l.checkedQueues = applied
 	// The states are compared in memory, so that the check also covers their encoding in checkpoints.
-	at, table := appliedEntry{l.partition, applied}, l.owner.QueueState()
+	at, table := appliedEntry{l.partition, applied}, l.owner.Queues().State()
 	if other, known := x.states[at]; !known {
 		x.states[at] = copyTable(table)
 	} else if !slices.EqualFunc(table.States, other.states, sameState) || !slices.Equal(table.Dropped, other.dropped) {
@@ -37,7 +37,7 @@ func (x *queueWorkload) checkReplica(l *recordedLog, applied id.Index) {
 	if len(l.owner.Holds()) > 0 {
 		w.marks.count(MarkQueueHeld)
 	}
-	for _, status := range l.owner.QueueStatuses() {
+	for _, status := range l.owner.Queues().Statuses() {
 		if status.Problem != "" {
 			w.marks.count(MarkQueueDeadLetterWaited)
 		}
@@ -68,7 +68,7 @@ func sameState(a *queues.State, b queues.State) bool {
 // leftover describes the state of a deleted queue that a partition's leader still has, or returns "".
 func (x *queueWorkload) leftover(s *catalog.State, p id.Partition) string {
 	if _, leader := x.world.cluster.leads(p); leader != nil {
-		for _, state := range leader.owner.QueueState().States {
+		for _, state := range leader.owner.Queues().State().States {
 			if _, deleted := s.QueueConfig(state.Queue); deleted {
 				return fmt.Sprintf("%v still has the state of the deleted queue %d", p, state.Queue)
 			}

@@ -97,7 +97,7 @@ func isUnfinished(s *queues.State, offset id.Offset, timestamp id.Timestamp) boo
 
 // holdsStart reports whether a queue may keep the first record in a leader's log from expiring.
 func (x *queueWorkload) holdsStart(leader *recordedLog, start id.Offset) bool {
-	s, states := x.world.operator.catalog(), leader.owner.QueueState().States
+	s, states := x.world.operator.catalog(), leader.owner.Queues().State().States
 	return s != nil && slices.ContainsFunc(s.QueuesOf(leader.partition.Topic), func(name string) bool {
 		queue := s.QueueID(name, leader.partition.Topic)
 		i := slices.IndexFunc(states, func(state *queues.State) bool { return state.Queue == queue })

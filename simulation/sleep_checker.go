@@ -57,7 +57,7 @@ func (c *sleepChecker) check() {
 		}
 		for _, r := range slices.Sorted(maps.Keys(b.logs.logs)) {
 			l := b.logs.logs[r]
-			if !l.runs() || !l.owner.SleepStatus().Asleep {
+			if !l.runs() || !l.owner.Sleep().Status().Asleep {
 				continue
 			}
 			w.marks.count(MarkAsleep)

@@ -26,7 +26,7 @@ func TestEndedReplicaDoesNotSleep(t *testing.T) {
 	var follower *recordedLog
 	for _, b := range w.cluster.brokers {
 		for _, l := range b.logs.logs {
-			if l.owner.SleepStatus().Asleep && l.raft.Role == partitions.RoleFollower {
+			if l.owner.Sleep().Status().Asleep && l.raft.Role == partitions.RoleFollower {
 				broker, follower = b, l
 			}
 		}
@@ -39,7 +39,7 @@ func TestEndedReplicaDoesNotSleep(t *testing.T) {
 	c.run(8 * time.Second) // it first waits for transfers and for a last checkpoint
 	c.do("pause leader")
 	c.run(3 * maxOrphanedSleep)
-	if asleep := follower.owner.SleepStatus().Asleep; !asleep || !follower.ended || follower.closed {
+	if asleep := follower.owner.Sleep().Status().Asleep; !asleep || !follower.ended || follower.closed {
 		t.Errorf("asleep %v, ended %v, closed %v; want the first two", asleep, follower.ended, follower.closed)
 	}
 }

@@ -297,9 +297,9 @@ func TestCompactionEndsWithMarkers(t *testing.T) {
 	for range 2 { // the first tick raises Settled
 		must(t, k.settle())
 		k.now.Time, k.now.Elapsed = k.now.Time+1e6, k.now.Elapsed+time.Hour
-		k.replica.TickCompaction(k.now, true)
+		k.replica.Compaction().Tick(k.now, true)
 	}
-	if out := k.replica.Outbox(); out.Plan != nil || k.replica.NeedsPass() {
+	if out := k.replica.Outbox(); out.Plan != nil || k.replica.Compaction().NeedsPass() {
 		t.Errorf("compaction does not come to rest: %+v", out.Plan)
 	}
 }

@@ -236,7 +236,7 @@ func TestStalePassIsNotInstalled(t *testing.T) {
 	t.Parallel()
 	k := newKeyedLog(t, Options{})
 	compactionJobs["later pass"](k)
-	job, other := k.replica.StartPass(), k.manifest().From(1)
+	job, other := k.replica.Compaction().StartPass(), k.manifest().From(1)
 	must(t, k.log.Compacted().Install(k.manifest(), other))
 	var err error
 	for done := false; !done && err == nil; {

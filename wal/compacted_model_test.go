@@ -97,7 +97,7 @@ func TestOpenWithoutBase(t *testing.T) {
 		k.produce(8)
 		k.compact()
 		base := format.BaseName(k.log.begin - 1)
-		k.replica.TickCompaction(k.now, true) // an entry and a checkpoint after the base
+		k.replica.Compaction().Tick(k.now, true) // an entry and a checkpoint after the base
 		must(t, k.settle())
 		k.produce(above)
 		files := k.files()

@@ -100,7 +100,7 @@ func (k *keyedLog) settle() (err error) {
 		}
 		if out.Plan != nil && err == nil {
 			err = out.Plan.Run(k.log)
-			k.replica.Planned(out.Plan, err, k.now)
+			k.replica.Compaction().Planned(out.Plan, err, k.now)
 		}
 	}
 	return err
@@ -149,18 +149,18 @@ func (k *keyedLog) produce(n int) {
 // choosePoint sets the compaction point to the end of the log.
 func (k *keyedLog) choosePoint() {
 	k.t.Helper()
-	k.replica.TickCompaction(k.now, true) // raises Settled
+	k.replica.Compaction().Tick(k.now, true) // raises Settled
 	must(k.t, k.settle())
-	k.replica.Compact(1)
-	k.replica.TickCompaction(k.now, true)
+	k.replica.Compaction().Request(1)
+	k.replica.Compaction().Tick(k.now, true)
 	must(k.t, k.settle())
 }
 
 // runJob runs the pass or the drop that is due, if any. The trim after it waits for settle.
 func (k *keyedLog) runJob() (err error) {
-	job := k.replica.StartPass()
+	job := k.replica.Compaction().StartPass()
 	if job == nil {
-		job = k.replica.StartDrop()
+		job = k.replica.Compaction().StartDrop()
 	}
 	if job == nil {
 		return nil
@@ -171,7 +171,7 @@ func (k *keyedLog) runJob() (err error) {
 	if err != nil {
 		_ = job.Abort() // it fails again if the log is poisoned
 	}
-	k.replica.CompactionEnded()
+	k.replica.Compaction().JobEnded()
 	return err
 }
 

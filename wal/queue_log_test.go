@@ -22,7 +22,7 @@ func (k *keyedLog) appendQueueEntries(n int) {
 		if k.replica.Status().Last%2 == 0 {
 			offset = 0
 		}
-		k.replica.Queue(partitions.Request(i+1), queues.Request{Op: queues.OpReset, Queue: 1, Offset: offset}, k.now)
+		k.replica.Queues().Handle(partitions.Request(i+1), queues.Request{Op: queues.OpReset, Queue: 1, Offset: offset}, k.now)
 		must(k.t, k.settle())
 	}
 	if last := k.replica.Status().Last; last != want {
@@ -71,7 +71,7 @@ func TestQueueEntriesTriggerCompaction(t *testing.T) {
 	tick := func() {
 		for range 2 { // the first one may only raise Settled
 			k.now.Time, k.now.Elapsed = k.now.Time+10, k.now.Elapsed+10*time.Millisecond
-			k.replica.TickCompaction(k.now, true)
+			k.replica.Compaction().Tick(k.now, true)
 			must(t, k.settle())
 			must(t, k.finish())
 		}

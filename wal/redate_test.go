@@ -30,7 +30,7 @@ func TestCompactionAfterAWrongClock(t *testing.T) {
 				t.Helper()
 				for range minutes {
 					k.now.Time, k.now.Elapsed = k.now.Time+60_000, k.now.Elapsed+time.Minute
-					k.replica.TickCompaction(k.now, true)
+					k.replica.Compaction().Tick(k.now, true)
 					must(t, k.settle())
 					must(t, k.finish())
 				}
@@ -69,7 +69,7 @@ func TestPlanDoesNotOutliveARedate(t *testing.T) {
 	began := k.now.Elapsed
 	for k.manifest().Through == 0 && k.now.Elapsed-began < time.Hour {
 		k.now.Time, k.now.Elapsed = k.now.Time+60_000, k.now.Elapsed+time.Minute
-		k.replica.TickCompaction(k.now, true)
+		k.replica.Compaction().Tick(k.now, true)
 		must(t, k.settle())
 		must(t, k.finish())
 	}

@@ -37,7 +37,7 @@ type reconfiguration struct {
 
 	// These are only read.
 	choice    *leaderChoice
-	compactor *compactor
+	compactor *Compactor
 	leader    *id.Replica
 	peers     *peers
 	restored  *restoredElection

@@ -47,7 +47,7 @@ type entryClock struct {
 	confirmed bool // ClockStatus.Confirmed has been taken into account
 	used      bool // it has provided an entry time
 	misdated  bool // it did so while it was far behind, and no EntryRedate was applied since
-	disputed  bool // the clocks did not agree at the last Retain or TickCompaction
+	disputed  bool // the clocks did not agree at the last Retain or Compactor.Tick
 }
 
 func newEntryClock(now partitions.Moment) entryClock {

@@ -11,7 +11,7 @@ import (
 
 // CompactionJob brings a replica's compacted segments up to date: it runs a pass, or only drops the
 // segments below the log start. Its owner calls Step in the background until it is done, or else
-// Abort, and then Replica.CompactionEnded.
+// Abort, and then Compactor.JobEnded.
 type CompactionJob struct {
 	store   partitions.CompactedStore
 	options compaction.Options

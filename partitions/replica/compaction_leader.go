@@ -10,7 +10,7 @@ import (
 	"troupe/partitions/id"
 )
 
-// compactionHold is how long HoldCompaction lasts.
+// compactionHold is how long Compactor.Hold lasts.
 const compactionHold = 10 * time.Second
 
 // compactionLeader is what a ready leader knows in order to choose compaction points.
@@ -26,7 +26,7 @@ type compactionLeader struct {
 	previous id.Timestamp        // when Through was last raised
 	latest   id.Timestamp        // the highest time on which next or previous may be based
 
-	// holdRequested is set by HoldCompaction, and turned into holdUntil when the time is known.
+	// holdRequested is set by Compactor.Hold, and turned into holdUntil when the time is known.
 	holdRequested bool
 	holdUntil     time.Duration
 	comparisons   comparisonHold
@@ -69,13 +69,16 @@ type followerEnd struct {
 	polling bool // a poll is under way
 }
 
-// active reports whether the topic is compacted, or has been.
-func (c *compactor) active() bool {
+// Active reports whether the topic is compacted, or has been. The replica then needs calls of Tick
+// while it leads.
+func (c *Compactor) Active() bool {
 	return c.options.Settings.Compaction.Enabled || c.applied.compaction.Through > 0 ||
 		c.manifest.Through > 0
 }
 
-func (c *compactor) request(q partitions.Request) {
+// Request asks the leader to compact all records below the stable offset that min.compaction.lag.ms
+// allows, whatever the dirty ratio. The response comes through an Outbox when the point is applied.
+func (c *Compactor) Request(q partitions.Request) {
 	err := c.host.serving()
 	if err == nil && (!c.options.Settings.Compaction.Enabled || c.store == nil) {
 		err = partitions.ErrNotCompacted
@@ -87,30 +90,38 @@ func (c *compactor) request(q partitions.Request) {
 	c.leader.requests = append(c.leader.requests, q)
 }
 
-func (c *compactor) respond(requests []partitions.Request, err error) {
+func (c *Compactor) respond(requests []partitions.Request, err error) {
 	for _, q := range requests {
 		c.outbox.Compacted = append(c.outbox.Compacted,
 			partitions.CompactAnswer{Request: q, Err: err, Through: c.applied.compaction.Through, Term: c.term})
 	}
 }
 
-func (c *compactor) hold() {
+// Hold keeps a leader from choosing a new point for the next 10 seconds, so that the
+// segments stay as they are while a peer copies them.
+func (c *Compactor) Hold() {
 	if c.ready {
 		c.leader.holdRequested = true
 	}
 }
 
-func (c *compactor) holdToCompare() {
+// HoldToCompare is Hold within Limits.ComparisonHoldSeconds.
+func (c *Compactor) HoldToCompare() {
 	if h := &c.leader.comparisons; c.ready && !h.ignored {
 		h.requested = true
-		c.hold()
+		c.Hold()
 	}
 }
 
-// tick polls the followers, and then proposes a higher Settled or starts a plan.
-func (c *compactor) tick(now partitions.Moment, agreed bool) {
+// Tick does a leader's part of compaction. Call it every second or so, and after Request.
+// agreed is as for Retain: without it, no decision that protects records by their age is made.
+//
+// It polls the followers, and then proposes a higher Settled or starts a plan.
+func (c *Compactor) Tick(now partitions.Moment, agreed bool) {
+	c.host.checkTime(now, agreed)
+	agreed = agreed && !c.host.Misdated(now)
 	l := &c.leader
-	if c.host.serving() != nil || c.store == nil || !c.active() {
+	if c.host.serving() != nil || c.store == nil || !c.Active() {
 		c.respond(l.requests, partitions.ErrNotCompacted)
 		l.requests = nil
 		return
@@ -138,7 +149,7 @@ func (c *compactor) tick(now partitions.Moment, agreed bool) {
 }
 
 // currentPoint returns the applied point. After a recovery the manifest may be ahead of it.
-func (c *compactor) currentPoint() partitions.CompactionPoint {
+func (c *Compactor) currentPoint() partitions.CompactionPoint {
 	p, m := c.applied.compaction.CompactionPoint, c.manifest
 	p.Through, p.Purged = max(p.Through, m.Through), max(p.Purged, m.Purged)
 	p.Settled = max(p.Settled, p.Purged)
@@ -147,12 +158,12 @@ func (c *compactor) currentPoint() partitions.CompactionPoint {
 
 // behindSettled reports whether the replica still has records below Settled that the others have
 // removed. It must not serve them: their tombstones may be purged before a reader gets there.
-func (c *compactor) behindSettled() bool {
+func (c *Compactor) behindSettled() bool {
 	return max(c.manifest.Through, c.applied.logStart) < c.applied.compaction.Settled
 }
 
 // unsettled returns an error if a read from an offset must wait for this replica's compaction.
-func (c *compactor) unsettled(from id.Offset) error {
+func (c *Compactor) unsettled(from id.Offset) error {
 	if from < c.applied.compaction.Settled && c.behindSettled() {
 		return fmt.Errorf("the leader has not finished compacting the log below offset %d: %w",
 			c.applied.compaction.Settled, partitions.ErrNotReady)
@@ -161,7 +172,7 @@ func (c *compactor) unsettled(from id.Offset) error {
 }
 
 // followerBehindSettled is behindSettled for a follower, as far as the leader knows.
-func (c *compactor) followerBehindSettled(replica id.Replica) bool {
+func (c *Compactor) followerBehindSettled(replica id.Replica) bool {
 	end := id.Offset(0)
 	for _, f := range c.leader.followers {
 		if f.replica == replica {
@@ -173,7 +184,7 @@ func (c *compactor) followerBehindSettled(replica id.Replica) bool {
 
 // pollFollowers asks the voters for their compacted ends where that may change a decision. It
 // returns the offset that this replica and all reachable voters are known to have compacted through.
-func (c *compactor) pollFollowers() (settled id.Offset) {
+func (c *Compactor) pollFollowers() (settled id.Offset) {
 	l, configuration := &c.leader, &c.applied.configuration
 	l.followers = slices.DeleteFunc(l.followers, func(f followerEnd) bool { return !configuration.Votes(f.replica) })
 	settled = c.manifest.Through
@@ -196,7 +207,8 @@ func (c *compactor) pollFollowers() (settled id.Offset) {
 	return settled
 }
 
-func (c *compactor) polled(replica id.Replica, end id.Offset) {
+// Polled takes the compacted end of a replica in Outbox.Polls, or 0 if it did not respond.
+func (c *Compactor) Polled(replica id.Replica, end id.Offset) {
 	for i := range c.leader.followers {
 		if f := &c.leader.followers[i]; f.replica == replica {
 			f.end, f.polling = max(f.end, end), false
@@ -205,7 +217,7 @@ func (c *compactor) polled(replica id.Replica, end id.Offset) {
 }
 
 // plan starts the search for a new point, if one may be due.
-func (c *compactor) plan(now partitions.Moment, agreed bool) {
+func (c *Compactor) plan(now partitions.Moment, agreed bool) {
 	l, s := &c.leader, c.options.Settings.Compaction
 	followUpEnd := l.followUp.due(now.Elapsed, &c.applied, s.MinLag)
 	switch {
@@ -247,8 +259,8 @@ func (c *compactor) plan(now partitions.Moment, agreed bool) {
 	}
 }
 
-// planned proposes the point that a plan has found.
-func (c *compactor) planned(p *CompactionPlan, err error, now partitions.Moment) {
+// Planned takes a plan and proposes its point. err is that of Run or of the confirmation.
+func (c *Compactor) Planned(p *CompactionPlan, err error, now partitions.Moment) {
 	l := &c.leader
 	if l.plan != p {
 		return // leadership was lost meanwhile
@@ -289,7 +301,7 @@ func (c *compactor) planned(p *CompactionPlan, err error, now partitions.Moment)
 }
 
 // proposePoint works on a full disk, because compaction can free it.
-func (c *compactor) proposePoint(point partitions.CompactionPoint, requests []partitions.Request, now partitions.Moment) error {
+func (c *Compactor) proposePoint(point partitions.CompactionPoint, requests []partitions.Request, now partitions.Moment) error {
 	index, err := c.host.proposeEntry(partitions.EntryCompaction, c.host.entryTime(now), point.AppendTo(nil))
 	if err != nil {
 		return err
@@ -300,7 +312,7 @@ func (c *compactor) proposePoint(point partitions.CompactionPoint, requests []pa
 }
 
 // pointApplied responds to the requests that waited for the EntryCompaction at index.
-func (c *compactor) pointApplied(index id.Index) {
+func (c *Compactor) pointApplied(index id.Index) {
 	if l := &c.leader; l.proposal != nil && l.proposal.index == index {
 		if len(l.proposal.requests) > 0 {
 			l.followUp = followUp{through: c.applied.compaction.Through}
@@ -311,10 +323,10 @@ func (c *compactor) pointApplied(index id.Index) {
 }
 
 // replan makes the next tick look for a new point.
-func (c *compactor) replan() { c.leader.next = planTrigger{} }
+func (c *Compactor) replan() { c.leader.next = planTrigger{} }
 
 // resign fails all requests when the replica stops leading. Retrying one is harmless.
-func (c *compactor) resign(err error) {
+func (c *Compactor) resign(err error) {
 	l := &c.leader
 	c.respond(l.requests, err)
 	if l.plan != nil {

@@ -22,7 +22,7 @@ func compactionGrace(s partitions.CompactionSettings) int64 {
 // CompactionPlan is the leader's search for the next compaction point. Its owner calls Run in the
 // background. If Proposes then reports true, the owner must confirm with an up-to-date catalog that
 // the topic still has Settings, because records written after compaction was turned off must stay.
-// Finally it calls Replica.Planned.
+// Finally it calls Compactor.Planned.
 type CompactionPlan struct {
 	Settings partitions.CompactionSettings
 

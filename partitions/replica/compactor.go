@@ -8,19 +8,20 @@ import (
 	"troupe/partitions/id"
 )
 
-// compactor keeps a replica's compacted segments up to date with the applied compaction point. Every
+// Compactor keeps a replica's compacted segments up to date with the applied compaction point. Every
 // replica has one; compaction_leader.go has what only the leader does.
 //
 // Invariants:
 //   - The log begins at or before the compacted end or the log start, whichever is higher. So a
 //     replica has every original entry or a whole set of segments for an offset, never a mixture.
 //   - A job and a trim never run at the same time, because the job reads the front of the log.
-type compactor struct {
+type Compactor struct {
 	*replicaState
 	host     compactionHost
 	trimmer  *trimmer
 	retainer *retainer
-	peers    *peers // read only
+	peers    *peers                    // read only
+	aborted  *partitions.AbortedRanges // read only
 
 	store partitions.CompactedStore // nil if the log cannot have compacted segments
 	// manifest is the store's, as of the last ManifestChanged. It is never nil.
@@ -32,16 +33,28 @@ type compactor struct {
 	leader compactionLeader // zero unless the replica is a ready leader
 }
 
-// compactionHost is what a compactor needs its replica to do.
+// compactionHost is what a Compactor needs its replica to do.
 type compactionHost interface {
 	serving() error
 	Believe(now partitions.Moment) partitions.Moment
 	entryTime(now partitions.Moment) id.Timestamp
+	checkTime(now partitions.Moment, agreed bool)
+	Misdated(now partitions.Moment) bool
 	redatedSince(p redatePoint) bool
 	proposeEntry(t partitions.EntryType, at id.Timestamp, payload []byte) (id.Index, error)
 	drain()
 	transferLeadership(voters []id.Replica)
 	Step(from id.Node, m Message)
+}
+
+// Compaction returns the replica's part of compaction.
+func (r *Replica) Compaction() *Compactor { return &r.compactor }
+
+// Count adds the work of the owner's jobs to the replica's Counts.
+func (c *Compactor) Count(io compaction.Stats, passes int64) {
+	c.counts.CompactionPasses += passes
+	c.counts.CompactionBytesRead += io.Read
+	c.counts.CompactionBytesWritten += io.Written
 }
 
 type heldSnapshot struct {
@@ -51,7 +64,7 @@ type heldSnapshot struct {
 }
 
 // Pull asks the replica's owner to copy the compacted segments of the replica on Node, which reach
-// at least End, and then to call Replica.ManifestChanged. It is repeated until that has happened.
+// at least End, and then to call Compactor.ManifestChanged. It is repeated until that has happened.
 type Pull struct {
 	Node id.Node
 	End  id.Offset
@@ -64,21 +77,22 @@ func compactionStatus(point partitions.CompactionPoint, m *compaction.Manifest) 
 	}
 }
 
-func (c *compactor) status() partitions.CompactionStatus {
+func (c *Compactor) status() partitions.CompactionStatus {
 	s := compactionStatus(c.applied.compaction.CompactionPoint, c.manifest)
-	if c.store != nil && c.active() {
+	if c.store != nil && c.Active() {
 		s.LogBytes = c.store.LogBytes()
 	}
 	return s
 }
 
 // outdated reports whether the segments are behind the applied compaction point.
-func (c *compactor) outdated() bool {
+func (c *Compactor) outdated() bool {
 	point, m := &c.applied.compaction, c.manifest
 	return point.Through > m.Through || point.Purged > m.Purged
 }
 
-func (c *compactor) needsPass() bool {
+// NeedsPass reports whether StartPass has work to do.
+func (c *Compactor) NeedsPass() bool {
 	if c.store == nil || c.failure != nil || !c.outdated() {
 		return false
 	}
@@ -87,19 +101,21 @@ func (c *compactor) needsPass() bool {
 }
 
 // firstDirty returns the first offset that a pass reads from the log.
-func (c *compactor) firstDirty() id.Offset {
+func (c *Compactor) firstDirty() id.Offset {
 	return max(c.manifest.Through, c.manifest.Start, c.applied.logStart)
 }
 
-func (c *compactor) startPass(aborted partitions.AbortedRanges) *CompactionJob {
+// StartPass returns a job that compacts to the applied point. It returns nil if none is needed, or
+// while a trim or another job is running.
+func (c *Compactor) StartPass() *CompactionJob {
 	point := &c.applied.compaction
-	if !c.needsPass() || c.job != nil || c.trimmer.pending {
+	if !c.NeedsPass() || c.job != nil || c.trimmer.pending {
 		return nil
 	}
 	c.job = &CompactionJob{
 		store: c.store,
 		source: &logSource{
-			log: c.options.Log, from: c.firstDirty(), first: c.log.first, last: c.applied.index, aborted: aborted,
+			log: c.options.Log, from: c.firstDirty(), first: c.log.first, last: c.applied.index, aborted: *c.aborted,
 		},
 		options: compaction.Options{
 			Partition: c.options.Partition, From: c.manifest, Files: c.store, Limits: c.limits.Compaction,
@@ -109,9 +125,10 @@ func (c *compactor) startPass(aborted partitions.AbortedRanges) *CompactionJob {
 	return c.job
 }
 
-// startDrop returns a job that removes the segments below start, the log start of the last checkpoint.
-func (c *compactor) startDrop(start id.Offset) *CompactionJob {
-	m := c.manifest
+// StartDrop returns a job that removes the compacted segments below the log start of the last
+// checkpoint. It returns nil if there are none, or while a trim or another job is running.
+func (c *Compactor) StartDrop() *CompactionJob {
+	m, start := c.manifest, c.trimmer.checkpoint.start
 	if len(m.Segments) == 0 || m.Segments[0].Next > start || c.job != nil || c.trimmer.pending || c.failure != nil {
 		return nil
 	}
@@ -119,13 +136,15 @@ func (c *compactor) startDrop(start id.Offset) *CompactionJob {
 	return c.job
 }
 
-func (c *compactor) jobEnded() {
+// JobEnded reports that the running job is closed, whether or not it has completed.
+func (c *Compactor) JobEnded() {
 	c.job = nil
-	c.manifestChanged()
+	c.ManifestChanged()
 }
 
-// manifestChanged adopts the store's manifest, and releases a held snapshot that it satisfies.
-func (c *compactor) manifestChanged() {
+// ManifestChanged makes the replica use the store's current manifest, and releases a held snapshot
+// that it satisfies. The owner may install one while no job is running.
+func (c *Compactor) ManifestChanged() {
 	if c.store == nil || c.failure != nil {
 		return
 	}
@@ -142,7 +161,7 @@ func (c *compactor) manifestChanged() {
 // holdsSnapshot reports whether m is a snapshot that relies on compacted segments that this replica
 // lacks. Raft must not see it yet: it would report the replica as holding records that it does not
 // have. The leader repeats the snapshot every SnapshotTicks until it is installed.
-func (c *compactor) holdsSnapshot(from id.Node, m Message) bool {
+func (c *Compactor) holdsSnapshot(from id.Node, m Message) bool {
 	if m.Kind() != KindSnapshot {
 		return false
 	}
@@ -162,7 +181,7 @@ func (c *compactor) holdsSnapshot(from id.Node, m Message) bool {
 }
 
 // snapshotInstalled cancels a job that reads the log that was replaced.
-func (c *compactor) snapshotInstalled() {
+func (c *Compactor) snapshotInstalled() {
 	c.snapshot = nil
 	if c.job != nil && c.job.Pass() {
 		c.job.obsolete = true

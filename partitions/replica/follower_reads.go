@@ -22,7 +22,7 @@ import (
 type followerReads struct {
 	*replicaState
 	host      followerHost
-	compactor *compactor // read only
+	compactor *Compactor // read only
 	peers     *peers     // read only
 
 	lease   readLease

@@ -82,7 +82,7 @@ type Outbox struct {
 	Marked  []partitions.MarkerAnswer
 
 	Queued      []QueueAnswer
-	QueueReads  []*QueueRead          // to be run in the background; then QueueReadDone for each
+	QueueReads  []*QueueRead          // to be run in the background; then Queues.ReadDone for each
 	DeadLetters []*queues.DeadLetters // to be written; then DeadLettersDone for each
 
 	Compacted []partitions.CompactAnswer

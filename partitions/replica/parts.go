@@ -4,11 +4,11 @@ import "troupe/partitions"
 
 // connect gives each part of a replica its host, and the other parts that it uses.
 func (r *Replica) connect(now partitions.Moment) {
-	r.compactor = compactor{
+	r.compactor = Compactor{
 		replicaState: &r.replicaState, host: r, trimmer: &r.trimmer, retainer: &r.retainer, peers: &r.peers,
-		store: r.options.Log.Compacted(), manifest: partitions.ManifestOf(r.options.Log),
+		aborted: &r.aborted, store: r.options.Log.Compacted(), manifest: partitions.ManifestOf(r.options.Log),
 	}
-	r.queues = queueServer{replicaState: &r.replicaState, host: r, compactor: &r.compactor, aborted: &r.aborted}
+	r.queues = Queues{replicaState: &r.replicaState, host: r, compactor: &r.compactor, aborted: &r.aborted}
 	r.transactions = transactionWriter{replicaState: &r.replicaState, host: r}
 	r.tiering = Tiering{replicaState: &r.replicaState, host: r, retainer: &r.retainer, aborted: &r.aborted}
 	r.summarizer = summarizer{replicaState: &r.replicaState, store: r.options.Log.Summaries()}
@@ -20,9 +20,9 @@ func (r *Replica) connect(now partitions.Moment) {
 		replicaState: &r.replicaState, host: r, node: &r.node, peers: &r.peers, want: &r.reconfiguration.want,
 	}
 	r.logCheck = logCheck{logPoints: logPoints{&r.replicaState, &r.trimmer.trimming}, host: r, node: &r.node, writes: &r.writes}
-	r.sleep = sleeper{
+	r.sleep = Sleeper{
 		replicaState: &r.replicaState, host: r, node: &r.node, peers: &r.peers, reads: &r.followerReads,
-		checks: &r.logCheck.progress, now: now.Elapsed, lastTick: now.Elapsed,
+		checks: &r.logCheck.progress, crash: &r.crash, now: now.Elapsed, lastTick: now.Elapsed,
 	}
 	r.crash = crashElection{replicaState: &r.replicaState, host: r, node: &r.node, choice: &r.choice}
 	r.restored = restoredElection{replicaState: &r.replicaState, want: &r.reconfiguration.want, pending: r.options.Restored != nil}

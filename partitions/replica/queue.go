@@ -23,7 +23,7 @@ type QueueAnswer struct {
 	queues.Answer
 }
 
-// QueueRead is a background read for a queue. The owner calls Run, and then Replica.QueueReadDone.
+// QueueRead is a background read for a queue. The owner calls Run, and then Queues.ReadDone.
 type QueueRead struct {
 	read     *queues.Read
 	aborted  partitions.AbortedRanges // empty unless the read is for read_committed
@@ -52,12 +52,12 @@ func (q *QueueRead) Run(log partitions.Log, lend func(func(*batch.Decompressor))
 	return err
 }
 
-// queueServer connects a leading replica to its queues.Leader, which it creates on first use in a
-// term. It implements queues.Host.
-type queueServer struct {
+// Queues is a replica's part of queues: see package queues. It connects a leading replica to its
+// queues.Leader, which it creates on first use in a term.
+type Queues struct {
 	*replicaState
 	host      queueHost
-	compactor *compactor                // read only
+	compactor *Compactor                // read only
 	aborted   *partitions.AbortedRanges // read only
 
 	leader *queues.Leader // nil until it is needed
@@ -66,7 +66,7 @@ type queueServer struct {
 	expiring id.Offset
 }
 
-// queueHost is what a queueServer needs its replica to do.
+// queueHost is what Queues needs its replica to do.
 type queueHost interface {
 	serving() error
 	unsettled(from id.Offset) error
@@ -78,13 +78,22 @@ type queueHost interface {
 	keptBatches(f partitions.Fetch, until id.Offset) (batches [][]byte, ok bool)
 }
 
+// Queues returns the replica's part of queues.
+func (r *Replica) Queues() *Queues { return &r.queues }
+
+// State returns the applied state of the queues. The caller must not modify or keep it.
+func (s *Queues) State() queues.Table { return s.applied.queues }
+
+// queueLog implements queues.Host, whose methods are not for the replica's owner.
+type queueLog struct{ *Queues }
+
 // Propose implements queues.Host.
-func (s *queueServer) Propose(payload []byte, at id.Timestamp) error {
+func (s queueLog) Propose(payload []byte, at id.Timestamp) error {
 	return s.host.proposeQueueEntry(at, payload)
 }
 
 // Cached implements queues.Host.
-func (s *queueServer) Cached(from, until id.Offset, maxBytes int, readCommitted bool) ([][]byte, bool) {
+func (s queueLog) Cached(from, until id.Offset, maxBytes int, readCommitted bool) ([][]byte, bool) {
 	f := partitions.Fetch{Offset: from, MaxBytes: maxBytes, Isolation: partitions.ReadUncommitted}
 	if readCommitted {
 		f.Isolation = partitions.ReadCommitted
@@ -95,7 +104,7 @@ func (s *queueServer) Cached(from, until id.Offset, maxBytes int, readCommitted 
 	return s.host.keptBatches(f, until)
 }
 
-func (s *queueServer) bounds() queues.Bounds {
+func (s *Queues) bounds() queues.Bounds {
 	t := &s.applied.transactions
 	return queues.Bounds{
 		LogStart: max(s.applied.logStart, s.expiring), Stable: s.applied.stable(), HighWatermark: s.applied.next,
@@ -106,7 +115,7 @@ func (s *queueServer) bounds() queues.Bounds {
 
 // ensureLeader returns a ready leader's queues.Leader, which it creates if necessary, and the
 // current view of the partition.
-func (s *queueServer) ensureLeader(now partitions.Moment) (*queues.Leader, queues.View) {
+func (s *Queues) ensureLeader(now partitions.Moment) (*queues.Leader, queues.View) {
 	view := queues.View{Bounds: s.bounds(), Time: s.host.entryTime(now), Now: now.Elapsed}
 	view.Gaps, view.Redated = &s.applied.gaps, s.applied.redating.Time
 	view.Ahead, view.Doubted = view.Time-s.host.Believe(now).Time, s.host.doubtsTime(now)
@@ -121,20 +130,22 @@ func (s *queueServer) ensureLeader(now partitions.Moment) (*queues.Leader, queue
 		view.LogBytes = s.options.Log.Size().Bytes + s.applied.tier.Bytes
 	}
 	if s.leader == nil {
-		s.leader = queues.NewLeader(s, s.lookup, s.term, s.applied.queues, view)
+		s.leader = queues.NewLeader(queueLog{s}, s.lookup, s.term, s.applied.queues, view)
 	}
 	return s.leader, view
 }
 
-func (s *queueServer) lookup(q queues.ID) (config *queues.Config, deleted bool) {
+func (s *Queues) lookup(q queues.ID) (config *queues.Config, deleted bool) {
 	if s.options.Queues == nil {
 		return nil, false
 	}
 	return s.options.Queues(q)
 }
 
-// handle passes a request to the queues.Leader, or rejects it.
-func (s *queueServer) handle(n partitions.Request, q queues.Request, now partitions.Moment) {
+// Handle takes a request about a queue. The response comes through an Outbox. It works on a full disk,
+// so that queues can drain. Errors in the response are those of package queues, ErrNotLeader,
+// ErrNotReady, ErrThrottled, ErrOutcomeUnknown, and those of a read.
+func (s *Queues) Handle(n partitions.Request, q queues.Request, now partitions.Moment) {
 	config, deleted := s.lookup(q.Queue)
 	crowded := q.Until > now.Elapsed && s.leader != nil && s.leader.Waiting(q.Queue) >= queues.MaxWaiters
 	if crowded {
@@ -158,48 +169,58 @@ func (s *queueServer) handle(n partitions.Request, q queues.Request, now partiti
 	s.outbox.Queued = append(s.outbox.Queued, QueueAnswer{n, queues.Answer{Err: err, Term: s.term}})
 }
 
-func (s *queueServer) endWait(n partitions.Request) {
+// EndWait ends a request's wait for records, with an empty response. It ignores other
+// requests.
+func (s *Queues) EndWait(n partitions.Request) {
 	if s.leader != nil {
 		s.leader.EndWait(uint64(n))
 	}
 }
 
-// inUse reports whether the partition has the state of any queue.
-func (s *queueServer) inUse() bool { return len(s.applied.queues.States) > 0 }
+// InUse reports whether the partition has the state of any queue.
+func (s *Queues) InUse() bool { return len(s.applied.queues.States) > 0 }
 
-func (s *queueServer) due() bool {
+// Due reports whether Serve must be called before the next Outbox.
+func (s *Queues) Due() bool {
 	if s.leader != nil {
 		return s.leader.Due(s.bounds())
 	}
-	return s.ready && s.inUse()
+	return s.ready && s.InUse()
 }
 
-func (s *queueServer) serve(now partitions.Moment) {
+// Serve delivers records, and ends the locks, delays and waits whose time is over.
+func (s *Queues) Serve(now partitions.Moment) {
 	if s.host.serving() == nil {
 		leader, view := s.ensureLeader(now)
 		leader.Serve(view)
 	}
 }
 
-func (s *queueServer) tend(now partitions.Moment) {
-	if s.inUse() {
-		s.serve(now)
+// Tend applies changes of the catalog to the queues, and frees unused memory. Call it about once
+// a second while InUse, even if the replica is Idle.
+func (s *Queues) Tend(now partitions.Moment) {
+	if s.InUse() {
+		s.Serve(now)
 	}
 }
 
-func (s *queueServer) readDone(q *QueueRead, err error) {
+// ReadDone takes the outcome of a QueueRead. An error is passed on to the waiting requests.
+func (s *Queues) ReadDone(q *QueueRead, err error) {
 	if s.leader != nil {
 		s.leader.ReadDone(q.read, err, s.applied.logStart)
 	}
 }
 
-func (s *queueServer) deadLettersDone(job *queues.DeadLetters, through id.Offset, problem string) {
+// DeadLettersDone reports that the letters of a job's records below an offset are written. If others
+// are not, problem says why, and they are retried later.
+func (s *Queues) DeadLettersDone(job *queues.DeadLetters, through id.Offset, problem string) {
 	if s.leader != nil {
 		s.leader.DeadLettersDone(job, through, problem)
 	}
 }
 
-func (s *queueServer) statuses() []queues.Status {
+// Statuses describes the queues of a leader. It returns nil for other replicas.
+func (s *Queues) Statuses() []queues.Status {
 	if s.leader != nil {
 		return s.leader.Statuses()
 	}
@@ -207,8 +228,8 @@ func (s *queueServer) statuses() []queues.Status {
 }
 
 // describe returns Status.Queues.
-func (s *queueServer) describe() []queues.Status {
-	if all := s.statuses(); all != nil {
+func (s *Queues) describe() []queues.Status {
+	if all := s.Statuses(); all != nil {
 		return all
 	}
 	var all []queues.Status
@@ -218,22 +239,22 @@ func (s *queueServer) describe() []queues.Status {
 	return all
 }
 
-func (s *queueServer) tick(now time.Duration) {
+func (s *Queues) tick(now time.Duration) {
 	if s.leader != nil {
 		s.leader.Tick(now)
 	}
 }
 
-func (s *queueServer) dropCache() {
+func (s *Queues) dropCache() {
 	if s.leader != nil {
 		s.leader.DropCache()
 	}
 }
 
 // wakeAt returns when the queues next need a tick, or queues.Never.
-func (s *queueServer) wakeAt() time.Duration {
+func (s *Queues) wakeAt() time.Duration {
 	switch {
-	case s.due():
+	case s.Due():
 		return 0
 	case s.leader == nil:
 		return queues.Never
@@ -241,14 +262,17 @@ func (s *queueServer) wakeAt() time.Duration {
 	return s.leader.WakeAt()
 }
 
-func (s *queueServer) schedule() (releaseAt time.Duration, cached bool) {
+// Schedule returns the monotonic time at which a scheduled record falls due for a waiting request, or
+// NoDeadline. Tend at that time delivers it sooner than the next tick would. cached reports whether
+// the queues use memory of Options.ScheduleCacheBytes.
+func (s *Queues) Schedule() (releaseAt time.Duration, cached bool) {
 	if s.leader != nil {
 		return s.leader.Schedule()
 	}
 	return queues.Never, false
 }
 
-func (s *queueServer) cachedBytes() int {
+func (s *Queues) cachedBytes() int {
 	if s.leader != nil {
 		return s.leader.CachedBytes()
 	}
@@ -264,14 +288,14 @@ func (a *applied) stepQueue(e partitions.Entry) error {
 
 // entryApplied follows stepQueue. A leader is ready only after all entries of earlier terms, so an
 // entry that its queues.Leader sees applied is one of its own.
-func (s *queueServer) entryApplied() {
+func (s *Queues) entryApplied() {
 	if s.leader != nil {
 		s.leader.Committed()
 	}
 }
 
 // collect moves the output of the queues to the outbox.
-func (s *queueServer) collect() {
+func (s *Queues) collect() {
 	if s.leader == nil {
 		return
 	}
@@ -290,7 +314,7 @@ func (s *queueServer) collect() {
 }
 
 // resign fails the pending requests when the replica stops leading.
-func (s *queueServer) resign(err error) {
+func (s *Queues) resign(err error) {
 	if s.leader != nil {
 		s.leader.Resign(err, fmt.Errorf("this replica is no longer the leader of term %d: %w", s.term, partitions.ErrOutcomeUnknown))
 		s.collect()

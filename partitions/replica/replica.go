@@ -59,7 +59,7 @@ type Options struct {
 	// asks again at each tick, for a few seconds. nil: it may.
 	MayCheckpoint func() bool
 	// Clock returns how the broker's clock compares with the others. nil: it is as the last call of Retain
-	// or TickCompaction said, and is not confirmed.
+	// or Compactor.Tick said, and is not confirmed.
 	Clock func() ClockStatus
 	// ScheduleCacheBytes returns queues.View.CacheBytes. nil: the queues use their own limit.
 	ScheduleCacheBytes func() int
@@ -162,10 +162,9 @@ type Replica struct {
 	peers           peers
 	reconfiguration reconfiguration
 	catchUp         catchUpReads
-	counts          partitions.Counts
 
-	compactor    compactor
-	queues       queueServer
+	compactor    Compactor
+	queues       Queues
 	transactions transactionWriter
 	tiering      Tiering
 	summarizer   summarizer
@@ -175,12 +174,12 @@ type Replica struct {
 	logCheck      logCheck
 	restored      restoredElection
 	termSkip      termSkip
-	sleep         sleeper
+	sleep         Sleeper
 	crash         crashElection
 }
 
 // replicaState is the part of a Replica that its features share. A feature adds to the outbox and
-// only reads the other fields. For anything else it calls its host interface.
+// the counts, and only reads the other fields. For anything else it calls its host interface.
 type replicaState struct {
 	options      Options
 	limits       Limits
@@ -191,6 +190,7 @@ type replicaState struct {
 	failure      error   // set once, when the replica cannot continue; reported in Outbox.Failed
 	applied      applied // the state as of the last applied entry
 	outbox       Outbox
+	counts       partitions.Counts
 }
 
 // integrity reports whether the replica may use the formats of feature level 20.

@@ -16,14 +16,14 @@ type retainer struct {
 	retaining
 	host   retainerHost
 	starts []pendingStart // proposed and not applied
-	queues *queueServer
+	queues *Queues
 
 	refreshing id.Term  // of a BeginExpiry that awaits FinishExpiry, or 0
 	dated      id.Index // of the newest EntryDate that was proposed in this term
 
 	// These are only read.
 	clock     *entryClock
-	compactor *compactor
+	compactor *Compactor
 	leading   *leading
 	node      *raftNode
 	trimmer   *trimmer

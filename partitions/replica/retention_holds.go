@@ -93,7 +93,7 @@ func (k *retainer) localBytes(from, until id.Offset) int64 {
 
 // held returns the first offset in the log that a queue needs, apart from the scheduled records that
 // retention keeps anyway. A queue that has not started may need all.
-func (s *queueServer) held(q queues.ID, cutoff id.Timestamp) id.Offset {
+func (s *Queues) held(q queues.ID, cutoff id.Timestamp) id.Offset {
 	from := s.applied.logStart
 	states := s.applied.queues.States
 	if i := slices.IndexFunc(states, func(state *queues.State) bool { return state.Queue == q }); i >= 0 {

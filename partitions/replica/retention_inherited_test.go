@@ -111,7 +111,7 @@ func (g *inheritingGroup) expectStart(sixths id.Timestamp, want id.Offset) {
 func (g *inheritingGroup) request(r queues.Request) {
 	g.requests++
 	r.Queue = 1
-	g.replica().Queue(g.requests, r, moment(g.now))
+	g.replica().Queues().Handle(g.requests, r, moment(g.now))
 }
 
 // longAgo is the lead of a backfilled record.

@@ -68,13 +68,14 @@ type sleepMark struct {
 	index       id.Index // the leader's last entry
 }
 
-// sleeper is a replica's part in the protocol. At most one of offer and promise is open.
-type sleeper struct {
+// Sleeper is a replica's part in the protocol. At most one of offer and promise is open.
+type Sleeper struct {
 	*replicaState
 	host   sleepHost
 	node   *raftNode
 	peers  *peers
 	reads  *followerReads
+	crash  *crashElection
 	checks *checkProgress // read only
 
 	now      time.Duration // of the last call that passed the time
@@ -85,7 +86,7 @@ type sleeper struct {
 	promise sleepPromise
 }
 
-// sleepHost is what a sleeper needs its replica to do.
+// sleepHost is what a Sleeper needs its replica to do.
 type sleepHost interface {
 	step(f func() error) error
 	send(m *pb.Message)
@@ -98,6 +99,9 @@ type sleepHost interface {
 	awaitsFollowers() bool
 }
 
+// Sleep returns the replica's part in the sleep of its partition.
+func (r *Replica) Sleep() *Sleeper { return &r.sleep }
+
 func (s *replicaState) contact(n id.Node) Contact {
 	if s.options.Contact == nil {
 		return Contact{}
@@ -105,15 +109,15 @@ func (s *replicaState) contact(n id.Node) Contact {
 	return s.options.Contact(n)
 }
 
-func (s *sleeper) allowed() bool {
+func (s *Sleeper) allowed() bool {
 	return s.stateMachine == nil && s.options.MaySleep != nil && s.options.MaySleep()
 }
 
 // holdsClock reports whether Raft's clock stands still.
-func (s *sleeper) holdsClock() bool { return s.offer.asleep || s.promise.open && !s.promise.overdue }
+func (s *Sleeper) holdsClock() bool { return s.offer.asleep || s.promise.open && !s.promise.overdue }
 
 // check brings the replica up to date with the time and its contacts.
-func (s *sleeper) check(now time.Duration) {
+func (s *Sleeper) check(now time.Duration) {
 	s.now = now
 	if skipped := (now-s.lastTick)/tickTime - 1; skipped > 0 && s.holdsClock() {
 		s.lastTick += skipped * tickTime
@@ -128,7 +132,7 @@ func (s *sleeper) check(now time.Duration) {
 }
 
 // tick is called before the rest of a replica's tick.
-func (s *sleeper) tick(now time.Duration) {
+func (s *Sleeper) tick(now time.Duration) {
 	s.check(now)
 	s.lastTick = now
 	s.considerOffer()
@@ -136,7 +140,7 @@ func (s *sleeper) tick(now time.Duration) {
 
 // settle ends what the replica's last calls have outdated. It runs before each Outbox is taken, so
 // a notice is out before the first acknowledgement that contradicts an offer.
-func (s *sleeper) settle() {
+func (s *Sleeper) settle() {
 	if s.offer.open {
 		s.settleOffer()
 	}
@@ -146,7 +150,7 @@ func (s *sleeper) settle() {
 }
 
 // mark returns the sleepMark for a message that Raft sends.
-func (s *sleeper) mark(m *pb.Message) sleepMark {
+func (s *Sleeper) mark(m *pb.Message) sleepMark {
 	switch {
 	case !s.offer.open && !s.promise.open || len(m.GetContext()) > 0:
 		return sleepMark{}
@@ -159,12 +163,12 @@ func (s *sleeper) mark(m *pb.Message) sleepMark {
 }
 
 // withholds reports whether a message from Raft is dropped, because a beat has replaced it.
-func (s *sleeper) withholds(m *pb.Message) bool {
+func (s *Sleeper) withholds(m *pb.Message) bool {
 	return s.muted && (m.GetType() == pb.MsgHeartbeat || m.GetType() == pb.MsgHeartbeatResp)
 }
 
 // receiving is called with each message from a peer, before Raft handles it.
-func (s *sleeper) receiving(from id.Node, m Message) {
+func (s *Sleeper) receiving(from id.Node, m Message) {
 	if s.offer.open {
 		s.heardFollower(m)
 	} else if s.promise.open || m.sleep.round != 0 {
@@ -173,21 +177,21 @@ func (s *sleeper) receiving(from id.Node, m Message) {
 }
 
 // CheckContacts makes the replica act on the current results of Options.Contact. Call it when they
-// have changed, and before any other call in a turn while SleepStatus is Open.
-func (r *Replica) CheckContacts(now time.Duration) {
-	if r.failure == nil {
-		r.sleep.check(now)
+// have changed, and before any other call in a turn while Status is Open.
+func (s *Sleeper) CheckContacts(now time.Duration) {
+	if s.failure == nil {
+		s.check(now)
 	}
-	if r.failure == nil {
-		r.crash.check()
+	if s.failure == nil {
+		s.crash.check()
 	}
 }
 
 // Notified passes on a notice from the partition's replica on another broker.
-func (r *Replica) Notified(n SleepNotice) {
-	if r.failure == nil {
-		r.sleep.followerNotified(n)
-		r.sleep.leaderNotified(n)
+func (s *Sleeper) Notified(n SleepNotice) {
+	if s.failure == nil {
+		s.followerNotified(n)
+		s.leaderNotified(n)
 	}
 }
 
@@ -201,9 +205,8 @@ type SleepStatus struct {
 	Absent uint64
 }
 
-// SleepStatus returns the state as of the last Outbox. It does not allocate.
-func (r *Replica) SleepStatus() SleepStatus {
-	s := &r.sleep
+// Status returns the state as of the last Outbox. It does not allocate.
+func (s *Sleeper) Status() SleepStatus {
 	return SleepStatus{Open: s.offer.open || s.promise.open, Asleep: s.holdsClock(), Absent: s.offer.absent}
 }
 

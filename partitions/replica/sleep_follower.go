@@ -35,7 +35,7 @@ type sleepPromise struct {
 }
 
 // heardLeader takes the offer in a heartbeat.
-func (s *sleeper) heardLeader(from id.Node, m Message) {
+func (s *Sleeper) heardLeader(from id.Node, m Message) {
 	p := &s.promise
 	if m.Term() != s.term || m.From != s.host.following() {
 		return
@@ -57,7 +57,7 @@ func (s *sleeper) heardLeader(from id.Node, m Message) {
 }
 
 // agree returns the mark for a heartbeat reply.
-func (s *sleeper) agree() sleepMark {
+func (s *Sleeper) agree() sleepMark {
 	p, leased := &s.promise, s.reads.wanted()
 	if !p.open || p.term != s.term || s.applied.index != p.index || !s.checks.complete || leased && !s.reads.current() {
 		return sleepMark{}
@@ -67,7 +67,7 @@ func (s *sleeper) agree() sleepMark {
 }
 
 // leaderNotified handles a notice, if it comes from the leader whose offer the replica has taken.
-func (s *sleeper) leaderNotified(n SleepNotice) {
+func (s *Sleeper) leaderNotified(n SleepNotice) {
 	p := &s.promise
 	if n.Term == s.term && n.Node == s.host.nodeOf(s.host.following()) {
 		p.ended = n
@@ -83,7 +83,7 @@ func (s *sleeper) leaderNotified(n SleepNotice) {
 }
 
 // checkPromise sets Raft's clock to the silence of the link to the leader.
-func (s *sleeper) checkPromise() {
+func (s *Sleeper) checkPromise() {
 	p := &s.promise
 	if s.settlePromise(); !p.open {
 		return
@@ -113,7 +113,7 @@ func (s *sleeper) checkPromise() {
 }
 
 // hearLeader restarts Raft's election timer, as a heartbeat would.
-func (s *sleeper) hearLeader() {
+func (s *Sleeper) hearLeader() {
 	m := &messageFields{
 		kind: pb.MsgHeartbeat, from: uint64(s.promise.leader.Replica), to: uint64(s.options.Replica), term: uint64(s.term),
 	}
@@ -124,7 +124,7 @@ func (s *sleeper) hearLeader() {
 
 // extendLease renews the read lease from the link. If the lease ends or is newly wanted, the leader has
 // to know, because it sends consumers here.
-func (s *sleeper) extendLease(confirmed time.Duration) {
+func (s *Sleeper) extendLease(confirmed time.Duration) {
 	p, wanted := &s.promise, s.reads.wanted()
 	if p.leased && wanted {
 		p.confirmed = max(p.confirmed, confirmed)
@@ -137,13 +137,13 @@ func (s *sleeper) extendLease(confirmed time.Duration) {
 }
 
 // settlePromise ends a promise whose leader the replica no longer follows.
-func (s *sleeper) settlePromise() {
+func (s *Sleeper) settlePromise() {
 	if p := &s.promise; p.term != s.term || p.leader.Replica != s.host.following() {
 		s.endPromise()
 	}
 }
 
-func (s *sleeper) withdraw() {
+func (s *Sleeper) withdraw() {
 	p := &s.promise
 	if p.agreed {
 		s.outbox.Notices = append(s.outbox.Notices, SleepNotice{Node: p.leader.Node, Term: p.term, Round: p.round})
@@ -151,13 +151,13 @@ func (s *sleeper) withdraw() {
 	p.agreed, p.leased = false, false
 }
 
-func (s *sleeper) endPromise() {
+func (s *Sleeper) endPromise() {
 	s.withdraw()
 	s.promise = sleepPromise{ended: s.promise.ended}
 }
 
 // promiseDeadline returns when a sleeping follower has to check its promise without being told.
-func (s *sleeper) promiseDeadline() time.Duration {
+func (s *Sleeper) promiseDeadline() time.Duration {
 	p, lease := &s.promise, &s.reads.lease
 	switch {
 	case !p.open:

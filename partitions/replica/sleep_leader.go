@@ -53,7 +53,7 @@ func (f *sleepingFollower) silent() bool { return f.contact.Silent > partitions.
 func (f *sleepingFollower) sleeps() bool { return f.agreed != 0 && !f.silent() }
 
 // considerOffer opens an offer once the log has been unchanged for long enough.
-func (s *sleeper) considerOffer() {
+func (s *Sleeper) considerOffer() {
 	o := &s.offer
 	if o.open || !s.ready {
 		return
@@ -74,12 +74,12 @@ func (s *sleeper) considerOffer() {
 }
 
 // nextAudit spreads the audits of partitions that fall asleep together over a minute.
-func (s *sleeper) nextAudit() time.Duration {
+func (s *Sleeper) nextAudit() time.Duration {
 	const spread = uint64(time.Minute / tickTime)
 	return s.now + auditEvery - time.Duration(uint64(s.options.Replica)*7919%spread)*tickTime
 }
 
-func (s *sleeper) findFollower(r id.Replica) *sleepingFollower {
+func (s *Sleeper) findFollower(r id.Replica) *sleepingFollower {
 	for i := range s.offer.followers {
 		if f := &s.offer.followers[i]; f.Replica == r {
 			return f
@@ -88,12 +88,12 @@ func (s *sleeper) findFollower(r id.Replica) *sleepingFollower {
 	return nil
 }
 
-func (s *sleeper) offerValid() bool {
+func (s *Sleeper) offerValid() bool {
 	return s.term == s.offer.term && s.log.last == s.offer.index && s.host.quietLeader()
 }
 
 // offerTo returns the mark for a heartbeat.
-func (s *sleeper) offerTo(to id.Replica) sleepMark {
+func (s *Sleeper) offerTo(to id.Replica) sleepMark {
 	f := s.findFollower(to)
 	if f == nil || !s.offer.open || !s.offerValid() {
 		return sleepMark{}
@@ -102,7 +102,7 @@ func (s *sleeper) offerTo(to id.Replica) sleepMark {
 }
 
 // heardFollower takes an agreement from a message. A pre-vote shows that its sender is awake.
-func (s *sleeper) heardFollower(m Message) {
+func (s *Sleeper) heardFollower(m Message) {
 	f := s.findFollower(m.From)
 	switch {
 	case f == nil:
@@ -116,7 +116,7 @@ func (s *sleeper) heardFollower(m Message) {
 }
 
 // followerNotified handles a notice, if it comes from a follower to which an offer is open.
-func (s *sleeper) followerNotified(n SleepNotice) {
+func (s *Sleeper) followerNotified(n SleepNotice) {
 	for i := range s.offer.followers {
 		f := &s.offer.followers[i]
 		if !s.offer.open || f.Node != n.Node {
@@ -132,21 +132,21 @@ func (s *sleeper) followerNotified(n SleepNotice) {
 }
 
 // askAgain voids a follower's agreement, including one that is in transit, and sends it a heartbeat.
-func (s *sleeper) askAgain(f *sleepingFollower) {
+func (s *Sleeper) askAgain(f *sleepingFollower) {
 	s.offer.rounds++
 	f.round, f.agreed, f.probeDelay = s.offer.rounds, 0, 0
 	s.probe(f)
 }
 
 // forget makes a follower inactive.
-func (s *sleeper) forget(f *sleepingFollower) {
+func (s *Sleeper) forget(f *sleepingFollower) {
 	f.agreed = 0
 	delete(s.peers.lastSeen, f.Replica)
 	s.reads.holders.remove(f.Replica)
 }
 
 // probe sends one follower the heartbeat that Raft would send it.
-func (s *sleeper) probe(f *sleepingFollower) {
+func (s *Sleeper) probe(f *sleepingFollower) {
 	f.probeAt = 0
 	if !s.offerValid() {
 		return
@@ -158,7 +158,7 @@ func (s *sleeper) probe(f *sleepingFollower) {
 	s.host.send(m.link())
 }
 
-func (s *sleeper) progress(r id.Replica) (found tracker.Progress) {
+func (s *Sleeper) progress(r id.Replica) (found tracker.Progress) {
 	s.node.WithProgress(func(peer uint64, _ raft.ProgressType, p tracker.Progress) {
 		if id.Replica(peer) == r {
 			found = p
@@ -168,7 +168,7 @@ func (s *sleeper) progress(r id.Replica) (found tracker.Progress) {
 }
 
 // checkOffer takes the followers' state from their links, and sends the heartbeats that are due.
-func (s *sleeper) checkOffer() {
+func (s *Sleeper) checkOffer() {
 	o := &s.offer
 	audit, beating := s.now >= o.auditAt, 1
 	if audit {
@@ -206,7 +206,7 @@ func (s *sleeper) checkOffer() {
 
 // deliverMissedTicks advances Raft's clock by the silence that has ended the sleep, so that a leader
 // without a majority steps down as soon as if it had been awake.
-func (s *sleeper) deliverMissedTicks() {
+func (s *Sleeper) deliverMissedTicks() {
 	s.muted = true
 	for i := 0; i < partitions.ElectionTicks && s.ready; i++ {
 		s.host.tickRaft()
@@ -215,7 +215,7 @@ func (s *sleeper) deliverMissedTicks() {
 }
 
 // adoptSilence counts the last beat of a sleeping follower's broker as its last message.
-func (s *sleeper) adoptSilence(f *sleepingFollower) {
+func (s *Sleeper) adoptSilence(f *sleepingFollower) {
 	if f.agreed == 0 || s.peers.lastSeen == nil {
 		return
 	}
@@ -228,10 +228,10 @@ func (s *sleeper) adoptSilence(f *sleepingFollower) {
 	}
 }
 
-func (s *sleeper) isMajority(replicas int) bool { return 2*replicas > len(s.offer.followers)+1 }
+func (s *Sleeper) isMajority(replicas int) bool { return 2*replicas > len(s.offer.followers)+1 }
 
 // settleOffer ends an outdated offer, and otherwise decides whether the leader sleeps.
-func (s *sleeper) settleOffer() {
+func (s *Sleeper) settleOffer() {
 	o := &s.offer
 	if !s.offerValid() {
 		s.endOffer()
@@ -255,7 +255,7 @@ func (s *sleeper) settleOffer() {
 
 // sleepersMatch reports whether Raft knows that the sleeping followers have the whole log. After a lost
 // message it probes them, and would not transfer its leadership to one.
-func (s *sleeper) sleepersMatch() bool {
+func (s *Sleeper) sleepersMatch() bool {
 	all := true
 	s.node.WithProgress(func(peer uint64, _ raft.ProgressType, p tracker.Progress) {
 		if f := s.findFollower(id.Replica(peer)); f != nil && f.sleeps() {
@@ -265,7 +265,7 @@ func (s *sleeper) sleepersMatch() bool {
 	return all
 }
 
-func (s *sleeper) scheduleProbe(f *sleepingFollower) {
+func (s *Sleeper) scheduleProbe(f *sleepingFollower) {
 	if f.silent() {
 		f.probeAt = 0
 	} else if f.probeAt == 0 {
@@ -274,7 +274,7 @@ func (s *sleeper) scheduleProbe(f *sleepingFollower) {
 	}
 }
 
-func (s *sleeper) endOffer() {
+func (s *Sleeper) endOffer() {
 	o := &s.offer
 	for i := range o.followers {
 		s.outbox.Notices = append(s.outbox.Notices, SleepNotice{Node: o.followers[i].Node, Term: o.term, Round: o.rounds})
@@ -283,7 +283,7 @@ func (s *sleeper) endOffer() {
 }
 
 // offerDeadline returns when a sleeping leader has to send its next heartbeat.
-func (s *sleeper) offerDeadline() time.Duration {
+func (s *Sleeper) offerDeadline() time.Duration {
 	if !s.offer.open {
 		return NoDeadline
 	}

@@ -20,7 +20,7 @@ func TestGapInTheTail(t *testing.T) {
 		batch.Stamp(out, base, 1)
 		return out
 	}
-	r := &Replica{compactor: compactor{manifest: partitions.ManifestOf(nil)}}
+	r := &Replica{compactor: Compactor{manifest: partitions.ManifestOf(nil)}}
 	r.log = &raftLog{tail: newTail(5, 1<<20)}
 	push := func(e partitions.Entry) {
 		r.log.tail.push(e, toRaft(e))

@@ -40,7 +40,7 @@ type trimmer struct {
 
 	// These are only read.
 	checkpoint *checkpointing
-	compactor  *compactor
+	compactor  *Compactor
 	peers      *peers
 	summarizer *summarizer
 	tiering    *Tiering
@@ -56,7 +56,7 @@ type trimmerHost interface {
 	wantCheckpointSoon()
 	considerCheckpoint()
 	extendsCheckpoints() bool
-	HasQueues() bool
+	Queues() *Queues
 	diskFull() bool
 	segmentsEnd() id.Offset
 	slowestFollower() id.Index
@@ -131,7 +131,9 @@ func (r *Replica) segmentsEnd() id.Offset {
 }
 
 // hasQueueEntries reports whether the log may have queue entries.
-func (t *trimmer) hasQueueEntries() bool { return t.host.HasQueues() || t.log.queued >= t.log.first }
+func (t *trimmer) hasQueueEntries() bool {
+	return t.host.Queues().InUse() || t.log.queued >= t.log.first
+}
 
 // checkpointQueueEntries requests a checkpoint if that is all the log needs to drop its queue
 // entries.
