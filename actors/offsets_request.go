@@ -47,7 +47,7 @@ func passListOffsets(r *replica.Replica, req partitions.ListOffsets, now partiti
 		// The request has a wall-clock time, whereas append times ignore a large jump of that clock for a while.
 		req.Time -= now.Time - r.Believe(now).Time
 	}
-	r.ListOffsets(req)
+	r.Reads().ListOffsets(req)
 }
 
 func collectOffsets(p *partition, out replica.Outbox) {

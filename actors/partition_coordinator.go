@@ -120,7 +120,7 @@ func (c *coordination) submit(q coordinatorRequest) {
 		c.host.finish(q.number())
 		q.reject(fmt.Errorf("%s: %w", c.name, c.resigned(s)))
 	case q.reads():
-		c.host.active().replica.ListOffsets(partitions.ListOffsets{Request: q.number(), At: partitions.OffsetLatest})
+		c.host.active().replica.Reads().ListOffsets(partitions.ListOffsets{Request: q.number(), At: partitions.OffsetLatest})
 	default:
 		c.coordinator.submit(q, c.host.moment())
 	}

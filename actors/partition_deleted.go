@@ -46,7 +46,7 @@ func (p *partition) deletionChanged() {
 		switch q := p.waiting[n].(type) {
 		case *fetchRequest:
 			if !q.reading {
-				p.current.replica.Cancel(n)
+				p.current.replica.Reads().Cancel(n)
 				p.finish(n).reject(errTopicDeleted)
 			}
 		case *queueRequest:

@@ -86,7 +86,7 @@ func (p *partition) completeSearch(s *timeSearch, err error) {
 	a := s.Answer
 	a.Err, a.Verified = p.clientReadError(joinErrors(a.Err, err)), a.Verified && err == nil
 	if a.Found() && p.phase == phaseServing {
-		a.Epoch = p.current.replica.EpochAt(a.Offset)
+		a.Epoch = p.current.replica.Reads().EpochAt(a.Offset)
 	}
 	p.completeOffsets(a)
 }

@@ -259,7 +259,7 @@ func (p *partition) completeFetch(a partitions.FetchAnswer) {
 func (p *partition) withCurrentBounds(a partitions.FetchAnswer) partitions.FetchAnswer {
 	q, ok := p.waiting[a.Request].(*fetchRequest)
 	if ok && p.running() && errors.Is(a.Err, partitions.ErrOffsetOutOfRange) {
-		b := p.current.replica.Bounds()
+		b := p.current.replica.Reads().Bounds()
 		return b.FetchAnswer(a.Request, b.OutOfRange(q.Offset))
 	}
 	return a

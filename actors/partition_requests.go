@@ -188,9 +188,9 @@ func (p *partition) giveUp(n partitions.Request) {
 // completeEmpty completes a parked fetch without records.
 func (p *partition) completeEmpty(q *fetchRequest) {
 	n := q.number()
-	p.current.replica.Cancel(n)
+	p.current.replica.Reads().Cancel(n)
 	delete(p.waiting, n)
-	a := p.current.replica.Bounds().FetchAnswer(n, nil)
+	a := p.current.replica.Reads().Bounds().FetchAnswer(n, nil)
 	a.Follower = q.Follower && !p.current.replica.RaftStatus().Ready
 	q.respond(p.route.fetched(a))
 }

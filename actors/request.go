@@ -84,7 +84,7 @@ func (q *fetchRequest) number() partitions.Request { return q.Request }
 func (q *fetchRequest) renumber(n partitions.Request) { q.Request = n }
 
 func (q *fetchRequest) passTo(r *replica.Replica, now partitions.Moment) {
-	r.Fetch(q.Fetch, now.Elapsed)
+	r.Reads().Fetch(q.Fetch, now.Elapsed)
 }
 
 func (q *fetchRequest) respond(a partitions.FetchAnswer) {

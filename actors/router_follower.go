@@ -79,10 +79,10 @@ func (a *address) publishFollower(replica *replica.Replica) {
 	)
 	if replica != nil {
 		if s.watched.Load() && s.watched.Swap(false) {
-			replica.NoteReader()
+			replica.Reads().NoteReader()
 		}
-		now.Bounds, now.ok = replica.FollowerBounds()
-		replicas = replica.AppendReadReplicas(buffer[:0])
+		now.Bounds, now.ok = replica.Reads().FollowerBounds()
+		replicas = replica.Reads().AppendReadReplicas(buffer[:0])
 	}
 	if !slices.Equal(replicas, s.readReplicas()) {
 		s.replicas.Store(new(append([]id.Node(nil), replicas...)))

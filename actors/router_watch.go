@@ -146,7 +146,7 @@ func (p *partition) publishBounds() {
 	)
 	if p.phase == phaseServing && !p.leaving() && !p.deleted.Load() {
 		replica = p.current.replica
-		now.Bounds, now.ok = replica.ServedBounds()
+		now.Bounds, now.ok = replica.Reads().ServedBounds()
 	}
 	p.address.publish(now)
 	p.address.publishFollower(replica)

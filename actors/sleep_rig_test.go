@@ -262,5 +262,5 @@ func (r *sleepRig) underReplicated(b *testBroker) bool {
 }
 
 func (r *sleepRig) highWatermark(b *testBroker) id.Offset {
-	return r.replicas[b.id].Bounds().HighWatermark
+	return r.replicas[b.id].Reads().Bounds().HighWatermark
 }

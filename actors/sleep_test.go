@@ -78,7 +78,7 @@ func TestRetentionIsOnTimeInSleep(t *testing.T) {
 	r := newAwakeRig(t, sleepSetup{settings: map[string]string{"retention.ms": "100000"}})
 	r.pass(5 * time.Second)
 	r.staysQuiet(94 * time.Second)
-	r.within(2500*time.Millisecond, "expired", func() bool { return r.replicas[r.lead.id].Bounds().LogStart == 1 })
+	r.within(2500*time.Millisecond, "expired", func() bool { return r.replicas[r.lead.id].Reads().Bounds().LogStart == 1 })
 }
 
 func TestSleepNeedsTheLevelAndEveryBrokersConsent(t *testing.T) {

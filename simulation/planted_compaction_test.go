@@ -50,7 +50,7 @@ var plantedInCompaction = []bug{
 	},
 	{
 		name:    "the tail cache is read below the compacted end",
-		changes: []change{{"partitions/replica/fetch.go", "if f.Offset < r.segmentsEnd() {", "if false {"}},
+		changes: []change{{"partitions/replica/fetch.go", "if f.Offset < r.host.segmentsEnd() {", "if false {"}},
 		found:   []string{"superseded-read"}, workloads: "compaction", nodes: "1", length: "6s", faults: "none",
 	},
 	{

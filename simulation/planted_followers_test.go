@@ -5,7 +5,7 @@ var plantedInFollowers = []bug{
 	{
 		name: "a follower serves the records that it has stored, committed or not",
 		changes: []change{{"partitions/replica/fetch.go", "\tif i == partitions.ReadUncommitted {\n\t\treturn r.",
-			"\tif r.role == partitions.RoleFollower && r.log.tail.next > r.applied.next {\n\t\treturn r.log.tail.next\n\t}\n\tif i == partitions.ReadUncommitted {\n\t\treturn r."},
+			"\tif *r.role == partitions.RoleFollower && r.log.tail.next > r.applied.next {\n\t\treturn r.log.tail.next\n\t}\n\tif i == partitions.ReadUncommitted {\n\t\treturn r."},
 			{"simulation/broker.go", "Check: true, Watch: b.logs.watch", "Check: false, Watch: b.logs.watch"},
 			{"gateway/exchange/fetch_rest.go", "\tif !e.local {\n\t\treturn f.Until", "\tif f.Follower {\n\t\treturn false\n\t}\n\tif !e.local {\n\t\treturn f.Until"}},
 		found: []string{"follower-uncommitted"},
@@ -52,7 +52,7 @@ var plantedInFollowers = []bug{
 	{
 		name: "a follower serves aborted records",
 		changes: []change{{"partitions/replica/fetch.go", "!ok || f.Isolation == partitions.ReadUncommitted {",
-			"!ok || f.Isolation == partitions.ReadUncommitted || r.role == partitions.RoleFollower {"}},
+			"!ok || f.Isolation == partitions.ReadUncommitted || *r.role == partitions.RoleFollower {"}},
 		found:     []string{"aborted-read"},
 		nodes:     "3",
 		workloads: "transactions",

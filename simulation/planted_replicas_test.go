@@ -122,8 +122,8 @@ var plantedInReplicas = []bug{
 	},
 	{
 		name: "a leader that was deposed goes on answering",
-		changes: []change{{"partitions/replica/fetch.go", "} else if err = r.serving(); err == nil && (",
-			"} else if r.failure != nil || r.role != partitions.RoleFollower || r.applied.index == 0 {\n\t\terr = r.serving()\n\t}\n" +
+		changes: []change{{"partitions/replica/fetch.go", "} else if err = r.host.serving(); err == nil && (",
+			"} else if r.failure != nil || *r.role != partitions.RoleFollower || r.applied.index == 0 {\n\t\terr = r.host.serving()\n\t}\n" +
 				"\tif err == nil && !f.Follower && ("}},
 		found: []string{"stale-leader", "watermark-fell"},
 		nodes: "3",
@@ -132,7 +132,7 @@ var plantedInReplicas = []bug{
 		name: "where a partition ends is answered without a quorum",
 		changes: []change{{"partitions/replica/offsets.go", `		r.latest = append(r.latest, latest{list: l})
 		r.requestConfirmation(l.Request)
-		r.drain()`, "\t\tr.respondOffsets(l, r.applied.next, nil)\n\t\t_ = binary.LittleEndian"}},
+		r.host.drain()`, "\t\tr.respondOffsets(l, r.applied.next, nil)\n\t\t_ = binary.LittleEndian"}},
 		found: []string{"watermark-fell", "not-linearizable"},
 		nodes: "5",
 	},
@@ -178,9 +178,10 @@ var plantedInReplicas = []bug{
 		f.Until = 0
 	}
 `},
-			{"partitions/replica/replica.go", "	r.endWaits(now)\n", "	r.clock.since = max(r.clock.since, now)\n	r.endWaits(r.clock.since)\n"},
+			{"partitions/replica/replica.go", "	r.reads.endWaits(now)\n", "	r.clock.since = max(r.clock.since, now)\n	r.reads.endWaits(r.clock.since)\n"},
 			{"partitions/replica/fetch.go", "\tif f.Until <= now {\n\t\tr.respondFetch(f, nil, nil)\n\t\treturn\n\t}\n\tif len",
-				"\tr.clock.since = max(r.clock.since, now)\n\tif f.Until <= r.clock.since {\n\t\tr.respondFetch(f, nil, nil)\n\t\treturn\n\t}\n\tif len"},
+				"\tclock := &r.host.(*Replica).clock\n\tclock.since = max(clock.since, now)\n" +
+					"\tif f.Until <= clock.since {\n\t\tr.respondFetch(f, nil, nil)\n\t\treturn\n\t}\n\tif len"},
 		},
 		found: []string{"consumer-hurried"},
 	},

@@ -186,7 +186,7 @@ func (d *forkDisk) watch(r *replica.Replica) {
 		status := r.Status()
 		known.assignment, known.voters, known.incoming = status.Assignment, status.Voters, status.Incoming
 	}
-	known.rival, known.next = r.Rival(), r.Bounds().HighWatermark
+	known.rival, known.next = r.Rival(), r.Reads().Bounds().HighWatermark
 	known.reached = known.reached || len(known.tip) > 0 && s.Leader != 0 && s.Applied > known.tip[0].Index
 	d.status[s.Replica], known.applied = s, max(known.applied, s.Applied)
 }

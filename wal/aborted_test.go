@@ -30,7 +30,7 @@ func TestCommittedReads(t *testing.T) {
 			for step := range 400 {
 				k.randomStep(seed%2 == 1)
 				if step%10 == 0 {
-					b := k.replica.Bounds()
+					b := k.replica.Reads().Bounds()
 					from := b.LogStart + id.Offset(k.random.Int64N(int64(b.HighWatermark-b.LogStart)+1))
 					k.checkReads(fmt.Sprint("step ", step), k.fetch, from, k.stable())
 					files = max(files, len(abortedNames(k.files())))
@@ -63,7 +63,7 @@ func (k *transactionLog) randomStep(compacts bool) {
 			k.restart(with(files, map[string][]byte{names[k.random.IntN(len(names))]: nil}))
 		}
 	case n < 98:
-		k.deleteBelow(id.Offset(k.random.Int64N(int64(k.replica.Bounds().HighWatermark) + 1)))
+		k.deleteBelow(id.Offset(k.random.Int64N(int64(k.replica.Reads().Bounds().HighWatermark) + 1)))
 	case compacts:
 		k.compact()
 	}
@@ -94,7 +94,7 @@ func TestParkedFetchFollowsTheStableOffset(t *testing.T) {
 		return k.replica.Outbox().Fetched
 	}
 	park := func(q partitions.Request, offset id.Offset, i partitions.Isolation) {
-		k.replica.Fetch(partitions.Fetch{Request: q, Offset: offset, MaxBytes: 1 << 20, Until: time.Hour, Isolation: i}, 0)
+		k.replica.Reads().Fetch(partitions.Fetch{Request: q, Offset: offset, MaxBytes: 1 << 20, Until: time.Hour, Isolation: i}, 0)
 	}
 	k.write(1) // 0 and 1
 	k.write(2) // 2 and 3
@@ -124,7 +124,7 @@ func TestSearchByTimeHonorsIsolation(t *testing.T) {
 	k.write(1) // 3 and 4
 	k.write(1)
 	for isolation, want := range map[partitions.Isolation]id.Offset{partitions.ReadCommitted: 3, partitions.ReadUncommitted: 5} {
-		k.replica.ListOffsets(partitions.ListOffsets{At: partitions.OffsetAtTime, Time: k.now.Time, Isolation: isolation})
+		k.replica.Reads().ListOffsets(partitions.ListOffsets{At: partitions.OffsetAtTime, Time: k.now.Time, Isolation: isolation})
 		s := k.replica.Outbox().Searches[0]
 		must(t, s.Run(k.log, func(f func(*batch.Decompressor)) { f(new(batch.Decompressor)) }))
 		if a := s.Answer; a.Offset != want || a.Found() != (isolation == partitions.ReadUncommitted) {
@@ -291,7 +291,7 @@ func TestCompactionEndsWithMarkers(t *testing.T) {
 	k.end(2, false)
 	k.compact()
 	k.checkAll("only aborted")
-	if b := k.replica.Bounds(); k.manifest().Through != b.HighWatermark || len(abortedNames(k.files())) > 0 {
+	if b := k.replica.Reads().Bounds(); k.manifest().Through != b.HighWatermark || len(abortedNames(k.files())) > 0 {
 		t.Errorf("compacted through %d of %d, with files %v", k.manifest().Through, b.HighWatermark, abortedNames(k.files()))
 	}
 	for range 2 { // the first tick raises Settled

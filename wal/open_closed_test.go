@@ -185,7 +185,7 @@ func TestEpochsAtTheEndsNeedNoSearch(t *testing.T) {
 	for _, s := range k.log.segments {
 		zeroFile(t, k.log.path(s))
 	}
-	first, last := k.replica.EpochAt(0), k.replica.EpochAt(k.replica.Bounds().HighWatermark)
+	first, last := k.replica.Reads().EpochAt(0), k.replica.Reads().EpochAt(k.replica.Reads().Bounds().HighWatermark)
 	if first != terms[0].Term || last != k.replica.Status().Term {
 		t.Errorf("got the epochs %d and %d in a log with the terms %v", first, last, terms)
 	}

@@ -89,7 +89,7 @@ func TestSalvageAfterJournalLossKeepsAllRecords(t *testing.T) {
 	k.alternate(20)
 	stable := k.stable()
 	k.write(2) // stays open, so the gap aborts it
-	end := k.replica.Bounds().HighWatermark
+	end := k.replica.Reads().Bounds().HighWatermark
 	s := k.salvage(map[string][]byte{format.JournalLostName: {}}, false)
 	want := []partitions.Span{{First: end, Next: end + partitions.InheritedOffsets}}
 	if !slices.Equal(s.gaps, want) || fsys.HasAnyFile(k.path, format.AsideName) {
@@ -136,7 +136,7 @@ func TestSalvageKeepsTheLogStart(t *testing.T) {
 	segment := k.log.segmentOf(k.log.last)
 	k.alternate(32)
 	k.restart(k.salvage(k.zeroed(segment), false).files)
-	if start := k.replica.Bounds().LogStart; start != 2 {
+	if start := k.replica.Reads().Bounds().LogStart; start != 2 {
 		t.Errorf("the log starts at offset %d, want 2", start)
 	}
 }
@@ -158,7 +158,7 @@ func TestSalvageOfAFoldUsesNoEntryAfterAHole(t *testing.T) {
 		k.write(2)
 	}
 	changes := with(k.zeroed(0), k.zeroed(len(k.log.segments)-3))
-	end := k.replica.Bounds().HighWatermark
+	end := k.replica.Reads().Bounds().HighWatermark
 	s := k.salvage(changes, true)
 	if s.base.Index <= s.lost[0].Last || len(s.gaps) != 1 || s.gaps[0].First >= end || s.gaps[0].Next < id.RecoveryGap {
 		t.Errorf("the heir starts after entry %d with the gaps %v; lost are %v", s.base.Index, s.gaps, s.lost)

@@ -77,8 +77,8 @@ func TestLogStartNeedsNoCheckpointUntilAFileCanGo(t *testing.T) {
 	if k.pause(); k.checkpoints != 0 {
 		t.Fatalf("%d checkpoints within the first segment", k.checkpoints)
 	}
-	if k.restart(k.files()); k.replica.Bounds().LogStart != 6 {
-		t.Fatalf("after a crash the log starts at %d", k.replica.Bounds().LogStart)
+	if k.restart(k.files()); k.replica.Reads().Bounds().LogStart != 6 {
+		t.Fatalf("after a crash the log starts at %d", k.replica.Reads().Bounds().LogStart)
 	}
 	if k.deleteBelow(45); k.checkpoints != 1 || k.log.front == 0 {
 		t.Fatalf("%d checkpoints, and the files start at offset %d", k.checkpoints, k.log.front)

@@ -43,7 +43,7 @@ func (k *transactionLog) write(p id.Producer) {
 		k.open[p] = &testTransaction{number: k.number}
 	}
 	k.now.Time++
-	txn, builder, next := k.open[p], batch.NewBuilder(batch.None), k.replica.Bounds().HighWatermark
+	txn, builder, next := k.open[p], batch.NewBuilder(batch.None), k.replica.Reads().Bounds().HighWatermark
 	for offset := next; offset < next+2; offset++ {
 		r := keyedRecord{offset, k.now.Time, fmt.Sprint("key-", k.random.IntN(40)), fmt.Sprintf("value %020d", offset)}
 		builder.Append(r.Time, []byte(r.Key), []byte(r.Value), nil)
@@ -89,7 +89,7 @@ func (k *transactionLog) alternate(n int) {
 
 // stable returns the stable offset according to the model.
 func (k *transactionLog) stable() id.Offset {
-	b := k.replica.Bounds()
+	b := k.replica.Reads().Bounds()
 	stable := b.HighWatermark
 	for _, txn := range k.open {
 		stable = min(stable, txn.records[0].Offset)
@@ -104,7 +104,7 @@ func (k *transactionLog) committed(from, until id.Offset) []keyedRecord {
 }
 
 func (k *transactionLog) fetch(f partitions.Fetch) (partitions.FetchAnswer, error) {
-	k.replica.Fetch(f, 0)
+	k.replica.Reads().Fetch(f, 0)
 	out := k.replica.Outbox()
 	if len(out.Reads) == 0 {
 		return out.Fetched[0], out.Fetched[0].Err
@@ -157,7 +157,7 @@ func (k *transactionLog) checkReads(what string, fetch fetchFunc, from, stable i
 
 func (k *transactionLog) checkAll(what string) {
 	k.t.Helper()
-	k.checkReads(what, k.fetch, k.replica.Bounds().LogStart, k.stable())
+	k.checkReads(what, k.fetch, k.replica.Reads().Bounds().LogStart, k.stable())
 }
 
 // restart kills the process and starts it on the given files.

@@ -402,6 +402,6 @@ func (r *Replica) resign(err error) {
 	r.retainer.abandonStarts()
 	r.compactor.resign(err)
 	r.tiering.leader = tierLeader{}
-	r.unpark(err)
-	r.abandonLatest(err)
+	r.reads.unpark(err)
+	r.reads.abandonLatest(err)
 }

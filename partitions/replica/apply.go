@@ -156,17 +156,17 @@ func (r *Replica) apply(entries []*pb.Entry) {
 			panic(&partitions.InvariantError{Invariant: "entries must be applied consecutively", Got: e.Index, Want: r.applied.index + 1})
 		}
 		if e.Term != r.applied.term {
-			r.noteEpoch(e.Term, r.applied.next)
+			r.reads.noteEpoch(e.Term, r.applied.next)
 		}
 		r.summarizer.beforeApply(&e)
 		r.applyEntry(e)
 	}
 	if r.applied.next > next || r.applied.stable() > stable {
-		r.wake() // before the tail evicts, so that fetches at the end are served from memory
+		r.reads.wake() // before the tail evicts, so that fetches at the end are served from memory
 	}
 	r.log.tail.evict(r.applied.index)
 	r.followerReads.lease.applied(r.applied.index)
-	r.serveLatest()
+	r.reads.serveLatest()
 	r.considerCheckpoint()
 }
 

@@ -36,7 +36,7 @@ func BenchmarkReplica(b *testing.B) {
 		b.SetBytes(int64(len(data)))
 		b.ReportAllocs()
 		for b.Loop() {
-			r.Fetch(partitions.Fetch{Request: 2, Offset: 0, MaxBytes: 1 << 20}, 1)
+			r.Reads().Fetch(partitions.Fetch{Request: 2, Offset: 0, MaxBytes: 1 << 20}, 1)
 			r.Outbox()
 		}
 	})

@@ -166,5 +166,5 @@ func (r *Replica) applyConfiguration(e partitions.Entry, before []partitions.Pla
 	r.reconfiguration.proposed, r.reconfiguration.sealed = 0, was.Equal(r.applied.configuration)
 	r.counts.Reconfigurations++
 	r.keepFormerMembers(before)
-	r.reconfirmLatest()
+	r.reads.reconfirmLatest()
 }

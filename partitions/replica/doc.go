@@ -64,7 +64,7 @@
 //
 // # Reading order
 //
-// Start with replica.go. Then read append.go, apply.go and fetch.go for the request path; peers.go,
+// Start with replica.go. Then read append.go, apply.go and reads.go for the request path; peers.go,
 // assignment.go and configuration.go for replication and membership; and message.go for the
 // messages between replicas. partitions/log.go defines the storage interface.
 package replica

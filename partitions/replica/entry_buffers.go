@@ -148,7 +148,7 @@ func (b *entryBuffers) leaseBatches(batches [][]byte) partitions.Lease {
 
 // keptBatches is cachedBatches for a reader that may keep them for any time. Their buffers are never
 // reused.
-func (r *Replica) keptBatches(f partitions.Fetch, until id.Offset) (batches [][]byte, ok bool) {
+func (r *Reads) keptBatches(f partitions.Fetch, until id.Offset) (batches [][]byte, ok bool) {
 	batches, ok = r.cachedBatches(f, until)
 	r.buffers.leaseBatches(batches)
 	return batches, ok

@@ -20,7 +20,7 @@ import (
 type epochStarts map[id.Term]id.Offset
 
 // noteEpoch records where a term begins, and forgets the terms that have left the log.
-func (r *Replica) noteEpoch(term id.Term, start id.Offset) {
+func (r *Reads) noteEpoch(term id.Term, start id.Offset) {
 	if r.epochs == nil {
 		r.epochs = epochStarts{}
 	}
@@ -30,7 +30,7 @@ func (r *Replica) noteEpoch(term id.Term, start id.Offset) {
 
 // epochStart returns the offset at which log.terms[run] begins, but at least the log start. The
 // replica must be a ready leader, so that every term in its log has begun to be applied.
-func (r *Replica) epochStart(run int) (id.Offset, error) {
+func (r *Reads) epochStart(run int) (id.Offset, error) {
 	if run == 0 {
 		return r.firstEpochStart(), nil
 	}
@@ -59,8 +59,8 @@ func (r *Replica) epochStart(run int) (id.Offset, error) {
 // firstEpochStart returns an upper bound for the end of all terms before the log's first entry. A
 // compacted or tiered partition still serves their records, and a consumer positioned among them
 // would mistake a lower bound for a truncation.
-func (r *Replica) firstEpochStart() id.Offset {
-	switch base, end := r.trimmer.base, r.segmentsEnd(); {
+func (r *Reads) firstEpochStart() id.Offset {
+	switch base, end := r.trimming.base, r.host.segmentsEnd(); {
 	case end <= r.applied.logStart:
 		return r.applied.logStart
 	case base == nil:
@@ -72,7 +72,7 @@ func (r *Replica) firstEpochStart() id.Offset {
 
 // respondEpochEnd responds to OffsetEpochEnd for a term before the leader's own. Those terms have
 // ended, so no quorum needs to confirm the result.
-func (r *Replica) respondEpochEnd(l partitions.ListOffsets) {
+func (r *Reads) respondEpochEnd(l partitions.ListOffsets) {
 	terms := r.log.terms
 	next := sort.Search(len(terms), func(i int) bool { return terms[i].Term > l.Epoch })
 	end, err := r.epochStart(next)
@@ -107,8 +107,8 @@ func (l *raftLog) segmentPrecedes(at id.Offset, entry id.Index) bool {
 // EpochAt returns the term in which the record at an offset was appended, or the leader's own term
 // for the high watermark. It returns 0 if the replica is not a ready leader, cannot read its log,
 // or has the record only in a compacted or tiered segment.
-func (r *Replica) EpochAt(at id.Offset) id.Term {
-	if r.serving() != nil || at >= r.applied.logStart && at < r.firstEpochStart() {
+func (r *Reads) EpochAt(at id.Offset) id.Term {
+	if r.host.serving() != nil || at >= r.applied.logStart && at < r.firstEpochStart() {
 		return 0
 	}
 	terms, failed := r.log.terms, false

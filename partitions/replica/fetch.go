@@ -12,7 +12,7 @@ import (
 // response's error is ErrNotLeader, ErrNotReady, ErrThrottled, ErrDamaged or a RangeError.
 // ReadCommitted stops at the stable offset, and returns a batch.Hole in place of aborted batches.
 // now is monotonic time: see Moment. For Fetch.Follower, see followerReads.
-func (r *Replica) Fetch(f partitions.Fetch, now time.Duration) {
+func (r *Reads) Fetch(f partitions.Fetch, now time.Duration) {
 	if err := r.admitFetch(f, now); err != nil {
 		r.respondFetch(f, nil, err)
 		return
@@ -33,11 +33,11 @@ func (r *Replica) Fetch(f partitions.Fetch, now time.Duration) {
 }
 
 // admitFetch returns the error of a fetch that the replica can neither serve nor park.
-func (r *Replica) admitFetch(f partitions.Fetch, now time.Duration) error {
+func (r *Reads) admitFetch(f partitions.Fetch, now time.Duration) error {
 	var err error
-	if f.Follower && r.role == partitions.RoleFollower {
-		err = r.followerReads.admit(f, now)
-	} else if err = r.serving(); err == nil && (f.Offset < r.applied.logStart || f.Offset > r.leading.next) {
+	if f.Follower && *r.role == partitions.RoleFollower {
+		err = r.follower.admit(f, now)
+	} else if err = r.host.serving(); err == nil && (f.Offset < r.applied.logStart || f.Offset > r.leading.next) {
 		err = r.Bounds().OutOfRange(f.Offset)
 	}
 	if err != nil {
@@ -47,7 +47,7 @@ func (r *Replica) admitFetch(f partitions.Fetch, now time.Duration) error {
 }
 
 // unsettled returns an error if the records from an offset on are about to change.
-func (r *Replica) unsettled(from id.Offset) error {
+func (r *Reads) unsettled(from id.Offset) error {
 	if err := r.compactor.unsettled(from); err != nil {
 		return err
 	}
@@ -55,7 +55,7 @@ func (r *Replica) unsettled(from id.Offset) error {
 }
 
 // readEnd returns the offset below which a read may return records.
-func (r *Replica) readEnd(i partitions.Isolation) id.Offset {
+func (r *Reads) readEnd(i partitions.Isolation) id.Offset {
 	if i == partitions.ReadUncommitted {
 		return r.applied.next
 	}
@@ -63,7 +63,7 @@ func (r *Replica) readEnd(i partitions.Isolation) id.Offset {
 }
 
 // read serves a fetch below its readEnd.
-func (r *Replica) read(f partitions.Fetch) {
+func (r *Reads) read(f partitions.Fetch) {
 	until := r.readEnd(f.Isolation)
 	if batches, ok := r.cachedBatches(f, until); ok {
 		r.counts.TailFetches++
@@ -74,13 +74,13 @@ func (r *Replica) read(f partitions.Fetch) {
 		return
 	}
 	r.counts.Fetches++
-	r.outbox.Reads = append(r.outbox.Reads, newRead(f, until, &r.aborted, r.fetchAnswer(f, nil, nil)))
+	r.outbox.Reads = append(r.outbox.Reads, newRead(f, until, r.aborted, r.fetchAnswer(f, nil, nil)))
 }
 
 // cachedBatches reads a fetch's batches from the tail. It fails below the compacted end and the
 // tier end, where the tail may hold removed records.
-func (r *Replica) cachedBatches(f partitions.Fetch, until id.Offset) (batches [][]byte, ok bool) {
-	if f.Offset < r.segmentsEnd() {
+func (r *Reads) cachedBatches(f partitions.Fetch, until id.Offset) (batches [][]byte, ok bool) {
+	if f.Offset < r.host.segmentsEnd() {
 		return nil, false
 	}
 	if batches, ok = r.log.tail.batches(f.Offset, until, f.MaxBytes); !ok || f.Isolation == partitions.ReadUncommitted {
@@ -90,24 +90,24 @@ func (r *Replica) cachedBatches(f partitions.Fetch, until id.Offset) (batches []
 	return batches, err == nil
 }
 
-func (r *Replica) respondFetch(f partitions.Fetch, batches [][]byte, err error) {
+func (r *Reads) respondFetch(f partitions.Fetch, batches [][]byte, err error) {
 	r.counts.Fetches++
 	r.outbox.Fetched = append(r.outbox.Fetched, r.fetchAnswer(f, batches, err))
 }
 
-func (r *Replica) fetchAnswer(f partitions.Fetch, batches [][]byte, err error) partitions.FetchAnswer {
+func (r *Reads) fetchAnswer(f partitions.Fetch, batches [][]byte, err error) partitions.FetchAnswer {
 	a := r.Bounds().FetchAnswer(f.Request, err)
-	a.Batches, a.Follower = batches, f.Follower && r.role != partitions.RoleLeader
+	a.Batches, a.Follower = batches, f.Follower && *r.role != partitions.RoleLeader
 	return a
 }
 
 // wake serves the parked fetches that the high watermark, the stable offset or the log start has
 // passed.
-func (r *Replica) wake() {
+func (r *Reads) wake() {
 	r.removeParked(func(f partitions.Fetch) bool {
 		switch {
 		case f.Offset < r.applied.logStart && !r.ready:
-			r.respondFetch(f, nil, r.notLeader())
+			r.respondFetch(f, nil, r.host.notLeader())
 		case f.Offset < r.applied.logStart:
 			r.respondFetch(f, nil, r.Bounds().OutOfRange(f.Offset))
 		case f.Offset < r.readEnd(f.Isolation):
@@ -120,7 +120,7 @@ func (r *Replica) wake() {
 }
 
 // endWaits responds to the parked fetches whose deadline has passed.
-func (r *Replica) endWaits(now time.Duration) {
+func (r *Reads) endWaits(now time.Duration) {
 	r.removeParked(func(f partitions.Fetch) bool {
 		if f.Until <= now {
 			r.respondFetch(f, nil, nil)
@@ -131,17 +131,17 @@ func (r *Replica) endWaits(now time.Duration) {
 }
 
 // unpark fails all parked fetches.
-func (r *Replica) unpark(err error) {
+func (r *Reads) unpark(err error) {
 	r.removeParked(func(f partitions.Fetch) bool { r.respondFetch(f, nil, err); return true })
 }
 
 // Cancel drops a parked fetch. It gets no response, unless one is already in an Outbox.
-func (r *Replica) Cancel(q partitions.Request) {
+func (r *Reads) Cancel(q partitions.Request) {
 	r.removeParked(func(f partitions.Fetch) bool { return f.Request == q })
 }
 
 // removeParked removes the parked fetches for which done is true, keeping the order of the rest.
-func (r *Replica) removeParked(done func(partitions.Fetch) bool) {
+func (r *Reads) removeParked(done func(partitions.Fetch) bool) {
 	kept := r.parked[:0]
 	for _, f := range r.parked {
 		if !done(f) {

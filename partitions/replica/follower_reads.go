@@ -22,6 +22,7 @@ import (
 type followerReads struct {
 	*replicaState
 	host      followerHost
+	reads     *Reads
 	compactor *Compactor // read only
 	peers     *peers     // read only
 
@@ -33,7 +34,6 @@ type followerReads struct {
 type followerHost interface {
 	following() id.Replica
 	notLeader() error
-	unpark(err error)
 }
 
 // following returns the leader of a follower that votes, or 0.
@@ -46,25 +46,25 @@ func (r *Replica) following() id.Replica {
 
 // FollowerBounds returns the bounds, and reports whether the replica serves fetches as a follower,
 // as of its last tick.
-func (r *Replica) FollowerBounds() (partitions.Bounds, bool) {
-	if !r.followerReads.serves(r.followerReads.lease.now) {
+func (r *Reads) FollowerBounds() (partitions.Bounds, bool) {
+	if !r.follower.serves(r.follower.lease.now) {
 		return partitions.Bounds{}, false
 	}
 	return r.Bounds(), true
 }
 
 // NoteReader tells a follower that a consumer waits on its FollowerBounds.
-func (r *Replica) NoteReader() { r.followerReads.lease.noteReader(r.applied.next) }
+func (r *Reads) NoteReader() { r.follower.lease.noteReader(r.applied.next) }
 
 // AppendReadReplicas appends the nodes of the followers that a leader may send consumers to, ordered
 // by replica. They hold a lease, and are not being moved away.
-func (r *Replica) AppendReadReplicas(nodes []id.Node) []id.Node {
-	if len(r.followerReads.holders) == 0 || !r.ready {
+func (r *Reads) AppendReadReplicas(nodes []id.Node) []id.Node {
+	if len(r.follower.holders) == 0 || !r.ready {
 		return nodes
 	}
-	want := r.reconfiguration.want.Replicas
+	want := r.want.Replicas
 	for _, p := range r.applied.nodes {
-		h := r.followerReads.holders.find(p.Replica)
+		h := r.follower.holders.find(p.Replica)
 		if h != nil && h.flags&flagCurrent != 0 && (len(want) == 0 || wanted(want, p.Replica)) {
 			nodes = append(nodes, p.Node)
 		}
@@ -148,7 +148,7 @@ func (f *followerReads) reset() {
 
 func (f *followerReads) endLease() {
 	if f.lease.held { // so the replica does not lead, and every parked fetch waits at a follower
-		f.host.unpark(f.host.notLeader())
+		f.reads.unpark(f.host.notLeader())
 	}
 	f.lease.revoke()
 }

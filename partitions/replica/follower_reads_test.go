@@ -37,7 +37,7 @@ func newReadGroup(t *testing.T) *readGroup {
 // fetch reads from the follower, and returns the response, or nil if the fetch is parked.
 func (g *readGroup) fetch(offset id.Offset, wait time.Duration) *partitions.FetchAnswer {
 	now := moment(g.now).Elapsed
-	g.members[g.follower].replica.Fetch(partitions.Fetch{Offset: offset, MaxBytes: 1 << 20, Until: now + wait, Follower: true}, now)
+	g.members[g.follower].replica.Reads().Fetch(partitions.Fetch{Offset: offset, MaxBytes: 1 << 20, Until: now + wait, Follower: true}, now)
 	g.collect(g.follower)
 	return g.response()
 }
@@ -52,8 +52,8 @@ func (g *readGroup) response() (a *partitions.FetchAnswer) {
 func (g *readGroup) wantServing(want bool) {
 	g.t.Helper()
 	a := g.fetch(0, 0)
-	listed := slices.Contains(g.members[g.leader].replica.AppendReadReplicas(nil), nodeOf(g.follower))
-	if _, published := g.members[g.follower].replica.FollowerBounds(); published != want || listed != want ||
+	listed := slices.Contains(g.members[g.leader].replica.Reads().AppendReadReplicas(nil), nodeOf(g.follower))
+	if _, published := g.members[g.follower].replica.Reads().FollowerBounds(); published != want || listed != want ||
 		errors.Is(a.Err, partitions.ErrNotLeader) == want {
 		g.t.Fatalf("want serving %t: published %t, listed by the leader %t, response %+v", want, published, listed, a)
 	}
@@ -67,7 +67,7 @@ func TestFollowerServesOnlyCommittedRecords(t *testing.T) {
 	if a := g.fetch(0, 0); a.Err != nil || !a.Follower || len(a.Batches) != 2 || a.HighWatermark != 2 {
 		t.Fatalf("with a third record that is stored and not committed: %+v", a)
 	}
-	g.members[g.follower].replica.Fetch(partitions.Fetch{MaxBytes: 1}, moment(g.now).Elapsed)
+	g.members[g.follower].replica.Reads().Fetch(partitions.Fetch{MaxBytes: 1}, moment(g.now).Elapsed)
 	if g.collect(g.follower); !errors.Is(g.response().Err, partitions.ErrNotLeader) {
 		t.Fatal("the follower served a fetch that was meant for the leader")
 	}
@@ -101,7 +101,7 @@ func TestCommitsAreCoalescedWithoutReaders(t *testing.T) {
 		t.Fatalf("%d appends without readers", n)
 	}
 	g.tick(partitions.HeartbeatTicks)
-	g.members[g.follower].replica.NoteReader()
+	g.members[g.follower].replica.Reads().NoteReader()
 	g.tick(8 * leaseTicks) // a reader of an idle partition is silent
 	if n := appends(); n != 3 {
 		t.Fatalf("%d appends with a reader at one follower", n)
@@ -180,7 +180,7 @@ func TestHeartbeatsAreUnchangedWithoutFollowerReads(t *testing.T) {
 		return false
 	}
 	g.tick(leaseRoundTicks)
-	if nodes := g.members[leader].replica.AppendReadReplicas(nil); len(nodes) > 0 {
+	if nodes := g.members[leader].replica.Reads().AppendReadReplicas(nil); len(nodes) > 0 {
 		t.Fatalf("read replicas: %v", nodes)
 	}
 }

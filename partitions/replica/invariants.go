@@ -19,10 +19,10 @@ func (r *Replica) Check() {
 	holds(r.checkpoint.saved <= a.index && r.checkpoint.pending <= a.index,
 		"a checkpoint must cover only applied entries", r.checkpoint, a.index)
 	holds(!r.ready || r.role == partitions.RoleLeader, "only the leader may be ready to serve requests", r.role, partitions.RoleLeader)
-	holds(len(r.parked) == 0 || r.ready || r.followerReads.lease.held,
-		"fetches may wait only at the leader, or at a follower with a read lease", len(r.parked), 0)
-	for _, f := range r.parked {
-		end := r.readEnd(f.Isolation)
+	holds(len(r.reads.parked) == 0 || r.ready || r.followerReads.lease.held,
+		"fetches may wait only at the leader, or at a follower with a read lease", len(r.reads.parked), 0)
+	for _, f := range r.reads.parked {
+		end := r.reads.readEnd(f.Isolation)
 		holds(f.Offset >= end, "a fetch must wait only if no records are available for it", f.Offset, end)
 	}
 	holds(r.trimmer.base == nil || r.log.first == r.trimmer.base.Index+1, "the log must start directly after its base checkpoint", r.log.first, r.trimmer.base)

@@ -46,7 +46,7 @@ func (k *retainer) proposeStart(d partitions.DeleteRecords, now partitions.Momen
 		return fmt.Errorf("the leader has not written the records before offset %d yet: %w", before, partitions.ErrNotReady)
 	}
 	if before < 0 || before > k.applied.next {
-		return k.host.Bounds().OutOfRange(before)
+		return k.reads.Bounds().OutOfRange(before)
 	}
 	if before <= k.applied.logStart && d.Before != partitions.EverythingSoFar {
 		return nil

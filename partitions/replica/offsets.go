@@ -20,8 +20,8 @@ type latest struct {
 
 // ListOffsets responds through an Outbox: at once, after a ReadIndex, or with a Search for the
 // owner to run. The response's error is ErrNotLeader, ErrNotReady or ErrDamaged.
-func (r *Replica) ListOffsets(l partitions.ListOffsets) {
-	if err := r.serving(); err != nil {
+func (r *Reads) ListOffsets(l partitions.ListOffsets) {
+	if err := r.host.serving(); err != nil {
 		r.respondOffsets(l, 0, err)
 		return
 	}
@@ -37,12 +37,12 @@ func (r *Replica) ListOffsets(l partitions.ListOffsets) {
 	case partitions.OffsetLatest, partitions.OffsetEpochEnd:
 		r.latest = append(r.latest, latest{list: l})
 		r.requestConfirmation(l.Request)
-		r.drain()
+		r.host.drain()
 	case partitions.OffsetAtTime, partitions.OffsetAppended:
 		until := r.readEnd(l.Isolation)
 		s := Search{Time: l.Time, From: r.applied.logStart, Until: until, Answer: r.offsetAnswer(l, until, nil)}
 		if l.At == partitions.OffsetAppended {
-			s.appended = appendedSearch{lo: r.log.first, hi: r.appliedInLog() + 1, stride: 1}
+			s.appended = appendedSearch{lo: r.log.first, hi: r.host.appliedInLog() + 1, stride: 1}
 			s.appended.redated = redatePointOf(&r.applied.redating)
 		}
 		r.outbox.Searches = append(r.outbox.Searches, s)
@@ -51,13 +51,13 @@ func (r *Replica) ListOffsets(l partitions.ListOffsets) {
 	}
 }
 
-func (r *Replica) requestConfirmation(q partitions.Request) {
+func (r *Reads) requestConfirmation(q partitions.Request) {
 	r.node.ReadIndex(binary.LittleEndian.AppendUint64(nil, uint64(q)))
 }
 
 // reconfirmLatest repeats the pending confirmations if this replica has become the sole voter. Raft
 // completes them only on a peer's response, which may never come.
-func (r *Replica) reconfirmLatest() {
+func (r *Reads) reconfirmLatest() {
 	if c := r.applied.configuration; len(c.Voters) != 1 || !c.Votes(r.options.Replica) || len(c.Outgoing) > 0 {
 		return
 	}
@@ -69,7 +69,7 @@ func (r *Replica) reconfirmLatest() {
 }
 
 // confirm records that a quorum still followed this leader after a request arrived.
-func (r *Replica) confirm(state raft.ReadState) {
+func (r *Reads) confirm(state raft.ReadState) {
 	q := partitions.Request(binary.LittleEndian.Uint64(state.RequestCtx))
 	for i := range r.latest {
 		if r.latest[i].list.Request == q {
@@ -80,7 +80,7 @@ func (r *Replica) confirm(state raft.ReadState) {
 }
 
 // serveLatest responds to the confirmed requests whose index is applied.
-func (r *Replica) serveLatest() {
+func (r *Reads) serveLatest() {
 	kept := r.latest[:0]
 	for _, l := range r.latest {
 		if l.confirmed && l.index <= r.applied.index {
@@ -92,14 +92,14 @@ func (r *Replica) serveLatest() {
 	r.latest = kept
 }
 
-func (r *Replica) abandonLatest(err error) {
+func (r *Reads) abandonLatest(err error) {
 	for _, l := range r.latest {
 		r.respondOffsets(l.list, 0, fmt.Errorf("while confirming leadership: %w", err))
 	}
 	r.latest = nil
 }
 
-func (r *Replica) respondOffsets(l partitions.ListOffsets, at id.Offset, err error) {
+func (r *Reads) respondOffsets(l partitions.ListOffsets, at id.Offset, err error) {
 	a := r.offsetAnswer(l, at, err)
 	switch {
 	case err != nil:
@@ -111,6 +111,6 @@ func (r *Replica) respondOffsets(l partitions.ListOffsets, at id.Offset, err err
 	r.outbox.Offsets = append(r.outbox.Offsets, a)
 }
 
-func (r *Replica) offsetAnswer(l partitions.ListOffsets, at id.Offset, err error) partitions.OffsetAnswer {
+func (r *Reads) offsetAnswer(l partitions.ListOffsets, at id.Offset, err error) partitions.OffsetAnswer {
 	return r.Bounds().OffsetAnswer(l.Request, at, err)
 }

@@ -83,11 +83,11 @@ type Outbox struct {
 
 	Queued      []QueueAnswer
 	QueueReads  []*QueueRead          // to be run in the background; then Queues.ReadDone for each
-	DeadLetters []*queues.DeadLetters // to be written; then DeadLettersDone for each
+	DeadLetters []*queues.DeadLetters // to be written; then Queues.DeadLettersDone for each
 
 	Compacted []partitions.CompactAnswer
 	Plan      *CompactionPlan     // to be run in the background; then Planned
-	Polls     []partitions.Placed // followers to ask for their compacted end; then Polled for each
+	Polls     []partitions.Placed // followers to ask for their compacted end; then Compactor.Polled for each
 	Pull      *Pull
 
 	Summaries []partitions.Summary // to be saved in the log's SummaryStore, in the background

@@ -4,16 +4,21 @@ import "troupe/partitions"
 
 // connect gives each part of a replica its host, and the other parts that it uses.
 func (r *Replica) connect(now partitions.Moment) {
+	r.reads = Reads{
+		replicaState: &r.replicaState, host: r, node: &r.node, follower: &r.followerReads, buffers: &r.buffers,
+		role: &r.role, leading: &r.leading, want: &r.reconfiguration.want, aborted: &r.aborted,
+		compactor: &r.compactor, tiering: &r.tiering, trimming: &r.trimmer.trimming,
+	}
 	r.compactor = Compactor{
 		replicaState: &r.replicaState, host: r, trimmer: &r.trimmer, retainer: &r.retainer, peers: &r.peers,
 		aborted: &r.aborted, store: r.options.Log.Compacted(), manifest: partitions.ManifestOf(r.options.Log),
 	}
-	r.queues = Queues{replicaState: &r.replicaState, host: r, compactor: &r.compactor, aborted: &r.aborted}
+	r.queues = Queues{replicaState: &r.replicaState, host: r, reads: &r.reads, compactor: &r.compactor, aborted: &r.aborted}
 	r.transactions = transactionWriter{replicaState: &r.replicaState, host: r}
 	r.tiering = Tiering{replicaState: &r.replicaState, host: r, retainer: &r.retainer, aborted: &r.aborted}
 	r.summarizer = summarizer{replicaState: &r.replicaState, store: r.options.Log.Summaries()}
 	r.followerReads = followerReads{
-		replicaState: &r.replicaState, host: r, compactor: &r.compactor, peers: &r.peers,
+		replicaState: &r.replicaState, host: r, reads: &r.reads, compactor: &r.compactor, peers: &r.peers,
 		lease: readLease{opened: now.Elapsed, now: now.Elapsed},
 	}
 	r.choice = leaderChoice{
@@ -32,7 +37,7 @@ func (r *Replica) connect(now partitions.Moment) {
 	}
 	r.retainer = retainer{
 		replicaState: &r.replicaState, host: r, compactor: &r.compactor, leading: &r.leading, node: &r.node,
-		trimmer: &r.trimmer, queues: &r.queues, clock: &r.clock,
+		trimmer: &r.trimmer, queues: &r.queues, reads: &r.reads, clock: &r.clock,
 	}
 	r.reconfiguration = reconfiguration{
 		replicaState: &r.replicaState, host: r, node: &r.node, leading: &r.leading, choice: &r.choice,

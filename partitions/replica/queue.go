@@ -57,6 +57,7 @@ func (q *QueueRead) Run(log partitions.Log, lend func(func(*batch.Decompressor))
 type Queues struct {
 	*replicaState
 	host      queueHost
+	reads     *Reads
 	compactor *Compactor                // read only
 	aborted   *partitions.AbortedRanges // read only
 
@@ -69,13 +70,11 @@ type Queues struct {
 // queueHost is what Queues needs its replica to do.
 type queueHost interface {
 	serving() error
-	unsettled(from id.Offset) error
 	entryTime(now partitions.Moment) id.Timestamp
 	Believe(now partitions.Moment) partitions.Moment
 	doubtsTime(now partitions.Moment) bool
 	clockStatus() ClockStatus
 	proposeQueueEntry(at id.Timestamp, payload []byte) error
-	keptBatches(f partitions.Fetch, until id.Offset) (batches [][]byte, ok bool)
 }
 
 // Queues returns the replica's part of queues.
@@ -98,10 +97,10 @@ func (s queueLog) Cached(from, until id.Offset, maxBytes int, readCommitted bool
 	if readCommitted {
 		f.Isolation = partitions.ReadCommitted
 	}
-	if s.host.unsettled(from) != nil {
+	if s.reads.unsettled(from) != nil {
 		return nil, false
 	}
-	return s.host.keptBatches(f, until)
+	return s.reads.keptBatches(f, until)
 }
 
 func (s *Queues) bounds() queues.Bounds {
@@ -304,7 +303,7 @@ func (s *Queues) collect() {
 		s.outbox.Queued = append(s.outbox.Queued, QueueAnswer{partitions.Request(reply.Request), reply.Answer})
 	}
 	for _, read := range out.Reads {
-		job := &QueueRead{read: read, rejected: s.host.unsettled(read.From())}
+		job := &QueueRead{read: read, rejected: s.reads.unsettled(read.From())}
 		if read.ReadCommitted {
 			job.aborted = *s.aborted
 		}

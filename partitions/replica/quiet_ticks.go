@@ -19,18 +19,18 @@ func (r *Replica) QuietTicks(now time.Duration) int {
 	if r.failure != nil || r.stateMachine != nil || !r.reconfiguration.isSealed() || !r.reconfiguration.settled() || r.checkpoint.turn.waiting {
 		return 0
 	}
-	if r.role == partitions.RoleFollower && r.leader != 0 && len(r.parked) == 0 && !r.crash.running() && !r.sleep.promise.open {
+	if r.role == partitions.RoleFollower && r.leader != 0 && len(r.reads.parked) == 0 && !r.crash.running() && !r.sleep.promise.open {
 		return max(0, overdueTicks-r.peers.silentTicks)
 	}
-	if !r.ready || len(r.parked) > maxQuietParked || r.transactions.waiting() || len(r.peers.snapshots) > 0 {
+	if !r.ready || len(r.reads.parked) > maxQuietParked || r.transactions.waiting() || len(r.peers.snapshots) > 0 {
 		return 0
 	}
 	if r.mayTransfer() {
 		return 0
 	}
 	ticks := partitions.HeartbeatTicks - (r.peers.ticks - r.peers.lastHeartbeat)
-	for i := range r.parked {
-		ticks = min(ticks, int((r.parked[i].Until-now)/(partitions.TickMillis*time.Millisecond)))
+	for i := range r.reads.parked {
+		ticks = min(ticks, int((r.reads.parked[i].Until-now)/(partitions.TickMillis*time.Millisecond)))
 	}
 	return max(0, int(min(time.Duration(ticks), (r.queues.wakeAt()-max(now, 0))/(partitions.TickMillis*time.Millisecond))))
 }

@@ -49,7 +49,7 @@ func TestQuietTicksEndBeforeAFetchExpires(t *testing.T) {
 		}
 	}
 	now := moment(g.now).Elapsed
-	replica.Fetch(partitions.Fetch{Request: 1, MaxBytes: 1, Until: now + 3*partitions.TickMillis*time.Millisecond/2}, now)
+	replica.Reads().Fetch(partitions.Fetch{Request: 1, MaxBytes: 1, Until: now + 3*partitions.TickMillis*time.Millisecond/2}, now)
 	if got := replica.QuietTicks(now); got != 1 {
 		t.Errorf("%d quiet ticks before a deadline in one and a half", got)
 	}

@@ -111,7 +111,7 @@ func TestEndOffsetWhileVotersLeave(t *testing.T) {
 		steps := 0
 		g.until(0, func() bool { steps++; return steps > arrival || alone() })
 		late = alone()
-		leader.ListOffsets(partitions.ListOffsets{Request: 1000, At: partitions.OffsetLatest})
+		leader.Reads().ListOffsets(partitions.ListOffsets{Request: 1000, At: partitions.OffsetLatest})
 		g.collect(sole)
 		g.until(0, alone)
 		g.tick(20)

@@ -147,22 +147,20 @@ type Replica struct {
 	// undrained is set if Raft has input whose output drain has not processed yet.
 	undrained bool
 
-	writes  writes             // submitted, not yet durable
-	leading leading            // zero unless the replica is a ready leader
-	parked  []partitions.Fetch // in order of arrival; every Offset lies at or above its readEnd
-	full    error              // why batches are rejected while the disk is below its reserve; nil otherwise
-	latest  []latest
+	writes  writes  // submitted, not yet durable
+	leading leading // zero unless the replica is a ready leader
+	full    error   // why batches are rejected while the disk is below its reserve; nil otherwise
 
 	aborted         partitions.AbortedRanges
 	buffers         entryBuffers
 	checkpoint      checkpointing
-	epochs          epochStarts
 	trimmer         trimmer
 	retainer        retainer
 	peers           peers
 	reconfiguration reconfiguration
 	catchUp         catchUpReads
 
+	reads        Reads
 	compactor    Compactor
 	queues       Queues
 	transactions transactionWriter
@@ -367,7 +365,7 @@ func (r *Replica) Tick(now time.Duration) {
 	r.restored.tick(r.leader)
 	r.catchUp.tick(r.applied.index, r.log.last)
 	r.followerReads.tick(now)
-	r.endWaits(now)
+	r.reads.endWaits(now)
 	r.transactions.tick(now)
 	r.queues.tick(now)
 	r.watchSnapshots()
@@ -400,7 +398,7 @@ func (r *Replica) tickRaft() {
 // Idle reports whether ticks would change nothing: the replica is its partition's only member and
 // leads it, no request, checkpoint or trim is waiting, no write is deferred, and the assignment is reached.
 func (r *Replica) Idle() bool {
-	return r.failure != nil || r.ready && r.votesAlone() && len(r.parked) == 0 && !r.writes.deferred && r.reconfiguration.settled() && r.reconfiguration.isSealed() &&
+	return r.failure != nil || r.ready && r.votesAlone() && len(r.reads.parked) == 0 && !r.writes.deferred && r.reconfiguration.settled() && r.reconfiguration.isSealed() &&
 		!r.transactions.waiting() && r.queues.wakeAt() == queues.Never && !r.checkpoint.turn.waiting && !r.trimmer.trimDelayed() &&
 		!r.retainer.lostStart()
 }

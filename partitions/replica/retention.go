@@ -15,6 +15,7 @@ type retainer struct {
 	*replicaState
 	retaining
 	host   retainerHost
+	reads  *Reads         // read only
 	starts []pendingStart // proposed and not applied
 	queues *Queues
 
@@ -32,7 +33,6 @@ type retainer struct {
 // retainerHost is what a retainer needs its replica to do.
 type retainerHost interface {
 	serving() error
-	Bounds() partitions.Bounds
 	segmentsEnd() id.Offset
 	appliedInLog() id.Index
 	Believe(now partitions.Moment) partitions.Moment

@@ -209,7 +209,7 @@ func (s *schedule) produce(r *scheduled) {
 	if s.oneIn(2) {
 		s.requests++
 		s.floors[s.requests] = s.end
-		r.replica.ListOffsets(partitions.ListOffsets{Request: s.requests, At: partitions.OffsetLatest})
+		r.replica.Reads().ListOffsets(partitions.ListOffsets{Request: s.requests, At: partitions.OffsetLatest})
 	}
 	s.collect(r)
 }
@@ -369,7 +369,7 @@ func (s *schedule) checkState(r *scheduled) {
 		s.note("elected", r)
 	}
 	s.commit(r)
-	end := r.replica.Bounds().HighWatermark
+	end := r.replica.Reads().Bounds().HighWatermark
 	if known, ok := s.ends[r.status.Applied]; ok && known != end {
 		s.fail("after entry %d, replica %d ends at offset %d and another at %d", r.status.Applied, r.id, end, known)
 	}
@@ -394,7 +394,7 @@ func (s *schedule) checkResponses(r *scheduled, o *replica.Outbox) {
 		if s.rolledBack {
 			s.checkMajority(r)
 		}
-		if a.Base < s.floors[a.Request] || a.Base >= r.replica.Bounds().HighWatermark {
+		if a.Base < s.floors[a.Request] || a.Base >= r.replica.Reads().Bounds().HighWatermark {
 			s.fail("replica %d acknowledges offset %d, which is taken or not committed", r.id, a.Base)
 		}
 		s.answered, s.end = max(s.answered, a.Request), max(s.end, a.Base+1)

@@ -131,7 +131,7 @@ func TestLeaderDoesNotReuseCompactedOffsets(t *testing.T) {
 			r.Persisted(w.Sequence)
 		}
 	}
-	if ready, end := r.RaftStatus().Ready, r.Bounds().HighWatermark; !ready || end != 5 {
+	if ready, end := r.RaftStatus().Ready, r.Reads().Bounds().HighWatermark; !ready || end != 5 {
 		t.Errorf("ready %t at offset %d, want ready at offset 5", ready, end)
 	}
 }

@@ -219,8 +219,8 @@ func (r *Replica) WakeAt() time.Duration {
 		return 0
 	}
 	at := min(r.queues.wakeAt(), s.offerDeadline(), s.promiseDeadline())
-	for i := range r.parked {
-		at = min(at, r.parked[i].Until)
+	for i := range r.reads.parked {
+		at = min(at, r.reads.parked[i].Until)
 	}
 	if r.writes.deferred {
 		at = min(at, s.lastTick+time.Duration(commitDelayTicks-r.writes.deferredTicks)*tickTime)
@@ -234,7 +234,7 @@ func (r *Replica) WakeAt() time.Duration {
 // countsTicks reports whether the replica waits for something that only ticks advance.
 func (r *Replica) countsTicks() bool {
 	t := &r.trimmer
-	return len(r.parked) > maxQuietParked || r.transactions.waiting() || r.checkpoint.turn.waiting ||
+	return len(r.reads.parked) > maxQuietParked || r.transactions.waiting() || r.checkpoint.turn.waiting ||
 		t.pace.busy || t.awaits != 0 || t.compacted.delayed || r.restored.pending ||
 		r.writes.deferred && r.log.changed > r.writes.writtenCommit ||
 		!r.reconfiguration.settled() || r.ready && (r.retainer.lostStart() || r.choice.own() != r.choice.noticed)
@@ -257,5 +257,5 @@ func (r *Replica) quietLeader() bool {
 
 // awaitsFollowers reports whether a leader needs Raft's clock for a ReadIndex, a snapshot or a transfer.
 func (r *Replica) awaitsFollowers() bool {
-	return len(r.latest) > 0 || len(r.peers.snapshots) > 0 || r.node.BasicStatus().LeadTransferee != 0
+	return len(r.reads.latest) > 0 || len(r.peers.snapshots) > 0 || r.node.BasicStatus().LeadTransferee != 0
 }

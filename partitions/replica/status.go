@@ -21,7 +21,7 @@ func (r *Replica) Status() partitions.Status {
 		Partition: r.options.Partition, Replica: r.options.Replica, Node: r.options.Node, Role: r.role, Term: r.term, Leader: r.leader,
 		LeaderNode: r.nodeOf(r.leader), Joint: len(r.applied.configuration.Outgoing) > 0, Assignment: r.applied.assignment, Settled: r.reconfiguration.settled(),
 		Ready: r.ready, LogStart: r.applied.logStart, HighWatermark: r.applied.next, Applied: r.applied.index,
-		First: r.log.first, Last: r.log.last, Parked: len(r.parked), Uncommitted: r.leading.bytes, Producers: r.applied.producers.order.Len(),
+		First: r.log.first, Last: r.log.last, Parked: len(r.reads.parked), Uncommitted: r.leading.bytes, Producers: r.applied.producers.order.Len(),
 		Log: r.options.Log.Size(), Counts: r.counts,
 		Compaction: r.compactor.status(), Tier: r.tiering.Status(), Asleep: r.sleep.offer.asleep,
 	}

@@ -83,9 +83,9 @@ func (s *story) run(t *testing.T, d *datadriven.TestData) string {
 		if d.MaybeScanArgs(t, "wait", &n) {
 			f.Until = s.now.Elapsed + time.Duration(n)*time.Millisecond
 		}
-		s.replica.Fetch(f, s.now.Elapsed)
+		s.replica.Reads().Fetch(f, s.now.Elapsed)
 	case "cancel":
-		s.replica.Cancel(partitions.Request(q))
+		s.replica.Reads().Cancel(partitions.Request(q))
 	case "list":
 		l := partitions.ListOffsets{Request: partitions.Request(q), At: partitions.OffsetLatest}
 		if d.HasArg("earliest") {
@@ -94,7 +94,7 @@ func (s *story) run(t *testing.T, d *datadriven.TestData) string {
 		if d.MaybeScanArgs(t, "time", &n) {
 			l.At, l.Time = partitions.OffsetAtTime, id.Timestamp(n)
 		}
-		s.replica.ListOffsets(l)
+		s.replica.Reads().ListOffsets(l)
 	case "tick":
 		n = 1
 		d.MaybeScanArgs(t, "n", &n)

@@ -21,6 +21,7 @@ func TestGapInTheTail(t *testing.T) {
 		return out
 	}
 	r := &Replica{compactor: Compactor{manifest: partitions.ManifestOf(nil)}}
+	r.reads = Reads{replicaState: &r.replicaState, host: r, role: &r.role, aborted: &r.aborted}
 	r.log = &raftLog{tail: newTail(5, 1<<20)}
 	push := func(e partitions.Entry) {
 		r.log.tail.push(e, toRaft(e))
@@ -32,7 +33,7 @@ func TestGapInTheTail(t *testing.T) {
 	r.applied.next = 500
 	fetch := func(from, skip id.Offset, batches int) {
 		t.Helper()
-		r.read(partitions.Fetch{Offset: from, MaxBytes: 1})
+		r.reads.read(partitions.Fetch{Offset: from, MaxBytes: 1})
 		a := r.Outbox().Fetched
 		if len(a) != 1 || a[0].Skip != skip || len(a[0].Batches) != batches {
 			t.Errorf("from %d: %+v", from, a)

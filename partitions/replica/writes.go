@@ -268,7 +268,7 @@ func (r *Replica) drain() {
 		// could then elect it, and after a crash elect it again in the same term, with another log.
 		r.respondAfterPending(voteRequests)
 		for _, state := range ready.ReadStates {
-			r.confirm(state)
+			r.reads.confirm(state)
 		}
 	}
 }

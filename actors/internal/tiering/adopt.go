@@ -53,7 +53,7 @@ type adoption struct {
 }
 
 func (a *adoption) judge() {
-	m, tiering, end := a.newer, a.r.tiering(), a.r.host.Replica().Bounds().HighWatermark
+	m, tiering, end := a.newer, a.r.tiering(), a.r.host.Replica().Reads().Bounds().HighWatermark
 	var added int
 	added, a.extends = m.Extends(a.state)
 	// A commit deletes the previous manifest, and from level 16 on the first is empty: see startTask.

@@ -143,7 +143,7 @@ func (r *Runner) startTask() {
 	if r.task != nil || now.Elapsed < r.retryAt || !r.leadsIn(r.term) {
 		return
 	}
-	state, logStart := r.tiering().State(), r.host.Replica().Bounds().LogStart
+	state, logStart := r.tiering().State(), r.host.Replica().Reads().Bounds().LogStart
 	upload, err := r.tiering().UploadDue(now)
 	r.problems.blocked = err
 	t := &task{r: r, term: r.term, at: r.location(), state: state, upload: upload}

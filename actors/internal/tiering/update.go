@@ -94,7 +94,7 @@ func (t *task) poll() {
 	}
 }
 
-func (t *task) logStart() id.Offset { return t.r.host.Replica().Bounds().LogStart }
+func (t *task) logStart() id.Offset { return t.r.host.Replica().Reads().Bounds().LogStart }
 
 // expiredBefore returns the offset below which the next manifest omits segments.
 func (t *task) expiredBefore() id.Offset {
