@@ -6,6 +6,7 @@ import (
 	"math"
 	"sync/atomic"
 
+	"troupe/actors/internal/env"
 	"troupe/partitions"
 	"troupe/partitions/catalog"
 	"troupe/partitions/id"
@@ -62,7 +63,7 @@ func (a *abandonedLogs) expireSoon() {
 	if !a.seams.Disk.HasAbandoned() || a.expiring.Swap(true) {
 		return
 	}
-	a.seams.Pool.Run(WorkOpen, func() { // background work could wait until the disk is full
+	a.seams.Pool.Run(env.WorkOpen, func() { // background work could wait until the disk is full
 		defer a.expiring.Store(false)
 		defer a.RecoverPanic("abandoned logs", func(error) {})
 		err := a.expire()

@@ -2,7 +2,7 @@ package actors
 
 import "troupe/actors/internal/env"
 
-// These released names are defined in internal packages. To read the fields and methods of a type,
+// Programs reach package env through these names. To read the fields and methods of a type,
 // pass its definition to go doc, as in `go doc ./actors/internal/env Store`.
 
 // Clock is the broker's only source of time.
@@ -46,16 +46,8 @@ type Pool = env.Pool
 // Work is the kind of a job, which determines its priority.
 type Work = env.Work
 
-// The kinds of jobs, most urgent first.
-const (
-	WorkWrite      = env.WorkWrite      // writes of an open partition: entries, votes, checkpoints, and whatever blocks its next write
-	WorkRead       = env.WorkRead       // reads of records for clients
-	WorkOpen       = env.WorkOpen       // creating, opening and closing logs
-	WorkBackground = env.WorkBackground // scrubs, digests, removals and other work that is not latency-sensitive
-	WorkCompact    = env.WorkCompact    // steps of compaction passes, of copies of their output, and of uploads
-	WorkCatchUp    = env.WorkCatchUp    // reads for followers that lag
-	WorkPlan       = env.WorkPlan       // runs of the planner and lists of clients or bounds, which need no disk
-)
+// WorkRead is the kind of reads of records for clients.
+const WorkRead = env.WorkRead
 
 // Store is the object store of tiered storage. bucket is the URL in the cluster's settings, and keys
 // are relative to it.

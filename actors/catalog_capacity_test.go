@@ -6,6 +6,7 @@ import (
 	"testing"
 	"time"
 
+	"troupe/actors/internal/env"
 	"troupe/partitions"
 	"troupe/partitions/catalog"
 	"troupe/partitions/id"
@@ -35,7 +36,7 @@ type planPool struct {
 }
 
 func (p planPool) Run(kind Work, job func()) {
-	if kind == WorkPlan && p.c.stallsPlans {
+	if kind == env.WorkPlan && p.c.stallsPlans {
 		p.c.stalled = append(p.c.stalled, func() { p.Pool.Run(kind, job) })
 		return
 	}

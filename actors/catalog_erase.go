@@ -3,6 +3,7 @@ package actors
 import (
 	"slices"
 
+	"troupe/actors/internal/env"
 	"troupe/partitions/catalog"
 	"troupe/partitions/id"
 )
@@ -39,7 +40,7 @@ func (c *catalogActor) eraseDoomed() {
 		if isAbandoned(c.state, d.Partition, d.Replica) {
 			erase = s.abandoned.setAside
 		}
-		s.seams.Pool.Run(WorkBackground, func() {
+		s.seams.Pool.Run(env.WorkBackground, func() {
 			m := erased{replica: d.Replica}
 			defer func() { s.send(self, m) }()
 			defer s.RecoverPanic("erase", func(err error) { m.err = err })

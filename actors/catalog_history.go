@@ -4,6 +4,7 @@ import (
 	"strconv"
 	"sync/atomic"
 
+	"troupe/actors/internal/env"
 	"troupe/partitions"
 	"troupe/partitions/catalog"
 	"troupe/partitions/id"
@@ -41,7 +42,7 @@ func (k *registerCompaction) noteRemoved(s *shared, state *catalog.State, remove
 		return
 	}
 	k.removed = 0
-	s.seams.Pool.Run(WorkBackground, func() {
+	s.seams.Pool.Run(env.WorkBackground, func() {
 		defer k.running.Store(false)
 		defer s.RecoverPanic("register", func(error) {})
 		if err := s.seams.Disk.CompactRegister(firstUncreated(state, s.node, s.seams.Disk.Registered)); err != nil {

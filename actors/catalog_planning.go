@@ -5,6 +5,7 @@ import (
 	"slices"
 	"time"
 
+	"troupe/actors/internal/env"
 	"troupe/actors/planner"
 	"troupe/partitions"
 	"troupe/partitions/catalog"
@@ -100,7 +101,7 @@ func (p *planning) start(c *controller, in *planner.Input, now time.Duration) {
 	p.running = true
 	s, self, reports := c.shared, c.host.Self(), c.capacities.reports(in.State)
 	m := plannerResult{input: in, planner: c.planner}
-	s.seams.Pool.Run(WorkPlan, func() {
+	s.seams.Pool.Run(env.WorkPlan, func() {
 		defer func() { s.send(self, m) }()
 		defer s.RecoverPanic("planner", func(err error) { m.err = err })
 		if renew {

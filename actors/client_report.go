@@ -5,6 +5,7 @@ import (
 	"fmt"
 	"time"
 
+	"troupe/actors/internal/env"
 	"troupe/partitions"
 	"troupe/partitions/catalog"
 	"troupe/partitions/id"
@@ -85,7 +86,7 @@ func (r *Router) reportClients(q *clientsRequest) {
 		q.reject(fmt.Errorf("broker %v does not serve clients yet: %w", r.shared.node, partitions.ErrNotReady))
 		return
 	}
-	r.shared.seams.Pool.Run(WorkPlan, func() {
+	r.shared.seams.Pool.Run(env.WorkPlan, func() {
 		defer r.shared.RecoverPanic("client report", q.reject)
 		q.respond((*report)(q.query))
 	})

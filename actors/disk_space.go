@@ -7,6 +7,7 @@ import (
 
 	"github.com/asynkron/protoactor-go/actor"
 
+	"troupe/actors/internal/env"
 	"troupe/actors/planner"
 	"troupe/partitions"
 	"troupe/partitions/catalog"
@@ -133,7 +134,7 @@ func (w *diskMonitor) Receive(c actor.Context) {
 // so they do not pile up on a stalled disk.
 func (w *diskMonitor) measure() {
 	s, self := w.shared, w.self
-	s.seams.Pool.Run(WorkWrite, func() {
+	s.seams.Pool.Run(env.WorkWrite, func() {
 		var m measured
 		defer func() { s.send(self, m) }()
 		defer s.RecoverPanic("space", func(err error) { m.err = err })

@@ -7,6 +7,7 @@ import (
 	"sync"
 	"sync/atomic"
 
+	"troupe/actors/internal/env"
 	"troupe/partitions/id"
 )
 
@@ -45,7 +46,7 @@ func (d *divergedLogs) refreshSoon() {
 	if known := d.paths.Load(); known != nil && len(*known) == 0 || d.queued.Swap(true) {
 		return
 	}
-	d.seams.Pool.Run(WorkOpen, func() {
+	d.seams.Pool.Run(env.WorkOpen, func() {
 		defer d.queued.Store(false)
 		defer d.RecoverPanic("diverged logs", func(error) {})
 		d.listing.Lock()

@@ -5,6 +5,7 @@ import (
 	"fmt"
 	"slices"
 
+	"troupe/actors/internal/env"
 	"troupe/partitions"
 	"troupe/partitions/catalog"
 	"troupe/partitions/id"
@@ -54,7 +55,7 @@ func (s *shared) inspect(running *address, q *describeRequest) {
 		q.respond(partitions.Status{Partition: q.partition, Replica: q.replica, Role: partitions.RoleOpening})
 		return
 	}
-	s.seams.Pool.Run(WorkOpen, func() {
+	s.seams.Pool.Run(env.WorkOpen, func() {
 		defer s.RecoverPanic("inspect", q.reject)
 		q.respond(s.inspectRuined(q.partition, q.replica))
 	})

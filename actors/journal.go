@@ -4,6 +4,7 @@ import (
 	"sync/atomic"
 	"time"
 
+	"troupe/actors/internal/env"
 	"troupe/partitions"
 )
 
@@ -29,9 +30,9 @@ const journalTicks = 500 / partitions.TickMillis
 
 // useJournal connects the disk's journal to the pool.
 func (s *shared) useJournal() {
-	s.seams.Disk.UseJournal(func(job func()) { s.seams.Pool.Run(WorkWrite, job) }, func(err error) {
+	s.seams.Disk.UseJournal(func(job func()) { s.seams.Pool.Run(env.WorkWrite, job) }, func(err error) {
 		// The journal holds a lock that partitions need, and the log's writer may block.
-		s.seams.Pool.Run(WorkBackground, func() {
+		s.seams.Pool.Run(env.WorkBackground, func() {
 			s.log.Warn("commit journal error; writes stay durable, but may be slower until it is resolved", "error", err)
 		})
 	})
@@ -69,7 +70,7 @@ func (s *storage) startCommit(instance uint64, log CommitLog) {
 	if log, ok := log.(DeferringLog); ok && log.TryCommit(s.batch, c.finish) {
 		return
 	}
-	s.seams.Pool.Run(WorkWrite, func() {
+	s.seams.Pool.Run(env.WorkWrite, func() {
 		defer s.RecoverPanic("write", c.finish)
 		log.Commit(s.batch, c.finish)
 	})

@@ -7,6 +7,7 @@ import (
 	"time"
 
 	"troupe/actors/internal/delta"
+	"troupe/actors/internal/env"
 	"troupe/partitions"
 	"troupe/partitions/catalog"
 	"troupe/partitions/id"
@@ -109,7 +110,7 @@ func (r *Router) LeaderBounds(done func(map[id.Partition]partitions.Bounds)) {
 		}
 		p.request(id.Partition{}, q)
 	}
-	r.shared.seams.Pool.Run(WorkPlan, func() {
+	r.shared.seams.Pool.Run(env.WorkPlan, func() {
 		defer s.countDown()
 		defer r.shared.RecoverPanic("bounds", func(error) {})
 		s.own = r.ledBounds()
@@ -139,7 +140,7 @@ func (s *boundsSurvey) countDown() {
 	if !last {
 		return
 	}
-	s.router.shared.seams.Pool.Run(WorkPlan, func() {
+	s.router.shared.seams.Pool.Run(env.WorkPlan, func() {
 		var all map[id.Partition]partitions.Bounds
 		defer func() { s.router.shared.safely(func() { s.done(all) }) }()
 		defer s.router.shared.RecoverPanic("bounds", func(error) {})
@@ -191,7 +192,7 @@ func (n *Node) serveBounds(from *peer, in inbound, r frameReader) error {
 		return err
 	}
 	q := decoded.(*boundsRequest)
-	n.shared.seams.Pool.Run(WorkPlan, func() {
+	n.shared.seams.Pool.Run(env.WorkPlan, func() {
 		defer n.shared.RecoverPanic("bounds", q.reject)
 		list := boundsFormat.Next(delta.List[ledBounds]{}, n.router.ledBounds())
 		q.respond(encodeBoundsChanges(from.lists.ownBounds.SendSince(boundsFormat, q.digest, list)), nil)

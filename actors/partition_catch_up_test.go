@@ -5,6 +5,7 @@ import (
 	"testing"
 	"time"
 
+	"troupe/actors/internal/env"
 	"troupe/partitions"
 	"troupe/partitions/catalog"
 	"troupe/partitions/id"
@@ -154,7 +155,7 @@ func TestNoActorReadsForAFollower(t *testing.T) {
 func TestCatchUpWaitsForTheReceiversDisk(t *testing.T) {
 	c := newBacklogCluster(t, 12, Limits{})
 	c.stalls = func(b *testBroker, kind Work) bool {
-		return b == c.away && kind == WorkWrite && c.readBytes > backlogBatchBytes
+		return b == c.away && kind == env.WorkWrite && c.readBytes > backlogBatchBytes
 	}
 	c.away.start()
 	c.pass(3 * time.Second)
@@ -185,7 +186,7 @@ func TestCatchUpForAQuorumIsNotStarved(t *testing.T) {
 	c := newBacklogCluster(t, 1, Limits{CatchUpBytes: 1})
 	p := c.partitions[0]
 	leader := c.leader(p)
-	c.stalls = func(_ *testBroker, kind Work) bool { return kind == WorkCatchUp }
+	c.stalls = func(_ *testBroker, kind Work) bool { return kind == env.WorkCatchUp }
 	c.away.start()
 	c.pass(time.Second)
 	c.brokers[2-leader.id].kill()
@@ -218,7 +219,7 @@ func TestElectionOutlastsSlowReads(t *testing.T) {
 	old.kill()
 	c.away.start()
 	for range 8 {
-		c.stalls = func(_ *testBroker, kind Work) bool { return kind == WorkRead }
+		c.stalls = func(_ *testBroker, kind Work) bool { return kind == env.WorkRead }
 		c.pass(2 * time.Second)
 		c.resume()
 	}

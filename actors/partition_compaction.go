@@ -156,7 +156,7 @@ func (c *compactionRunner) stepJob() {
 	}
 	began, done := c.seams.Clock.Now().Elapsed, false
 	c.onPool = true
-	c.host.runJob(WorkCompact, "compact", func(env.Job) (err error) {
+	c.host.runJob(env.WorkCompact, "compact", func(env.Job) (err error) {
 		done, err = running.Step()
 		return err
 	}, func(err error) {
@@ -221,7 +221,7 @@ func (c *compactionRunner) abortJob(cause error) {
 		return
 	}
 	c.onPool = true
-	c.host.runJob(WorkCompact, "abort compaction", func(env.Job) error { return running.Abort() }, func(error) {
+	c.host.runJob(env.WorkCompact, "abort compaction", func(env.Job) error { return running.Abort() }, func(error) {
 		c.onPool = false
 		if !c.host.running() {
 			c.stop()
@@ -317,7 +317,7 @@ func (c *compactionRunner) describe(status *partitions.Status) {
 // prepareTrim finds the new base of a trim after a pass, so that appends need not wait for that.
 func (c *compactionRunner) prepareTrim(t *replica.Trim) {
 	began, bytes := c.seams.Clock.Now().Elapsed, int64(0)
-	c.host.runJob(WorkCompact, "prepare trim", func(j env.Job) (err error) {
+	c.host.runJob(env.WorkCompact, "prepare trim", func(j env.Job) (err error) {
 		bytes, err = t.Prepare(j.Log)
 		return err
 	}, func(err error) {

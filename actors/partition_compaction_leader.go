@@ -19,7 +19,7 @@ func (c *compactionRunner) carryOut(out *replica.Outbox) {
 		c.pollEnd(follower)
 	}
 	if plan := out.Plan; plan != nil {
-		c.host.runJob(WorkBackground, "plan compaction", func(j env.Job) error { return plan.Run(j.Log) }, func(err error) {
+		c.host.runJob(env.WorkBackground, "plan compaction", func(j env.Job) error { return plan.Run(j.Log) }, func(err error) {
 			c.host.noteDamage(err)
 			c.countPlanError(err)
 			switch {

@@ -28,7 +28,7 @@ type stallingPool struct {
 }
 
 func (p *stallingPool) Run(kind Work, job func()) {
-	if kind == WorkCompact && p.stalled {
+	if kind == env.WorkCompact && p.stalled {
 		p.held = append(p.held, job)
 		return
 	}
@@ -37,7 +37,7 @@ func (p *stallingPool) Run(kind Work, job func()) {
 
 func (p *stallingPool) release() {
 	for _, job := range p.held {
-		p.Pool.Run(WorkCompact, job)
+		p.Pool.Run(env.WorkCompact, job)
 	}
 	p.stalled, p.held = false, nil
 }
@@ -281,11 +281,11 @@ func TestStaleSettingsCompactNothing(t *testing.T) {
 func TestStalledCompactionBlocksNeitherReadsNorAStop(t *testing.T) {
 	queue := env.NewJobQueue(1)
 	for range 100 {
-		queue.Add(WorkCompact, func() {})
+		queue.Add(env.WorkCompact, func() {})
 	}
 	for _, job := queue.Next(); job != nil; _, job = queue.Next() {
 	}
-	for _, kind := range []Work{WorkWrite, WorkRead, WorkOpen} {
+	for _, kind := range []Work{env.WorkWrite, env.WorkRead, env.WorkOpen} {
 		queue.Add(kind, func() {})
 		if got, job := queue.Next(); job == nil || got != kind {
 			t.Errorf("a job of kind %d waits for compaction", kind)

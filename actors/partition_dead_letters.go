@@ -6,6 +6,7 @@ import (
 	"slices"
 	"sync"
 
+	"troupe/actors/internal/env"
 	"troupe/actors/internal/tiering"
 	"troupe/partitions"
 	"troupe/partitions/batch"
@@ -149,7 +150,7 @@ func (j letterJob) build(source *catalog.Topic, settings partitions.Settings, co
 		Copy: copies, OriginalsExpire: source.InheritsExpiry(),
 	}
 	var b letterBatch
-	r.tier.Read(&tiering.Read{Kind: WorkRead, Name: "dead letters", Wait: tiering.QueueWait, Work: func(log partitions.Log) error {
+	r.tier.Read(&tiering.Read{Kind: env.WorkRead, Name: "dead letters", Wait: tiering.QueueWait, Work: func(log partitions.Log) error {
 		o.Read = log.ReadBatches
 		letters, through, err := j.Build(o)
 		if err != nil {

@@ -88,7 +88,7 @@ func (p *partition) serveDigest(q *digestRequest) {
 		return
 	}
 	sum, hi := partitions.Digest{Offset: -1}, min(q.hi, known+1)
-	p.runJob(WorkBackground, "sum up entries", func(j env.Job) (err error) {
+	p.runJob(env.WorkBackground, "sum up entries", func(j env.Job) (err error) {
 		for lo := q.lo; lo < hi && err == nil && (q.maxBytes == 0 || sum.Bytes < int64(q.maxBytes)); lo = sum.Through + 1 {
 			var entries []partitions.Entry
 			entries, err = j.Log.Entries(lo, hi, digestReadBytes)

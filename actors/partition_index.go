@@ -45,7 +45,7 @@ func (p *partition) search(q replica.Search) {
 func (p *partition) stepSearch(s *timeSearch, queued bool) {
 	lend, before := p.shared.inflate.lend, s.Search
 	wait := s.deadline - p.seams.Clock.Now().Elapsed
-	p.tier.runner.Read(&tiering.Read{Kind: WorkRead, Name: "search", Wait: wait, Search: true, Work: func(log partitions.Log) error {
+	p.tier.runner.Read(&tiering.Read{Kind: env.WorkRead, Name: "search", Wait: wait, Search: true, Work: func(log partitions.Log) error {
 		s.Search = before
 		return s.Step(log, lend)
 	}, Done: func(err error) {
@@ -130,7 +130,7 @@ func (p *partition) buildIndex() {
 		return
 	}
 	p.jobs.indexing = true
-	p.runJob(WorkBackground, "index", func(j env.Job) error {
+	p.runJob(env.WorkBackground, "index", func(j env.Job) error {
 		return j.Log.Index().Build(indexStepBytes)
 	}, func(err error) {
 		p.jobs.indexing = false

@@ -51,7 +51,7 @@ func (c *lastCopyCheck) advance(version id.Offset, scan *logScan) {
 	}
 	first := replica.RaftStatus().First
 	var bytes int64
-	c.host.runJob(WorkBackground, "verify the last copy", func(j env.Job) (err error) {
+	c.host.runJob(env.WorkBackground, "verify the last copy", func(j env.Job) (err error) {
 		bytes, err = scan.step(j.Log, first)
 		return err
 	}, func(err error) {

@@ -290,7 +290,7 @@ func (p *partition) serveDescribe(q *describeRequest) {
 		q.respond(s)
 		return
 	}
-	p.runJob(WorkRead, "find the offsets of followers", func(j env.Job) error {
+	p.runJob(env.WorkRead, "find the offsets of followers", func(j env.Job) error {
 		complete(j.Log)
 		return nil
 	}, func(error) { q.respond(s) })

@@ -151,7 +151,7 @@ func (p *partition) scanProducers(q *producersRequest) {
 		return
 	}
 	var producers []partitions.ActiveProducer
-	p.runJob(WorkBackground, "list producers", func(j env.Job) error {
+	p.runJob(env.WorkBackground, "list producers", func(j env.Job) error {
 		producers = scan.Run(j.Log)
 		return nil
 	}, func(err error) {

@@ -137,7 +137,7 @@ func (t *segmentTransfer) pullAttempted(u *pull, err error) {
 
 // sweepPulled removes the segments that were copied but not installed, and then calls next.
 func (t *segmentTransfer) sweepPulled(next func()) {
-	t.host.runJob(WorkBackground, "remove copied segments", func(j env.Job) error {
+	t.host.runJob(env.WorkBackground, "remove copied segments", func(j env.Job) error {
 		return j.Log.Compacted().Sweep()
 	}, func(error) { // a later sweep or the next opening removes what is left
 		if t.host.running() {

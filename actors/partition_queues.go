@@ -4,6 +4,7 @@ import (
 	"fmt"
 	"time"
 
+	"troupe/actors/internal/env"
 	"troupe/actors/internal/tiering"
 	"troupe/partitions"
 	"troupe/partitions/queues"
@@ -170,7 +171,7 @@ func (r *queueRunner) carryOut(out *replica.Outbox) {
 // read runs a queue's read on the pool.
 func (r *queueRunner) read(read *replica.QueueRead) {
 	s := r.shared
-	r.tier.Read(&tiering.Read{Kind: WorkRead, Name: "queue read", Wait: tiering.QueueWait, Work: func(log partitions.Log) error {
+	r.tier.Read(&tiering.Read{Kind: env.WorkRead, Name: "queue read", Wait: tiering.QueueWait, Work: func(log partitions.Log) error {
 		began := s.elapsed()
 		err := read.Run(log, s.inflate.lend)
 		s.meter.Read(s.elapsed() - began)

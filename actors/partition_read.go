@@ -4,6 +4,7 @@ import (
 	"errors"
 	"sync"
 
+	"troupe/actors/internal/env"
 	"troupe/actors/internal/tiering"
 	"troupe/partitions"
 	"troupe/partitions/batch"
@@ -55,7 +56,7 @@ func (p *partition) read(r replica.Read) {
 		a.Err = p.clientReadError(a.Err)
 		p.completeFetch(p.withCurrentBounds(a))
 	}
-	p.tier.runner.Read(&tiering.Read{Kind: WorkRead, Name: "read", Wait: tiering.FetchWait, CachedOnly: cachedOnly, Work: work, Done: done})
+	p.tier.runner.Read(&tiering.Read{Kind: env.WorkRead, Name: "read", Wait: tiering.FetchWait, CachedOnly: cachedOnly, Work: work, Done: done})
 }
 
 // rebuildAborted restarts the replica if err says that a file of aborted ranges is unusable, because
@@ -97,7 +98,7 @@ func (p *partition) survey(q *replica.Survey) {
 			p.expire()
 		}
 	}
-	p.tier.runner.Read(&tiering.Read{Kind: WorkBackground, Name: "survey", Wait: tiering.QueueWait, Search: true, Work: work, Done: done})
+	p.tier.runner.Read(&tiering.Read{Kind: env.WorkBackground, Name: "survey", Wait: tiering.QueueWait, Search: true, Work: work, Done: done})
 }
 
 // retain makes the replica check retention, compaction and tiering.

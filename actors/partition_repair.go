@@ -153,7 +153,7 @@ func (r *logRepair) stalled() bool {
 // findHoles scans the whole log for missing entries.
 func (r *logRepair) findHoles() {
 	var holes []partitions.Hole
-	r.host.runJob(WorkBackground, "look for holes", func(j env.Job) (err error) {
+	r.host.runJob(env.WorkBackground, "look for holes", func(j env.Job) (err error) {
 		holes, err = j.Log.Holes()
 		return err
 	}, func(err error) { r.holesFound(holes, err) })
@@ -265,7 +265,7 @@ func (r *logRepair) supplyEntries(q *entriesRequest) {
 		return
 	}
 	var entries []partitions.Entry
-	r.host.runJob(WorkBackground, "read entries for a peer", func(j env.Job) (err error) {
+	r.host.runJob(env.WorkBackground, "read entries for a peer", func(j env.Job) (err error) {
 		entries, err = j.Log.Entries(q.lo, min(q.hi, known+1), maxEntriesBytes)
 		return err
 	}, func(err error) { q.respond(entries, err) })

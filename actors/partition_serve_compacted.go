@@ -65,7 +65,7 @@ func (t *segmentTransfer) serveChunk(q *chunkRequest) {
 		}
 	}
 	var data []byte
-	t.host.runJob(WorkBackground, "read a compacted segment for a peer", func(j env.Job) (err error) {
+	t.host.runJob(env.WorkBackground, "read a compacted segment for a peer", func(j env.Job) (err error) {
 		if q.length == 0 {
 			return scrub.CheckSegment(j.Log.Compacted(), q.segment, true)
 		}
@@ -104,7 +104,7 @@ func (t *segmentTransfer) serveRecordDigest(q *recordDigestRequest) {
 		t.host.active().replica.Compaction().HoldToCompare()
 	}
 	var d partitions.RecordDigest
-	t.host.runJob(WorkBackground, "compute a digest of compacted records", func(j env.Job) (err error) {
+	t.host.runJob(env.WorkBackground, "compute a digest of compacted records", func(j env.Job) (err error) {
 		d, err = digestRecords(j, q)
 		return err
 	}, func(err error) {

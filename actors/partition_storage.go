@@ -105,7 +105,7 @@ func (p *partition) persisted(m persisted) {
 
 // saveSummaries stores the summaries of segments. Nothing waits for that.
 func (p *partition) saveSummaries(all []partitions.Summary) {
-	p.runJob(WorkBackground, "save summaries", func(j env.Job) error {
+	p.runJob(env.WorkBackground, "save summaries", func(j env.Job) error {
 		for _, s := range all {
 			j.Log.Summaries().Save(s)
 		}
@@ -116,7 +116,7 @@ func (p *partition) saveSummaries(all []partitions.Summary) {
 // prepareTrim finds the new base of a trim, so that appends need not wait for that. After an error,
 // storage tries again and reports it.
 func (p *partition) prepareTrim(t *replica.Trim) {
-	p.runJob(WorkCompact, "prepare trim", func(j env.Job) error {
+	p.runJob(env.WorkCompact, "prepare trim", func(j env.Job) error {
 		_, err := t.Prepare(j.Log)
 		return err
 	}, func(error) {

@@ -75,7 +75,7 @@ func (t *segmentTransfer) findMissing(segments []compaction.Segment, intact map[
 		}
 		s := segments[0]
 		segments = segments[1:]
-		t.host.runJob(WorkBackground, "check a compacted segment", func(j env.Job) error {
+		t.host.runJob(env.WorkBackground, "check a compacted segment", func(j env.Job) error {
 			return scrub.CheckSegment(j.Log.Compacted(), s, intact != nil)
 		}, func(err error) {
 			switch {
@@ -119,7 +119,7 @@ func (t *segmentTransfer) adopt(node id.Node, m *compaction.Manifest, missing []
 func (t *segmentTransfer) installManifest(m *compaction.Manifest, done func(error)) {
 	own := *m
 	own.Partition = t.partition // an empty manifest has none
-	t.host.runJob(WorkWrite, "install a manifest", func(j env.Job) error {
+	t.host.runJob(env.WorkWrite, "install a manifest", func(j env.Job) error {
 		store := j.Log.Compacted()
 		return store.Install(store.Manifest(), &own)
 	}, func(err error) {

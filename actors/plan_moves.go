@@ -7,6 +7,7 @@ import (
 	"slices"
 	"time"
 
+	"troupe/actors/internal/env"
 	"troupe/actors/planner"
 	"troupe/partitions"
 	"troupe/partitions/catalog"
@@ -90,7 +91,7 @@ func (p *previews) start(c *catalogActor) {
 			m.drains[q.drain] = planner.DrainRoom{}
 		}
 	}
-	s.seams.Pool.Run(WorkPlan, func() {
+	s.seams.Pool.Run(env.WorkPlan, func() {
 		defer func() { s.send(self, m) }()
 		defer s.RecoverPanic("plan preview", func(err error) { m.err = err })
 		in.Usage = reports.Usage(in.State)

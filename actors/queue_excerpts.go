@@ -3,6 +3,7 @@ package actors
 import (
 	"sync"
 
+	"troupe/actors/internal/env"
 	"troupe/partitions/excerpt"
 	"troupe/partitions/queues"
 )
@@ -25,7 +26,7 @@ func (in inbound) respondExcerpt(req *queues.Request, a queues.Answer) {
 		return
 	}
 	s := in.router.shared
-	s.seams.Pool.Run(WorkRead, func() {
+	s.seams.Pool.Run(env.WorkRead, func() {
 		e := &s.excerpts
 		e.mu.Lock()
 		if e.cache == nil {

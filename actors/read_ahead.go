@@ -4,6 +4,7 @@ import (
 	"sync"
 	"sync/atomic"
 
+	"troupe/actors/internal/env"
 	"troupe/partitions"
 	"troupe/partitions/batch"
 	"troupe/partitions/id"
@@ -163,7 +164,7 @@ type continuedLease struct {
 func (l *continuedLease) Release() {
 	l.Lease.Release()
 	if s := l.next.shared; s.ahead.begin(l.next, s.limits.ReadAheadBytes) {
-		s.seams.Pool.Run(WorkBackground, l.next.finish)
+		s.seams.Pool.Run(env.WorkBackground, l.next.finish)
 	}
 }
 

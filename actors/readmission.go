@@ -8,6 +8,7 @@ import (
 	"strings"
 	"sync/atomic"
 
+	"troupe/actors/internal/env"
 	"troupe/partitions"
 	"troupe/partitions/catalog"
 	"troupe/partitions/id"
@@ -198,7 +199,7 @@ func (r *rejoining) round(c *catalogActor) {
 		strays = c.unlistedReplicas()
 	}
 	s := c.shared
-	s.seams.Pool.Run(WorkOpen, func() {
+	s.seams.Pool.Run(env.WorkOpen, func() {
 		defer r.finishing.Store(false)
 		defer s.RecoverPanic("rejoin", func(error) {})
 		for _, replica := range slices.Sorted(maps.Keys(strays)) {

@@ -148,7 +148,7 @@ func (d *download) write() {
 	}
 	chunks, s := slices.Clone(d.chunks[:n]), d.t.shared
 	d.writing = true
-	d.t.host.runJob(WorkBackground, "write a compacted segment", func(j env.Job) error {
+	d.t.host.runJob(env.WorkBackground, "write a compacted segment", func(j env.Job) error {
 		return d.appendChunks(s, j.Log.Compacted(), chunks)
 	}, func(err error) {
 		d.writing = false

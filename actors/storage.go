@@ -8,6 +8,7 @@ import (
 
 	"github.com/asynkron/protoactor-go/actor"
 
+	"troupe/actors/internal/env"
 	"troupe/partitions"
 	"troupe/partitions/replica"
 )
@@ -106,7 +107,7 @@ func (s *storage) next() {
 		switch o := s.queue[0].(type) {
 		case openRequest:
 			s.instance, s.watched = o.instance, false
-			s.run(WorkOpen, 1, func() done { return s.open(o) })
+			s.run(env.WorkOpen, 1, func() done { return s.open(o) })
 		case writeRequest:
 			s.write(o.instance)
 		case saveRequest:
@@ -118,9 +119,9 @@ func (s *storage) next() {
 		case fillRequest:
 			s.fill(o)
 		case closeRequest:
-			s.run(WorkOpen, 1, func() done { return s.close(o) })
+			s.run(env.WorkOpen, 1, func() done { return s.close(o) })
 		case removeRequest:
-			s.run(WorkBackground, 1, s.remove)
+			s.run(env.WorkBackground, 1, s.remove)
 		}
 	}
 }
@@ -179,7 +180,7 @@ func (s *storage) write(instance uint64) {
 		return
 	}
 	ends := s.space.writeBegins(s.seams.Clock) // with the wait for the pool, as in startCommit
-	s.run(WorkWrite, n, func() (d done) {
+	s.run(env.WorkWrite, n, func() (d done) {
 		defer ends()
 		defer s.RecoverPanic("write", func(err error) { d = s.failure(instance, "write", err) })
 		if err := s.appendAndSync(log, writes); err != nil {
@@ -235,7 +236,7 @@ func (s *storage) save(o saveRequest) {
 		return
 	}
 	log := s.log
-	s.run(WorkWrite, 1, func() (d done) {
+	s.run(env.WorkWrite, 1, func() (d done) {
 		defer s.RecoverPanic("checkpoint", func(err error) { d = s.failure(o.instance, "checkpoint", err) })
 		if err := log.SaveCheckpoint(o.checkpoint); err != nil {
 			if outOfSpace(log, err) {
@@ -261,7 +262,7 @@ func (s *storage) trim(o trimRequest) {
 		return
 	}
 	log := s.log
-	s.run(WorkWrite, 1, func() (d done) {
+	s.run(env.WorkWrite, 1, func() (d done) {
 		defer s.RecoverPanic("trim", func(err error) { d = s.failure(o.instance, "trim", err) })
 		if s.check {
 			o.trim.Check(log)
@@ -285,7 +286,7 @@ func (s *storage) fill(o fillRequest) {
 		return
 	}
 	log := s.log
-	s.run(WorkWrite, 1, func() (d done) {
+	s.run(env.WorkWrite, 1, func() (d done) {
 		report := filled{instance: o.instance, through: o.entries[len(o.entries)-1].Index}
 		defer s.RecoverPanic("fill", func(err error) {
 			report.err = err
@@ -326,7 +327,7 @@ func (s *storage) rest(o restRequest) {
 		return
 	}
 	log := s.log
-	s.run(WorkBackground, 1, func() (d done) {
+	s.run(env.WorkBackground, 1, func() (d done) {
 		defer s.RecoverPanic("rest", func(err error) { d = s.failure(o.instance, "rest", err) })
 		if err := log.Rest(); err != nil {
 			return s.failure(o.instance, "rest", err)

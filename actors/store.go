@@ -9,6 +9,7 @@ import (
 
 	"troupe/actors/internal/bucket"
 	"troupe/actors/internal/downloads"
+	"troupe/actors/internal/env"
 	"troupe/actors/internal/slots"
 	"troupe/actors/internal/tiering"
 	"troupe/partitions/id"
@@ -59,7 +60,7 @@ type noStore struct{ pool Pool }
 
 var errNoStore = errors.New("this broker has no client for object storage")
 
-func (s noStore) fail(done func(error)) { s.pool.Run(WorkBackground, func() { done(errNoStore) }) }
+func (s noStore) fail(done func(error)) { s.pool.Run(env.WorkBackground, func() { done(errNoStore) }) }
 
 func (s noStore) Put(_, _ string, _ []byte, done func(error)) { s.fail(done) }
 func (s noStore) Delete(_, _ string, done func(error))        { s.fail(done) }

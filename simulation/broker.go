@@ -23,6 +23,7 @@ import (
 	"troupe/partitions/transactions"
 	"troupe/simulation/internal/disk"
 	"troupe/simulation/internal/engine"
+	"troupe/simulation/internal/fault"
 	"troupe/simulation/oracle"
 )
 
@@ -273,7 +274,7 @@ func (b *Broker) end(machine bool) {
 
 // crash kills the broker between two steps, if the plan allows it.
 func (b *Broker) crash(why string) {
-	if !b.instance.Over() && b.world.plan.Strike(FaultCrash, b.name) {
+	if !b.instance.Over() && b.world.plan.Strike(fault.Crash, b.name) {
 		b.die(why)
 	}
 }

@@ -8,6 +8,7 @@ import (
 	"troupe/partitions"
 	"troupe/partitions/id"
 	"troupe/simulation/internal/engine"
+	"troupe/simulation/internal/fault"
 )
 
 // Clock implements actors.Clock for one broker instance. It shows the scheduler's time plus the
@@ -95,7 +96,7 @@ func (w *World) drawFarOffset(what string, percent int) (offset, lasts time.Dura
 		offset = -time.Duration(engine.Between(r, 5, 24*60)) * time.Minute
 	}
 	lasts = time.Duration(engine.Between(r, 500, 10_000)) * time.Millisecond
-	if !w.plan.Strike(FaultClockJump, fmt.Sprintf("%s at the start, by %v, for %v", what, offset, lasts)) {
+	if !w.plan.Strike(fault.ClockJump, fmt.Sprintf("%s at the start, by %v, for %v", what, offset, lasts)) {
 		return 0, 0
 	}
 	return offset, lasts

@@ -12,6 +12,7 @@ import (
 
 	"troupe/partitions/id"
 	"troupe/simulation/internal/engine"
+	"troupe/simulation/internal/fault"
 	"troupe/simulation/internal/network"
 )
 
@@ -116,7 +117,7 @@ func (c *Cluster) Trouble() {
 		b := c.any()
 		switch {
 		case b.Up() && engine.Chance(c.random, 15):
-			if c.world.plan.Strike(FaultStop, b.name) {
+			if c.world.plan.Strike(fault.Stop, b.name) {
 				b.stop()
 			}
 		default:
@@ -163,7 +164,7 @@ func (c *Cluster) Trouble() {
 	c.repeat(o.CutEvery, func() {
 		b := c.any()
 		if n := len(b.wires); n > 0 {
-			if wire := b.wires[c.random.IntN(n)]; c.world.plan.Strike(FaultCutConnection, b.name) {
+			if wire := b.wires[c.random.IntN(n)]; c.world.plan.Strike(fault.CutConnection, b.name) {
 				wire.Cut()
 			}
 		}

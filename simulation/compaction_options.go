@@ -12,6 +12,7 @@ import (
 	"troupe/partitions/catalog"
 	"troupe/partitions/compaction"
 	"troupe/simulation/internal/engine"
+	"troupe/simulation/internal/fault"
 )
 
 // CompactionMode selects the seeds that have compacted topics. Those seeds always use real files,
@@ -182,7 +183,7 @@ const absenceEvery = 4 * time.Second
 // does nothing while another broker is down, so that the others can compact meanwhile.
 func (c *Cluster) keepAway() {
 	b, lasts := c.any(), time.Duration(engine.Between(c.random, 3000, 9000))*time.Millisecond
-	if !c.Up() || b.absent || !c.world.plan.Strike(FaultCrash, fmt.Sprintf("%s, for %v", b.name, lasts)) {
+	if !c.Up() || b.absent || !c.world.plan.Strike(fault.Crash, fmt.Sprintf("%s, for %v", b.name, lasts)) {
 		return
 	}
 	b.staysDown = true

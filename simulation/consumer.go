@@ -10,6 +10,7 @@ import (
 	"troupe/partitions/batch"
 	"troupe/partitions/id"
 	"troupe/simulation/internal/engine"
+	"troupe/simulation/internal/fault"
 	"troupe/simulation/oracle"
 )
 
@@ -329,7 +330,7 @@ func (c *Consumer) checkWake(positions []*position, from []id.Offset, invoked ti
 	w := c.world
 	limit := w.scheduler.Now() - maxWakeDelay
 	faults := w.plan.Faults
-	faults[FaultRetry] = 0 // clients retry without a fault, too
+	faults[fault.Retry] = 0 // clients retry without a fault, too
 	if invoked >= limit || faults != (Faults{}) {
 		return
 	}

@@ -3,6 +3,8 @@ package simulation
 import (
 	"errors"
 	"fmt"
+
+	"troupe/simulation/internal/fault"
 )
 
 // The coverage check fails a set in which a fault or a mark never happened, although the options of
@@ -36,12 +38,12 @@ func (e *expectedCoverage) add(r *Report) {
 func faultExpected(f Fault, o *Options) bool {
 	switch {
 	case f.Several() && o.Nodes < 3,
-		f >= FaultLateRequest && f <= FaultResumedCommit && o.Transactions.Producers == 0,
-		f >= FaultStoreError && f <= FaultStoreBitFlip && !o.Tiering.enabled(),
-		f >= FaultDegradedDisk && f <= FaultDemotion && o.DegradeEvery == 0,
-		f == FaultJoin && o.Nodes <= 3,
+		f >= fault.LateRequest && f <= fault.ResumedCommit && o.Transactions.Producers == 0,
+		f >= fault.StoreError && f <= fault.StoreBitFlip && !o.Tiering.enabled(),
+		f >= fault.DegradedDisk && f <= fault.Demotion && o.DegradeEvery == 0,
+		f == fault.Join && o.Nodes <= 3,
 		// A disk is wiped only while no partition is new, and mirrors are created all the time.
-		f == FaultWipedDisk && o.Mirrors:
+		f == fault.WipedDisk && o.Mirrors:
 		return false
 	}
 	return true

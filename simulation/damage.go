@@ -8,6 +8,7 @@ import (
 	"troupe/partitions/id"
 	"troupe/simulation/internal/disk"
 	"troupe/simulation/internal/engine"
+	"troupe/simulation/internal/fault"
 	"troupe/wal"
 )
 
@@ -69,7 +70,7 @@ func (b *Broker) corrupt(v disk.File, hit func(path string) (what Fault, low, hi
 	forgotten := v.Name == disk.HardStateFile && b.unprovenVote(before, v)
 	kind, spare := what, id.Index(0)
 	if lost && w.several() && w.injecting {
-		kind, spare = FaultTornDamage, b.spareTail(v)
+		kind, spare = fault.TornDamage, b.spareTail(v)
 	}
 	if w.several() && (lost && spare == 0 || forgotten) || !strike(kind, b.name+", "+path) {
 		b.drive.Restore(path, before[v.Name])

@@ -9,6 +9,7 @@ import (
 	"troupe/partitions"
 	"troupe/partitions/catalog"
 	"troupe/simulation/internal/engine"
+	"troupe/simulation/internal/fault"
 )
 
 // slowness holds a broker's lasting faults. They outlast its restarts.
@@ -46,10 +47,10 @@ func (o *Options) demoteAfter() time.Duration {
 func (b *Broker) slowDown(kind Fault, delay time.Duration) {
 	var before time.Duration
 	switch kind {
-	case FaultDegradedLink:
+	case fault.DegradedLink:
 		before = b.cluster.network.Delay(b.number)
 		b.cluster.network.SetDelay(b.number, delay)
-	case FaultDegradedProcess:
+	case fault.DegradedProcess:
 		before, b.slow.process = b.slow.process, delay
 	default:
 		before, b.slow.disk = b.slow.disk, delay
@@ -64,7 +65,7 @@ func (b *Broker) slowDown(kind Fault, delay time.Duration) {
 
 // speedUp ends all of a broker's lasting faults.
 func (b *Broker) speedUp() {
-	for kind := FaultDegradedDisk; kind <= FaultDegradedProcess; kind++ {
+	for kind := fault.DegradedDisk; kind <= fault.DegradedProcess; kind++ {
 		b.slowDown(kind, 0)
 	}
 }
@@ -72,17 +73,17 @@ func (b *Broker) speedUp() {
 // degrade injects one fault that should move leadership away from a running broker.
 func (c *Cluster) degrade() {
 	w, b := c.world, c.any()
-	kind := Fault(engine.Between(c.random, int(FaultDegradedDisk), int(FaultDemotion)))
+	kind := Fault(engine.Between(c.random, int(fault.DegradedDisk), int(fault.Demotion)))
 	delay := time.Duration(engine.Between(c.random, 40, 300)) * time.Millisecond
 	lasts := time.Duration(engine.Between(c.random, 3, 15)) * time.Second
 	if b.absent || !w.plan.Strike(kind, fmt.Sprintf("%s, for %v", b.name, lasts)) {
 		return
 	}
 	switch n := c.network; kind {
-	case FaultCutLink:
+	case fault.CutLink:
 		other := (b.number + engine.Between(c.random, 1, len(c.brokers)-1)) % len(c.brokers)
 		n.CutLink(b.number, other, lasts)
-	case FaultDemotion:
+	case fault.Demotion:
 		w.operator.demote(b, true, func(error) {})
 		w.scheduler.At(n.Faults(), lasts, func() { w.operator.demote(b, false, func(error) {}) }) // unless the faults end first
 	default:

@@ -12,6 +12,7 @@ import (
 	"troupe/partitions/catalog"
 	"troupe/partitions/id"
 	"troupe/simulation/internal/engine"
+	"troupe/simulation/internal/fault"
 	"troupe/simulation/testenv"
 )
 
@@ -146,7 +147,7 @@ func TestAnHourHasFewDemotions(t *testing.T) {
 				leader, _ := c.world.cluster.leads(id.Partition{Topic: c.script.topics["orders"].ID})
 				for _, b := range c.world.cluster.brokers {
 					if b.speedUp(); slow(b, leader) {
-						b.slowDown(FaultDegradedDisk, 100*time.Millisecond)
+						b.slowDown(fault.DegradedDisk, 100*time.Millisecond)
 					}
 				}
 				c.run(time.Second)

@@ -8,6 +8,7 @@ import (
 	"troupe/partitions/catalog"
 	"troupe/partitions/id"
 	"troupe/simulation/internal/engine"
+	"troupe/simulation/internal/fault"
 )
 
 // disaster is the last phase of the runs without a rollback. It injects losses without asking whether
@@ -43,7 +44,7 @@ const (
 func (w *World) testDisaster() {
 	// With two brokers the catalog has one replica. If that is torn, it reuses IDs that the other broker still has.
 	tooFew := w.several() && len(w.cluster.present()) < rollbackReplicas
-	if w.over() || w.rollback != nil || tooFew || !w.isWhole() || !w.plan.Strike(FaultDisaster, "in the last phase") {
+	if w.over() || w.rollback != nil || tooFew || !w.isWhole() || !w.plan.Strike(fault.Disaster, "in the last phase") {
 		return
 	}
 	x := &disaster{
@@ -51,7 +52,7 @@ func (w *World) testDisaster() {
 		lost:     map[id.Node]*Broker{}, damaged: map[id.Replica]id.Partition{}, sizes: map[*Broker]int64{},
 		torn: map[id.Partition]bool{},
 	}
-	w.trace.Event("run", "disaster", "%s", FaultDisaster.Meaning())
+	w.trace.Event("run", "disaster", "%s", fault.Disaster.Meaning())
 	x.wrapDisk = func(d *forkDisk) actors.Disk { return smallDisk{d, x.sizes} }
 	x.mayExit = x.explainsExit
 	if x.prepare() && x.strike() {

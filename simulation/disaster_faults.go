@@ -9,6 +9,7 @@ import (
 	"troupe/partitions/id"
 	"troupe/simulation/internal/disk"
 	"troupe/simulation/internal/engine"
+	"troupe/simulation/internal/fault"
 	"troupe/wal"
 )
 
@@ -42,7 +43,7 @@ func (x *disaster) shrinkDisks() {
 	for _, b := range x.brokers {
 		size := x.logs.disks[b].logBytes() + int64(engine.Between(x.random, 5, 150)*disasterValueBytes)
 		what := fmt.Sprintf("has room for %d bytes of logs", size)
-		if engine.Chance(x.random, 60) && x.world.plan.Strike(FaultDiskFull, b.name+" "+what) {
+		if engine.Chance(x.random, 60) && x.world.plan.Strike(fault.DiskFull, b.name+" "+what) {
 			x.sizes[b] = size
 			x.world.trace.Event(b.name, "small disk", "it %s", what)
 		}
@@ -100,7 +101,7 @@ func (x *disaster) corruptJournal(b *Broker) {
 		return
 	}
 	_, journal := b.drive.Journal()
-	what := FaultBitFlip + Fault(x.random.IntN(3))
+	what := fault.BitFlip + Fault(x.random.IntN(3))
 	if len(journal.Groups) == 0 || !w.plan.Strike(what, b.name+", its journal") {
 		return
 	}
@@ -114,7 +115,7 @@ func (x *disaster) corruptJournal(b *Broker) {
 }
 
 func (x *disaster) damageGroup(b *Broker, what Fault, group wal.JournalExtent) {
-	if what == FaultCutFile && engine.Chance(x.random, 50) {
+	if what == fault.CutFile && engine.Chance(x.random, 50) {
 		b.removeJournalFile(group.File)
 		return
 	}
@@ -141,12 +142,12 @@ func (x *disaster) hit(b *Broker, v disk.File, silent bool) {
 
 // loseBroker kills a broker for good, or wipes its disk. The operator may then drain it.
 func (x *disaster) loseBroker(b *Broker) {
-	w, node, kind := x.world, b.identity, []Fault{FaultDark, FaultWipedDisk}[x.random.IntN(2)]
+	w, node, kind := x.world, b.identity, []Fault{fault.Dark, fault.WipedDisk}[x.random.IntN(2)]
 	if b.dark || !w.plan.Strike(kind, b.name) {
 		return
 	}
 	x.lost[node] = b
-	if kind == FaultDark {
+	if kind == fault.Dark {
 		b.dark = true
 		w.trace.Event(b.name, "dead", "permanently")
 		b.losePower("permanently")
@@ -162,7 +163,7 @@ func (x *disaster) loseBroker(b *Broker) {
 func (x *disaster) move(b *Broker) {
 	t := x.topics[x.random.IntN(len(x.topics))]
 	command := catalog.Assign{Partition: t.partition, Nodes: x.anyNodes(t.replicas), If: catalog.AnyVersion}
-	if what := fmt.Sprintf("%v to %v", t.partition, command.Nodes); b.Up() && x.world.plan.Strike(FaultMove, what) {
+	if what := fmt.Sprintf("%v to %v", t.partition, command.Nodes); b.Up() && x.world.plan.Strike(fault.Move, what) {
 		x.world.trace.Event("operator", "move", "%s", what)
 		b.node.Router().Assign(command, func(*catalog.Topic, error) {})
 	}
@@ -173,7 +174,7 @@ func (x *disaster) drain(b *Broker) { x.drainNode(b.identity) }
 // drainNode does what `troupe cluster drain` does, at times with --accept-full-disks.
 func (x *disaster) drainNode(node id.Node) {
 	w, b := x.world, x.world.operator.contact()
-	if b == nil || !w.plan.Strike(FaultDrain, node.String()) {
+	if b == nil || !w.plan.Strike(fault.Drain, node.String()) {
 		return
 	}
 	router, forced := b.node.Router(), engine.Chance(x.random, 50)

@@ -6,12 +6,13 @@ import (
 
 	"troupe/partitions"
 	"troupe/partitions/id"
+	"troupe/simulation/internal/disk"
 	"troupe/wal"
 )
 
 // Abandon sets a replica's log aside if the disk has real files, and otherwise deletes it.
 func (d *logRecorder) Abandon(p id.Partition, r id.Replica, now id.Timestamp) (string, error) {
-	if disk, ok := d.Logs.(*RealDisk); ok {
+	if disk, ok := d.Logs.(*disk.RealDisk); ok {
 		return disk.Abandon(p, r, now)
 	}
 	return "", d.Remove(p, r)
@@ -19,7 +20,7 @@ func (d *logRecorder) Abandon(p id.Partition, r id.Replica, now id.Timestamp) (s
 
 // RemoveUnregistered deletes what a failed creation has left, if the disk has real files.
 func (d *logRecorder) RemoveUnregistered(p id.Partition, r id.Replica) error {
-	if disk, ok := d.Logs.(*RealDisk); ok {
+	if disk, ok := d.Logs.(*disk.RealDisk); ok {
 		return disk.RemoveUnregistered(p, r)
 	}
 	return nil
@@ -27,23 +28,23 @@ func (d *logRecorder) RemoveUnregistered(p id.Partition, r id.Replica) error {
 
 // HasAbandoned reports whether a log may have been set aside. Only then are the next two methods called.
 func (d *logRecorder) HasAbandoned() bool {
-	disk, ok := d.Logs.(*RealDisk)
+	disk, ok := d.Logs.(*disk.RealDisk)
 	return ok && disk.HasAbandoned()
 }
 
 // Abandoned lists the logs that were set aside.
 func (d *logRecorder) Abandoned() ([]partitions.AbandonedLog, error) {
-	return d.Logs.(*RealDisk).Abandoned()
+	return d.Logs.(*disk.RealDisk).Abandoned()
 }
 
 // DeleteAbandoned deletes one of them.
 func (d *logRecorder) DeleteAbandoned(l partitions.AbandonedLog) error {
-	return d.Logs.(*RealDisk).DeleteAbandoned(l)
+	return d.Logs.(*disk.RealDisk).DeleteAbandoned(l)
 }
 
 // Salvage opens a log for reading. Only wal can read what is left of a damaged one.
 func (d *logRecorder) Salvage(p id.Partition, r id.Replica) (partitions.Log, []partitions.Hole, error) {
-	if disk, ok := d.Logs.(*RealDisk); ok {
+	if disk, ok := d.Logs.(*disk.RealDisk); ok {
 		return disk.Salvage(p, r)
 	}
 	log, err := d.Open(p, r)
@@ -55,7 +56,7 @@ func (d *logRecorder) Salvage(p id.Partition, r id.Replica) (partitions.Log, []p
 
 // CompactRegister compacts the register if the disk has real files.
 func (d *logRecorder) CompactRegister(below id.Replica) error {
-	if disk, ok := d.Logs.(*RealDisk); ok {
+	if disk, ok := d.Logs.(*disk.RealDisk); ok {
 		return disk.CompactRegister(below)
 	}
 	return nil
@@ -63,7 +64,7 @@ func (d *logRecorder) CompactRegister(below id.Replica) error {
 
 // LoadScrubProgress lets the scrub resume on real files. With the twin, each start begins a new pass.
 func (d *logRecorder) LoadScrubProgress() partitions.ScrubProgress {
-	if disk, ok := d.Logs.(*RealDisk); ok {
+	if disk, ok := d.Logs.(*disk.RealDisk); ok {
 		return disk.LoadScrubProgress()
 	}
 	return partitions.ScrubProgress{}
@@ -71,7 +72,7 @@ func (d *logRecorder) LoadScrubProgress() partitions.ScrubProgress {
 
 // SaveScrubProgress stores what LoadScrubProgress returns.
 func (d *logRecorder) SaveScrubProgress(p partitions.ScrubProgress) error {
-	if disk, ok := d.Logs.(*RealDisk); ok {
+	if disk, ok := d.Logs.(*disk.RealDisk); ok {
 		return disk.SaveScrubProgress(p)
 	}
 	return nil
@@ -79,13 +80,13 @@ func (d *logRecorder) SaveScrubProgress(p partitions.ScrubProgress) error {
 
 // Congested reports whether the scrub must slow down.
 func (d *logRecorder) Congested() bool {
-	disk, ok := d.Logs.(*RealDisk)
+	disk, ok := d.Logs.(*disk.RealDisk)
 	return ok && disk.Congested()
 }
 
 // SetFeatureLevel implements actors.Disk.
 func (d *logRecorder) SetFeatureLevel(level id.Level) {
-	disk, ok := d.Logs.(*RealDisk)
+	disk, ok := d.Logs.(*disk.RealDisk)
 	if !ok {
 		return
 	}
@@ -98,14 +99,14 @@ func (d *logRecorder) SetFeatureLevel(level id.Level) {
 
 // UseJournal implements actors.Disk.
 func (d *logRecorder) UseJournal(run func(job func()), report func(error)) {
-	if disk, ok := d.Logs.(*RealDisk); ok {
+	if disk, ok := d.Logs.(*disk.RealDisk); ok {
 		disk.UseJournal(run, report)
 	}
 }
 
 // TickJournal implements actors.Disk.
 func (d *logRecorder) TickJournal(now time.Duration) {
-	if disk, ok := d.Logs.(*RealDisk); ok {
+	if disk, ok := d.Logs.(*disk.RealDisk); ok {
 		disk.TickJournal(now)
 	}
 }

@@ -8,6 +8,7 @@ import (
 	"troupe/partitions/catalog"
 	"troupe/partitions/id"
 	"troupe/simulation/internal/engine"
+	"troupe/simulation/internal/fault"
 )
 
 // drainTask drains a broker, either temporarily or to decommission it. The operator polls it,
@@ -142,7 +143,7 @@ func (o *Operator) left(t *drainTask) {
 		if !o.world.injecting {
 			o.world.healed = o.world.scheduler.Now() // it may have been a leader
 		}
-		b.absent = !engine.Chance(o.random, 60) || !o.world.plan.Strike(FaultJoin, b.name+" as a new broker")
+		b.absent = !engine.Chance(o.random, 60) || !o.world.plan.Strike(fault.Join, b.name+" as a new broker")
 		if !slices.ContainsFunc(c.present(), (*Broker).keepsListener) {
 			b.absent = false // Kafka clients would have no broker left
 		}

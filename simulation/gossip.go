@@ -8,6 +8,7 @@ import (
 	"troupe/membership"
 	"troupe/partitions/id"
 	"troupe/simulation/internal/engine"
+	"troupe/simulation/internal/fault"
 )
 
 // Gossip simulates serf's membership updates, which are late and sometimes wrong.
@@ -102,7 +103,7 @@ func (g *Gossip) notify(b *Broker, m membership.Member) {
 func (g *Gossip) later(b *Broker, f func()) {
 	wait := time.Duration(g.random.Int64N(int64(time.Second)))
 	if g.cluster.world.injecting && engine.Chance(g.random, 5) {
-		if late := time.Duration(g.random.Int64N(int64(15 * time.Second))); g.cluster.world.plan.Strike(FaultLateView, b.name) {
+		if late := time.Duration(g.random.Int64N(int64(15 * time.Second))); g.cluster.world.plan.Strike(fault.LateView, b.name) {
 			wait = late
 		}
 	}
@@ -122,7 +123,7 @@ func (g *Gossip) injectFault() {
 	lasts := time.Duration(g.random.Int64N(int64(4 * time.Second)))
 	switch where := fmt.Sprintf("%s's view of %s, for %v", engine.BrokerName(i), engine.BrokerName(j), lasts.Round(time.Millisecond)); g.random.IntN(3) {
 	case 0:
-		if !w.plan.Strike(FaultFalseDeath, where) {
+		if !w.plan.Strike(fault.FalseDeath, where) {
 			return
 		}
 		w.trace.Event("gossip", "presumed dead", "%s considers %s dead for %v",
@@ -131,7 +132,7 @@ func (g *Gossip) injectFault() {
 		w.scheduler.At(g.scope, lasts, right)
 	case 1:
 		times := engine.Between(g.random, 2, 6)
-		if !w.plan.Strike(FaultFlap, where) {
+		if !w.plan.Strike(fault.Flap, where) {
 			return
 		}
 		w.trace.Event("gossip", "flap", "%s sees %s repeatedly go down and come back", engine.BrokerName(i), engine.BrokerName(j))
@@ -140,7 +141,7 @@ func (g *Gossip) injectFault() {
 			w.scheduler.At(g.scope, time.Duration(2*n+1)*lasts/10, right)
 		}
 	default:
-		if !w.plan.Strike(FaultStaleView, where) {
+		if !w.plan.Strike(fault.StaleView, where) {
 			return
 		}
 		w.trace.Event("gossip", "stale view", "on %s, for %v", engine.BrokerName(i), lasts)

@@ -10,6 +10,7 @@ import (
 	"troupe/partitions/id"
 	"troupe/simulation/internal/disk"
 	"troupe/simulation/internal/engine"
+	"troupe/simulation/internal/fault"
 	"troupe/wal"
 )
 
@@ -20,7 +21,7 @@ const journalLossEvery = time.Second
 // Few power losses come at such a moment by chance.
 func (c *Cluster) exposeJournal() {
 	b := c.any()
-	if _, permitted := b.journalReplicas(); permitted && b.Up() && c.world.plan.Strike(FaultCrash, b.name) {
+	if _, permitted := b.journalReplicas(); permitted && b.Up() && c.world.plan.Strike(fault.Crash, b.name) {
 		b.losePower("at a moment when the cluster could survive the loss of this broker's journal")
 	}
 }
@@ -72,7 +73,7 @@ func (b *Broker) damageGroup(state wal.JournalState, group wal.JournalExtent, at
 			affected = append(affected, v)
 		}
 	}
-	what := FaultBitFlip + Fault(b.damage.IntN(2))
+	what := fault.BitFlip + Fault(b.damage.IntN(2))
 	if len(affected) < len(records) || !w.plan.Strike(what, b.name+", "+group.File) {
 		return false
 	}
@@ -119,9 +120,9 @@ func (w *World) mayLose(p id.Partition, r id.Replica) bool {
 
 // loseJournal removes a file, truncates it within a group, or zeroes all groups before the last.
 func (b *Broker) loseJournal(journal *wal.JournalContents, group wal.JournalExtent, at int, lost map[id.Replica]id.Partition) bool {
-	w, how, what := b.world, b.damage.IntN(3), FaultCutFile
+	w, how, what := b.world, b.damage.IntN(3), fault.CutFile
 	if how == 0 {
-		what = FaultZeroPage
+		what = fault.ZeroPage
 	}
 	if !w.plan.Strike(what, b.name+", "+group.File) {
 		return false

@@ -10,6 +10,7 @@ import (
 	"troupe/partitions/id"
 	"troupe/partitions/replica"
 	"troupe/simulation/internal/engine"
+	"troupe/simulation/internal/fault"
 	"troupe/simulation/oracle"
 )
 
@@ -54,7 +55,7 @@ func (c *lastCopies) shrink(a catalog.Assignment, node id.Node, h *damagedReplic
 	case !w.load || p == catalog.Partition() || len(a.Replicas) < 3 || a.Moving():
 	case slices.ContainsFunc(w.cluster.brokers, func(b *Broker) bool { return b.identity == node }):
 		what := fmt.Sprintf("%v to its damaged replica %d", p, h.replica)
-		if engine.Chance(c.random, 25) && w.plan.Strike(FaultMove, what) {
+		if engine.Chance(c.random, 25) && w.plan.Strike(fault.Move, what) {
 			w.trace.Event("operator", "move", "%s", what)
 			w.operator.assign(p, nodes, func(error) {})
 		}

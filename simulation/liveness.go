@@ -9,6 +9,7 @@ import (
 	"troupe/partitions/id"
 	"troupe/partitions/transactions"
 	"troupe/simulation/internal/engine"
+	"troupe/simulation/internal/fault"
 )
 
 // dark takes some brokers away permanently after all other faults are healed, by killing or
@@ -37,7 +38,7 @@ func (c *Cluster) dark() {
 	}
 	for _, i := range chosen {
 		b, dead := c.brokers[i], engine.Chance(c.random, 50)
-		if b.absent || !w.plan.Strike(FaultDark, b.name) {
+		if b.absent || !w.plan.Strike(fault.Dark, b.name) {
 			continue
 		}
 		b.dark = true

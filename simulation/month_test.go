@@ -13,6 +13,7 @@ import (
 	"troupe/partitions/id"
 	"troupe/partitions/replica"
 	"troupe/partitions/transactions"
+	"troupe/simulation/internal/network"
 	"troupe/simulation/testenv"
 )
 
@@ -92,7 +93,7 @@ func newCalendar(t *testing.T, seed uint64) *calendar {
 	o.ClockEvery = 0 // the calendar sets the clocks and chooses the faults
 	o.SegmentBytes, o.Journal = 2<<10, JournalOptions{Bytes: journalBytes}
 	o.Tiering = TieringOptions{Latency: 5 * time.Millisecond, FaultRate: 10}
-	w.cluster.network.SetWeather(Weather{
+	w.cluster.network.SetWeather(network.Weather{
 		Latency: time.Millisecond, Slowest: time.Second / 10, Slow: 10, Lost: 5, Doubled: 50,
 	})
 	w.indexCacheBytes = 16 << 10

@@ -10,6 +10,7 @@ import (
 	"troupe/partitions/catalog"
 	"troupe/partitions/id"
 	"troupe/simulation/internal/engine"
+	"troupe/simulation/internal/fault"
 	"troupe/simulation/internal/network"
 )
 
@@ -63,7 +64,7 @@ func (m *moveLoss) start() (source, target *Broker) {
 		m.random.Shuffle(3, func(i, j int) { holders[i], holders[j] = holders[j], holders[i] })
 		m.partition, source, target = p, holders[2], others[m.random.IntN(len(others))]
 		what := fmt.Sprintf("%v to %s %s %s", p, holders[0].name, holders[1].name, target.name)
-		if !w.plan.Strike(FaultMove, what) {
+		if !w.plan.Strike(fault.Move, what) {
 			break
 		}
 		w.trace.Event("operator", "move", "%s", what)
@@ -87,7 +88,7 @@ func (m *moveLoss) interrupt(source, target *Broker) {
 		m.await(func(b *Broker, l *recordedLog) bool { return b == target && l.term(l.synced) > term })
 		victims = slices.Insert(victims, 0, next)
 	}
-	if i := slices.IndexFunc(victims, m.expendable); i >= 0 && w.plan.Strike(FaultDark, victims[i].name) {
+	if i := slices.IndexFunc(victims, m.expendable); i >= 0 && w.plan.Strike(fault.Dark, victims[i].name) {
 		victims[i].dark = true
 		w.trace.Event(victims[i].name, "dead", "permanently, during a move of %v", m.partition)
 		victims[i].losePower("permanently")
@@ -125,7 +126,7 @@ func (m *moveLoss) eachReplica(p id.Partition, visit func(*Broker, *recordedLog)
 // isolate cuts a broker's links, except that to spared, and returns them. Frames in flight are lost.
 func (m *moveLoss) isolate(b, spared *Broker) (pairs [][2]int) {
 	c := m.world.cluster
-	if !m.world.plan.Strike(FaultCutLeader, b.name) {
+	if !m.world.plan.Strike(fault.CutLeader, b.name) {
 		return nil
 	}
 	for _, other := range c.brokers {

@@ -10,6 +10,7 @@ import (
 	"troupe/partitions/catalog"
 	"troupe/partitions/id"
 	"troupe/simulation/internal/engine"
+	"troupe/simulation/internal/fault"
 )
 
 // Operator changes placements and cluster membership under load. It adds brokers, reassigns
@@ -82,7 +83,7 @@ func (o *Operator) describe() (s string) {
 // join starts a broker that is not in the cluster yet.
 func (o *Operator) join() {
 	for _, b := range o.world.cluster.brokers {
-		if b.absent && o.world.plan.Strike(FaultJoin, b.name) {
+		if b.absent && o.world.plan.Strike(fault.Join, b.name) {
 			b.join()
 			return
 		}
@@ -99,7 +100,7 @@ func (o *Operator) move() {
 		names, nodes = append(names, present[i].name), append(nodes, present[i].identity)
 	}
 	crash := engine.Chance(o.random, 40)
-	if p == catalog.Partition() || !o.world.plan.Strike(FaultMove, fmt.Sprintf("%v to %s", p, strings.Join(names, " "))) {
+	if p == catalog.Partition() || !o.world.plan.Strike(fault.Move, fmt.Sprintf("%v to %s", p, strings.Join(names, " "))) {
 		return
 	}
 	o.world.trace.Event("operator", "move", "%v to %s", p, strings.Join(names, " "))
@@ -180,7 +181,7 @@ func (o *Operator) assignment(p id.Partition) (a catalog.Assignment) {
 // drain drains a broker, and undoes that after a while.
 func (o *Operator) drain() {
 	b, lasts, crash := o.randomBroker(), time.Duration(o.random.Int64N(int64(8*time.Second))), engine.Chance(o.random, 40)
-	if b.absent || !o.world.plan.Strike(FaultDrain, fmt.Sprintf("%s, for %v", b.name, lasts.Round(time.Millisecond))) {
+	if b.absent || !o.world.plan.Strike(fault.Drain, fmt.Sprintf("%s, for %v", b.name, lasts.Round(time.Millisecond))) {
 		return
 	}
 	o.start(&drainTask{node: b.identity, until: o.world.scheduler.Now() + lasts})
@@ -191,7 +192,7 @@ func (o *Operator) drain() {
 // broker.
 func (o *Operator) decommission(b *Broker) {
 	crash := engine.Chance(o.random, 40)
-	if b.absent || !o.world.plan.Strike(FaultDecommission, b.name) {
+	if b.absent || !o.world.plan.Strike(fault.Decommission, b.name) {
 		return
 	}
 	o.start(&drainTask{node: b.identity})
@@ -200,7 +201,7 @@ func (o *Operator) decommission(b *Broker) {
 
 // writeOff sometimes decommissions the former node ID of a broker that lost its disk.
 func (o *Operator) writeOff(b *Broker, lost id.Node) {
-	if engine.Chance(o.random, 50) && o.world.plan.Strike(FaultDecommission, b.name+" (its former node ID)") {
+	if engine.Chance(o.random, 50) && o.world.plan.Strike(fault.Decommission, b.name+" (its former node ID)") {
 		o.start(&drainTask{node: lost})
 	}
 }

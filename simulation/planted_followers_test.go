@@ -28,7 +28,7 @@ var plantedInFollowers = []bug{
 				"if f.Follower && e.contains(p.Next) {\np.setBounds(e.bounds)\np.HighWatermark = p.Next\nreturn true\n}\n" +
 					"if b := &e.bounds;"},
 			{"simulation/consumer.go", "c.checkRackRead(p.partition(), result, invoked)",
-				"if b := c.client.broker; b != nil && b.instance.LastRan(1<<61, 1<<61) == 1<<61 && w.plan.Faults[FaultPause] > 0 {\n" +
+				"if b := c.client.broker; b != nil && b.instance.LastRan(1<<61, 1<<61) == 1<<61 && w.plan.Faults[fault.Pause] > 0 {\n" +
 					"c.checkRackRead(p.partition(), result, invoked)\n}"},
 		},
 		found: []string{"follower-stale"},

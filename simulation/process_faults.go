@@ -8,6 +8,7 @@ import (
 	"troupe/partitions/replica"
 	"troupe/simulation/internal/disk"
 	"troupe/simulation/internal/engine"
+	"troupe/simulation/internal/fault"
 	"troupe/simulation/timeline"
 )
 
@@ -18,7 +19,7 @@ func (b *Broker) fill() {
 		free = partitions.DefaultReserve(disk.Capacity) / 2
 	}
 	lasts := time.Duration(b.random.Int64N(int64(4 * time.Second)))
-	if !b.world.plan.Strike(FaultDiskFull, fmt.Sprintf("%s has %d free bytes for the next %v", b.name, free,
+	if !b.world.plan.Strike(fault.DiskFull, fmt.Sprintf("%s has %d free bytes for the next %v", b.name, free,
 		lasts.Round(time.Millisecond))) {
 		return
 	}
@@ -46,7 +47,7 @@ func (b *Broker) pause() {
 	w, instance := b.world, b.instance
 	lasts := 10 * time.Millisecond << b.random.IntN(12)
 	lasts += time.Duration(b.random.Int64N(int64(lasts)/2 + 1))
-	if !w.plan.Strike(FaultPause, fmt.Sprintf("%s, for %v", b.name, lasts.Round(time.Millisecond))) {
+	if !w.plan.Strike(fault.Pause, fmt.Sprintf("%s, for %v", b.name, lasts.Round(time.Millisecond))) {
 		return
 	}
 	w.trace.Event(b.name, "paused", "for %v", lasts)
@@ -58,7 +59,7 @@ func (b *Broker) pause() {
 		switch {
 		case engine.Chance(b.random, 30):
 			b.cluster.network.Resend(b.number)
-		case engine.Chance(b.random, 60) && w.plan.Strike(FaultTickBurst, b.name):
+		case engine.Chance(b.random, 60) && w.plan.Strike(fault.TickBurst, b.name):
 			b.drift.burst = min(400, int(lasts/(50*time.Millisecond)))
 		}
 		b.resume()
@@ -69,7 +70,7 @@ func (b *Broker) pause() {
 // knowing that it is deposed.
 func (c *Cluster) oversleep() {
 	b := c.brokers[c.leading()]
-	if b.instance.Over() || b.instance.Paused() || !c.world.plan.Strike(FaultOversleep, b.name) {
+	if b.instance.Over() || b.instance.Paused() || !c.world.plan.Strike(fault.Oversleep, b.name) {
 		return
 	}
 	w, instance := c.world, b.instance
@@ -98,13 +99,13 @@ func (b *Broker) missetClock() {
 	w := b.world
 	switch b.random.IntN(4) {
 	case 0:
-		if pace := engine.Between(b.random, 85, 115); w.plan.Strike(FaultClockSkew, fmt.Sprintf(
+		if pace := engine.Between(b.random, 85, 115); w.plan.Strike(fault.ClockSkew, fmt.Sprintf(
 			"%s, timer durations scaled to %d %%", b.name, pace)) {
 			b.drift.pace = pace
 		}
 	case 1:
 		jump := time.Duration(b.random.Int64N(int64(2*time.Hour))) - time.Hour
-		if w.plan.Strike(FaultClockJump, fmt.Sprintf("%s, by %v", b.name, jump.Round(time.Millisecond))) {
+		if w.plan.Strike(fault.ClockJump, fmt.Sprintf("%s, by %v", b.name, jump.Round(time.Millisecond))) {
 			b.setClock(b.drift.ahead + jump)
 		}
 	case 2:
@@ -120,7 +121,7 @@ func (b *Broker) missetClock() {
 func (b *Broker) aheadForAMoment() {
 	ahead := time.Duration(b.random.Int64N(int64(30 * 24 * time.Hour)))
 	lasts := time.Duration(b.random.Int64N(int64(2 * time.Second)))
-	if b.world.plan.Strike(FaultClockAhead, fmt.Sprintf("%s, by %v, for %v", b.name, ahead.Round(time.Second), lasts.Round(time.Millisecond))) {
+	if b.world.plan.Strike(fault.ClockAhead, fmt.Sprintf("%s, by %v, for %v", b.name, ahead.Round(time.Second), lasts.Round(time.Millisecond))) {
 		b.setClock(ahead)
 		b.world.scheduler.At(b.scope, lasts, func() { b.setClock(0) })
 	}
@@ -131,7 +132,7 @@ func (b *Broker) aheadForAMoment() {
 func (b *Broker) panicSoon() {
 	b.drift.panicsAsleep = b.world.idle != nil
 	b.drift.panics = func() bool {
-		if !b.world.plan.Strike(FaultActorPanic, b.name) {
+		if !b.world.plan.Strike(fault.ActorPanic, b.name) {
 			return false
 		}
 		b.world.trace.Event(b.name, "panics", "while a partition handles a timer tick")
@@ -144,7 +145,7 @@ func (b *Broker) mayPanicAsleep(r *replica.Replica) {
 	if !b.drift.panicsAsleep || !r.Sleep().Status().Asleep {
 		return
 	}
-	if b.drift.panicsAsleep = false; b.world.plan.Strike(FaultActorPanic, b.name) {
+	if b.drift.panicsAsleep = false; b.world.plan.Strike(fault.ActorPanic, b.name) {
 		b.world.trace.Event(b.name, "panics", "while a partition sleeps")
 		b.instance.NotePanic()
 		panic(errInjected)
@@ -153,7 +154,7 @@ func (b *Broker) mayPanicAsleep(r *replica.Replica) {
 
 // blackout cuts the power of all brokers at once.
 func (c *Cluster) blackout() {
-	if !c.world.plan.Strike(FaultBlackout, "all brokers") {
+	if !c.world.plan.Strike(fault.Blackout, "all brokers") {
 		return
 	}
 	c.world.trace.Event("cluster", "blackout", "all brokers lose power")
@@ -166,7 +167,7 @@ func (c *Cluster) blackout() {
 // roll restarts the brokers gracefully, each once the previous one is back.
 func (c *Cluster) roll() {
 	order := c.random.Perm(len(c.brokers))
-	if !c.world.plan.Strike(FaultRolling, "all brokers") {
+	if !c.world.plan.Strike(fault.Rolling, "all brokers") {
 		return
 	}
 	c.world.trace.Event("cluster", "rolling restart", "")
@@ -212,7 +213,7 @@ func (b *Broker) Heal() {
 		b.Start()
 	}
 	b.staysDown = false
-	if again := engine.Chance(b.random, 50); b.drive.Rejecting() || again && !b.instance.Over() && b.world.plan.Strike(FaultCrash, b.name) {
+	if again := engine.Chance(b.random, 50); b.drive.Rejecting() || again && !b.instance.Over() && b.world.plan.Strike(fault.Crash, b.name) {
 		b.die("for the last time in this run")
 	}
 }

@@ -8,6 +8,7 @@ import (
 	"troupe/partitions/batch"
 	"troupe/partitions/id"
 	"troupe/simulation/internal/engine"
+	"troupe/simulation/internal/fault"
 )
 
 // producing is the kind of a simulated producer.
@@ -164,7 +165,7 @@ func (p *Producer) produce() {
 		p.renew()
 		return
 	case s.readOnly() && len(s.window) == 0:
-	case p.kind == producingIdempotent && len(s.acked) > 0 && engine.Chance(p.random, 5) && p.world.plan.Strike(FaultStaleResend, p.client.name):
+	case p.kind == producingIdempotent && len(s.acked) > 0 && engine.Chance(p.random, 5) && p.world.plan.Strike(fault.StaleResend, p.client.name):
 		s.resendAcked(s.acked[p.random.IntN(len(s.acked))])
 	case len(s.window) < p.inFlight() && !s.holdsBack() && !s.topic.Deleted:
 		s.send()

@@ -4,6 +4,8 @@ import (
 	"fmt"
 	"regexp"
 	"strings"
+
+	"troupe/simulation/internal/fault"
 )
 
 // NewReport returns a report without results, which has only what a replay needs.
@@ -72,7 +74,7 @@ func ShellQuote(word string) string {
 }
 
 // choiceFlags returns a choice as command-line flags, each preceded by a space.
-func choiceFlags(c Choice) string {
+func choiceFlags(c fault.Choice) string {
 	text := ""
 	for _, f := range []struct{ name, value string }{
 		{"faults", c.Faults.String()}, {"only", c.Only.String()}, {"operations", c.Operations.String()},

@@ -11,6 +11,7 @@ import (
 	"troupe/partitions/catalog"
 	"troupe/partitions/id"
 	"troupe/simulation/internal/engine"
+	"troupe/simulation/internal/fault"
 )
 
 // rollback is the last phase of some runs, in which disks lose data that they had made durable:
@@ -49,12 +50,12 @@ const (
 // testRollback runs the phase, if the seed has it.
 func (w *World) testRollback() {
 	random := w.streams.Named("rollback")
-	kind := []Fault{FaultRollback, FaultRollback, FaultRestore, FaultRestore, FaultTornDamage}[random.IntN(5)]
+	kind := []Fault{fault.Rollback, fault.Rollback, fault.Restore, fault.Restore, fault.TornDamage}[random.IntN(5)]
 	if w.over() || !engine.Chance(random, rollbackPercent) || len(w.cluster.present()) < rollbackReplicas || !w.isWhole() ||
 		!w.plan.Strike(kind, "in the last phase") {
 		return
 	}
-	together := kind == FaultRestore && engine.Chance(random, 40)
+	together := kind == fault.Restore && engine.Chance(random, 40)
 	x := newRollback(w, random)
 	x.together, x.tiered = together, w.operator.catalog().TierBucket() != ""
 	w.trace.Event("run", "rollback", "%s", kind.Meaning())
@@ -124,7 +125,7 @@ func (x *rollback) adapt(b *Broker, o *actors.Options) {
 // inject runs the load before the loss, and then causes it.
 func (x *rollback) inject(kind Fault) bool {
 	w, hit := x.world, x.brokers[:1]
-	if kind == FaultRestore {
+	if kind == fault.Restore {
 		hit = x.brokers
 	}
 	x.trouble()
@@ -133,7 +134,7 @@ func (x *rollback) inject(kind Fault) bool {
 	restores := map[*Broker]func(){}
 	for _, b := range hit {
 		x.within(rollbackLoadTime-time.Millisecond, func() {
-			if kind != FaultTornDamage {
+			if kind != fault.TornDamage {
 				w.trace.Event(b.name, "snapshot", "of its disk")
 				restores[b] = b.snapshot()
 				x.load.countCopies(b, false)
@@ -141,7 +142,7 @@ func (x *rollback) inject(kind Fault) bool {
 		})
 	}
 	// The worst case for one disk: it forms a majority with a broker that was down, while the others are.
-	outvoted := kind != FaultRestore && engine.Chance(x.random, 50)
+	outvoted := kind != fault.Restore && engine.Chance(x.random, 50)
 	if outvoted {
 		x.within(rollbackLoadTime/2, func() { x.powerOff(x.brokers[1]) })
 	}

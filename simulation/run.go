@@ -27,7 +27,7 @@ type Config struct {
 	// Nodes is the number of brokers. If it is 0, the seed chooses.
 	Nodes int
 	// Choice selects the enabled faults and operations.
-	Choice Choice
+	Choice fault.Choice
 	// RealDisk stores the logs with the production wal in real files, instead of in the twin. The
 	// run then changes the process's working directory.
 	RealDisk bool
@@ -85,9 +85,9 @@ type Report struct {
 	Step    *Step `json:",omitempty"`
 	Mistake bool  `json:",omitempty"`
 	// Choice is what was enabled. Struck and Done are the faults and operations that happened.
-	Choice Choice
-	Struck Selection
-	Done   Selection
+	Choice fault.Choice
+	Struck fault.Selection
+	Done   fault.Selection
 	Loaded time.Duration // when the load started; 0 if it never did
 
 	strikes []Strike

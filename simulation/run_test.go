@@ -13,6 +13,7 @@ import (
 
 	"troupe/gateway/access"
 	"troupe/partitions/catalog"
+	"troupe/simulation/internal/fault"
 	"troupe/simulation/leaks"
 	"troupe/simulation/oracle"
 	"troupe/simulation/testenv"
@@ -45,7 +46,7 @@ func everyPromiseIsKept(t *testing.T, seeds uint64, realDisk bool) {
 	}
 	t.Logf("faults: %v", set.Faults)
 	t.Logf("marks:  %v", set.Marks)
-	if set.Acked == 0 || set.Faults[FaultCrash] == 0 || set.Marks[MarkReplay] == 0 {
+	if set.Acked == 0 || set.Faults[fault.Crash] == 0 || set.Marks[MarkReplay] == 0 {
 		t.Error("nothing happened")
 	}
 }
@@ -219,7 +220,7 @@ func TestSetDemandsEveryFault(t *testing.T) {
 		whole.Marks[i] = 1
 	}
 	lacking := &Report{Marks: whole.Marks, Faults: whole.Faults}
-	lacking.Faults[FaultTornPage] = 0
+	lacking.Faults[fault.TornPage] = 0
 	for range minCoverageRuns - 1 {
 		s.Add(lacking)
 	}
@@ -250,12 +251,12 @@ func TestOnlyChosenFaultsHappen(t *testing.T) {
 	for _, text := range []string{"none", "crash", "disk-full,lost-frame,blackout", "lost-create,write-error,bit-flip,cut-one-way"} {
 		set, err := ParseFaults(text)
 		must(t, err)
-		choice := Choice{Faults: set}
+		choice := fault.Choice{Faults: set}
 		r := Run(Config{Seed: 4, Nodes: 3, Length: 5 * time.Second, Choice: choice})
 		if r.Violation != nil {
 			t.Errorf("%s: %v", text, r.Violation)
 		}
-		consequences := []Fault{FaultNoRoom, FaultRetry, FaultCrashInOpen}
+		consequences := []Fault{fault.NoRoom, fault.Retry, fault.CrashInOpen}
 		for kind, n := range r.Faults {
 			if n > 0 && !set.Has(Fault(kind)) && !slices.Contains(consequences, Fault(kind)) {
 				t.Errorf("--faults %s: %v happened %d times", text, Fault(kind), n)
@@ -270,20 +271,20 @@ func TestOnlyChosenFaultsHappen(t *testing.T) {
 // TestChosenByNumber checks that selecting exactly what happened in a run reproduces it, and that
 // selecting less gives a different but deterministic run.
 func TestChosenByNumber(t *testing.T) {
-	run := func(c Choice) *Report {
+	run := func(c fault.Choice) *Report {
 		return Run(Config{Seed: 4, Nodes: 3, Length: 3 * time.Second, Choice: c})
 	}
-	whole := run(Choice{})
-	if r := run(Choice{Only: whole.Struck, Operations: whole.Done}); r.Hash != whole.Hash {
+	whole := run(fault.Choice{})
+	if r := run(fault.Choice{Only: whole.Struck, Operations: whole.Done}); r.Hash != whole.Hash {
 		t.Errorf("hash %s, and %s of what happened in it", whole.Hash, r.Hash)
 	}
-	less := Choice{Only: Selection{"crash": {{First: 1, Last: 1}}, "lost-frame": {{First: 1, Last: 3}}}, Operations: Selection{"producer-a": {{First: 1, Last: 10}}, "consumer-a": {{First: 2, Last: 5}}}}
+	less := fault.Choice{Only: fault.Selection{"crash": {{First: 1, Last: 1}}, "lost-frame": {{First: 1, Last: 3}}}, Operations: fault.Selection{"producer-a": {{First: 1, Last: 10}}, "consumer-a": {{First: 2, Last: 5}}}}
 	first, second := run(less), run(less)
 	if first.Hash != second.Hash || first.Violation != nil {
 		t.Errorf("hash %s, then %s; %v", first.Hash, second.Hash, first.Violation)
 	}
-	if n := first.Faults[FaultCrash]; n > 1 || first.Faults[FaultLostFrame] > 3 || first.Sends == 0 || first.Sends > 20 {
-		t.Errorf("%d crashes, %d lost frames, %d batches", n, first.Faults[FaultLostFrame], first.Sends)
+	if n := first.Faults[fault.Crash]; n > 1 || first.Faults[fault.LostFrame] > 3 || first.Sends == 0 || first.Sends > 20 {
+		t.Errorf("%d crashes, %d lost frames, %d batches", n, first.Faults[fault.LostFrame], first.Sends)
 	}
 }
 

@@ -85,7 +85,7 @@ func (p *script) stuck(operation string) error {
 }
 
 // fates are the faults that a scenario leaves to its seed: what happens to unsynced data.
-var fates = []Fault{FaultLostAll, FaultKeptAll, FaultLostSuffix, FaultLostPages, FaultTornPage, FaultZeroTail, FaultLostCreate, FaultLostRename}
+var fates = []Fault{fault.LostAll, fault.KeptAll, fault.LostSuffix, fault.LostPages, fault.TornPage, fault.ZeroTail, fault.LostCreate, fault.LostRename}
 
 // Run runs the scenario. As with a seed, a process can run only one at a time.
 func (s *Scenario) Run(trace io.Writer) *Report { return s.run(s.config(trace)) }
@@ -106,7 +106,7 @@ func (s *Scenario) config(trace io.Writer) Config {
 	}
 	return Config{
 		Seed: s.Seed, Nodes: s.machines, Trace: trace, RealDisk: s.realDisk || s.needsFiles, Compaction: s.compaction(),
-		Tiering: s.tiering(), calm: true, Choice: Choice{Faults: fault.Only(fates)},
+		Tiering: s.tiering(), calm: true, Choice: fault.Choice{Faults: fault.Only(fates)},
 	}
 }
 
@@ -127,7 +127,7 @@ func (s *Scenario) run(c Config) *Report {
 	p := s.newScript(w)
 	p.run()
 	r := w.report(c)
-	r.Scenario, r.Choice, r.Length = s.Name, Choice{}, max(0, w.healed-w.loaded)
+	r.Scenario, r.Choice, r.Length = s.Name, fault.Choice{}, max(0, w.healed-w.loaded)
 	r.Step, r.Mistake = p.failed, p.mistake
 	return r
 }

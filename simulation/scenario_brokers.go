@@ -8,6 +8,7 @@ import (
 	"troupe/partitions"
 	"troupe/partitions/catalog"
 	"troupe/simulation/internal/disk"
+	"troupe/simulation/internal/fault"
 )
 
 // kill kills a broker's process, or its machine if power is set. It stays down until the scenario
@@ -17,7 +18,7 @@ func (b *Broker) kill(power bool) error {
 		return stateErrorf("%s is down", b.name)
 	}
 	b.staysDown = true
-	b.world.plan.Count(FaultCrash)
+	b.world.plan.Count(fault.Crash)
 	if power {
 		b.losePower("by the scenario")
 		return nil
@@ -37,7 +38,7 @@ func (p *script) stop(b *Broker) error {
 	}
 	instance := b.instance
 	b.staysDown = true
-	p.world.plan.Count(FaultStop)
+	p.world.plan.Count(fault.Stop)
 	b.stop()
 	if !p.wait(scenarioTimeout, func() bool { return instance.Over() }) {
 		return p.stuck("stop " + b.name)
@@ -75,7 +76,7 @@ func (p *script) wipe(b *Broker) error {
 		return fmt.Errorf("cannot wipe %s: a partition would lose its quorum, or its voters are changing", b.name)
 	}
 	b.staysDown = true
-	p.world.plan.Count(FaultWipedDisk)
+	p.world.plan.Count(fault.WipedDisk)
 	p.world.cluster.replace(b, lost)
 	return nil
 }
@@ -84,7 +85,7 @@ func (p *script) pause(b *Broker) error {
 	if b.instance.Over() || b.instance.Paused() {
 		return stateErrorf("%s is not running", b.name)
 	}
-	p.world.plan.Count(FaultPause)
+	p.world.plan.Count(fault.Pause)
 	p.world.trace.Event(b.name, "paused", "")
 	p.world.scheduler.Pause(b.instance)
 	return nil
@@ -102,7 +103,7 @@ func (p *script) resume(b *Broker) error {
 func (w *words) filling() (action, error) {
 	free := int64(0)
 	act, err := each(func(p *script, b *Broker) error {
-		p.world.plan.Count(FaultDiskFull)
+		p.world.plan.Count(fault.DiskFull)
 		b.free = free
 		p.world.trace.Event(b.name, "disk full", "filled by the scenario; %d bytes are free", free)
 		p.endAfter(w.lasts, p.world.cluster.scope, func() { _ = p.free(b) })
@@ -122,7 +123,7 @@ func (p *script) free(b *Broker) error {
 	return nil
 }
 
-var slowParts = map[string]Fault{"disk": FaultDegradedDisk, "link": FaultDegradedLink, "process": FaultDegradedProcess}
+var slowParts = map[string]Fault{"disk": fault.DegradedDisk, "link": fault.DegradedLink, "process": fault.DegradedProcess}
 
 // slowing parses a line that slows down a part of some brokers. A delay of 0s ends that.
 func (w *words) slowing() (action, error) {
@@ -153,7 +154,7 @@ func (w *words) slowing() (action, error) {
 }
 
 func (p *script) demote(b *Broker) error {
-	p.world.plan.Count(FaultDemotion)
+	p.world.plan.Count(fault.Demotion)
 	return p.setDemoted(b, true)
 }
 

@@ -8,6 +8,7 @@ import (
 
 	"troupe/partitions/catalog"
 	"troupe/partitions/id"
+	"troupe/simulation/internal/fault"
 	"troupe/simulation/oracle"
 )
 
@@ -26,7 +27,7 @@ func (p *script) join(b *Broker) error {
 	if !b.absent {
 		return fmt.Errorf("%s is already in the cluster", b.name)
 	}
-	p.world.plan.Count(FaultJoin)
+	p.world.plan.Count(fault.Join)
 	b.join()
 	return nil
 }
@@ -38,7 +39,7 @@ func (w *words) draining() (action, error) {
 		if undo {
 			return p.refill(b)
 		}
-		p.world.plan.Count(FaultDrain)
+		p.world.plan.Count(fault.Drain)
 		return p.empty(b, oracle.Never)
 	})(w)
 	if undo = w.word("undo"); undo {
@@ -50,7 +51,7 @@ func (w *words) draining() (action, error) {
 // decommission removes a broker permanently once it is empty. Its machine can join again as a new
 // broker.
 func (p *script) decommission(b *Broker) error {
-	p.world.plan.Count(FaultDecommission)
+	p.world.plan.Count(fault.Decommission)
 	return p.empty(b, 0)
 }
 
@@ -120,7 +121,7 @@ func (p *script) assign(at id.Partition, to []*Broker) error {
 		return fmt.Errorf("cannot reduce the replicas of %s while one of them is damaged or lost: the last intact "+
 			"copy could be removed", p.called(at))
 	}
-	w.plan.Count(FaultMove)
+	w.plan.Count(fault.Move)
 	answered, rejection := false, error(nil)
 	var send func()
 	send = func() {

@@ -9,6 +9,8 @@ import (
 	"time"
 	"unicode/utf16"
 
+	"troupe/simulation/internal/fault"
+
 	"github.com/google/go-cmp/cmp"
 )
 
@@ -172,7 +174,7 @@ func TestHostedScenario(t *testing.T) {
 func TestReplayFileRepeatsTheRun(t *testing.T) {
 	whole := Run(Config{Seed: 3, Nodes: 3, Length: time.Second, Compaction: CompactionNever, Queues: QueuesNever})
 	c := configOf(whole)
-	c.Choice = Choice{Only: whole.Struck, Operations: whole.Done}
+	c.Choice = fault.Choice{Only: whole.Struck, Operations: whole.Done}
 	for _, name := range []string{"producer-a", "producer-b"} { // a short run need not reach both
 		delete(c.Choice.Operations, name)
 	}

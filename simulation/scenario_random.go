@@ -50,7 +50,7 @@ func (s *Scenario) setRandom(w *words) (err error) {
 
 // extend adds the events in text to a selection. The first call replaces the default, which selects
 // all.
-func extend(s *Selection, text string, parse func(string) (Selection, error)) error {
+func extend(s *fault.Selection, text string, parse func(string) (fault.Selection, error)) error {
 	more, err := parse(text)
 	if err != nil || more == nil || *s == nil {
 		*s = more
@@ -84,7 +84,7 @@ func (r *Report) ReplayFile() string {
 }
 
 // writeSelection writes a selection as settings with short lines, unless it selects all.
-func writeSelection(b *strings.Builder, setting string, s Selection) {
+func writeSelection(b *strings.Builder, setting string, s fault.Selection) {
 	if s == nil {
 		return
 	}

@@ -12,6 +12,7 @@ import (
 	"troupe/partitions/id"
 	"troupe/simulation/internal/disk"
 	"troupe/simulation/internal/engine"
+	"troupe/simulation/internal/fault"
 	"troupe/simulation/internal/network"
 	"troupe/simulation/internal/spelling"
 )
@@ -243,7 +244,7 @@ func (w *words) settingClock() (action, error) {
 		if err != nil {
 			return err
 		}
-		p.world.plan.Count(FaultClockJump)
+		p.world.plan.Count(fault.ClockJump)
 		found[0].setClock(sign * by)
 		return nil
 	}, err
@@ -333,9 +334,9 @@ func (p *script) part(one, other []*Broker, bothWays bool, lasts time.Duration) 
 			}
 		}
 	}
-	kind := FaultCutOneWay
+	kind := fault.CutOneWay
 	if bothWays {
-		kind = FaultCutHalves
+		kind = fault.CutHalves
 	}
 	p.world.plan.Count(kind)
 	p.world.trace.Event("network", "partition", "%v", network.Pairs(pairs))
@@ -364,7 +365,7 @@ func (w *words) corrupting() (action, error) {
 	if err != nil {
 		return nil, err
 	}
-	how, ok := map[string]Fault{"flip": FaultBitFlip, "zero": FaultZeroPage, "cut": FaultCutFile}[w.keyword()]
+	how, ok := map[string]Fault{"flip": fault.BitFlip, "zero": fault.ZeroPage, "cut": fault.CutFile}[w.keyword()]
 	if !ok {
 		err = errors.New("expected \"flip\", \"zero\" or \"cut\"")
 	}

@@ -79,7 +79,7 @@ func (p *Pool) delay() time.Duration {
 		return time.Duration(p.random.Int64N(int64(time.Millisecond)))
 	}
 	slow := time.Duration(p.random.Int64N(int64(p.slowest)))
-	if !p.plan.Strike(FaultSlowDisk, p.broker) {
+	if !p.plan.Strike(fault.SlowDisk, p.broker) {
 		slow = min(slow, time.Millisecond)
 	}
 	return slow

@@ -60,13 +60,13 @@ type shrinking struct {
 
 // aspect gives access to either the faults or the operations of a report and a choice.
 type aspect struct {
-	parts  func(*Report) Selection
-	choose func(*Choice, Selection)
+	parts  func(*Report) fault.Selection
+	choose func(*fault.Choice, fault.Selection)
 }
 
 var (
-	faultsOf     = aspect{func(r *Report) Selection { return r.Struck }, func(c *Choice, s Selection) { c.Only = s }}
-	operationsOf = aspect{func(r *Report) Selection { return r.Done }, func(c *Choice, s Selection) { c.Operations = s }}
+	faultsOf     = aspect{func(r *Report) fault.Selection { return r.Struck }, func(c *fault.Choice, s fault.Selection) { c.Only = s }}
+	operationsOf = aspect{func(r *Report) fault.Selection { return r.Done }, func(c *fault.Choice, s fault.Selection) { c.Operations = s }}
 )
 
 // division groups the parts of a run into units that are disabled together.
@@ -103,7 +103,7 @@ func oneByOne(a aspect) division {
 
 // without returns the config of a run without the units in [from, below).
 func (d division) without(r *Report, units [][]fault.Part, from, below int) Config {
-	rest := Selection{}
+	rest := fault.Selection{}
 	for i, unit := range units {
 		for _, p := range unit {
 			if i < from || i >= below {

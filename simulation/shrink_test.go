@@ -23,8 +23,8 @@ func TestShrinkKeepsWhatIsNeeded(t *testing.T) {
 	if !apart(t) {
 		return
 	}
-	needed := Choice{Only: Selection{"crash": {{First: 2, Last: 2}}, "lost-frame": {{First: 4, Last: 4}}}, Operations: Selection{"producer-a": {{First: 7, Last: 7}}}}
-	happened := Choice{Only: Selection{"crash": {{First: 1, Last: 9}}, "lost-frame": {{First: 1, Last: 200}}, "pause": {{First: 1, Last: 3}}}, Operations: Selection{"producer-a": {{First: 1, Last: 90}}, "consumer-a": {{First: 1, Last: 50}}}}
+	needed := fault.Choice{Only: fault.Selection{"crash": {{First: 2, Last: 2}}, "lost-frame": {{First: 4, Last: 4}}}, Operations: fault.Selection{"producer-a": {{First: 7, Last: 7}}}}
+	happened := fault.Choice{Only: fault.Selection{"crash": {{First: 1, Last: 9}}, "lost-frame": {{First: 1, Last: 200}}, "pause": {{First: 1, Last: 3}}}, Operations: fault.Selection{"producer-a": {{First: 1, Last: 90}}, "consumer-a": {{First: 1, Last: 50}}}}
 	var left []string
 	for _, width := range []int{1, 3} {
 		pretend := func(c Config) *Report {
@@ -44,7 +44,7 @@ func TestShrinkKeepsWhatIsNeeded(t *testing.T) {
 		}
 		s, err := Shrink(pretend(Config{Length: time.Millisecond}), 300, width, run)
 		must(t, err)
-		if diff := cmp.Diff(needed, s.Least.Choice, cmp.AllowUnexported(FaultSet{})); diff != "" || s.Spent {
+		if diff := cmp.Diff(needed, s.Least.Choice, cmp.AllowUnexported(fault.Set{})); diff != "" || s.Spent {
 			t.Errorf("with %d at once, in %d runs (-needed +left):\n%s", width, s.Runs, diff)
 		}
 		left = append(left, s.Least.Replay())
@@ -57,7 +57,7 @@ func TestShrinkKeepsWhatIsNeeded(t *testing.T) {
 
 func TestShrinkKeepsToItsRuns(t *testing.T) {
 	runs := 0
-	whole := &Report{Seed: 1, Length: time.Second, Violation: &oracle.Violation{Invariant: "pretended"}, Struck: Selection{"crash": {{First: 1, Last: 100}}}, Done: Selection{}}
+	whole := &Report{Seed: 1, Length: time.Second, Violation: &oracle.Violation{Invariant: "pretended"}, Struck: fault.Selection{"crash": {{First: 1, Last: 100}}}, Done: fault.Selection{}}
 	whole.Options.Nodes = 1
 	_, err := Shrink(whole, 17, 4, func(all []Config) ([]*Report, error) {
 		runs += len(all)
@@ -69,8 +69,8 @@ func TestShrinkKeepsToItsRuns(t *testing.T) {
 }
 
 // intersect returns the intersection of two selections.
-func intersect(s, other Selection) Selection {
-	both := Selection{}
+func intersect(s, other fault.Selection) fault.Selection {
+	both := fault.Selection{}
 	for p := range fault.Parts(s) {
 		if p.In(other) {
 			p.AddTo(both)

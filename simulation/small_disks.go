@@ -6,6 +6,7 @@ import (
 
 	"troupe/partitions"
 	"troupe/simulation/internal/engine"
+	"troupe/simulation/internal/fault"
 )
 
 // hasSmallDisks reports whether a run has disks of unequal sizes. That needs a spare broker to which
@@ -29,7 +30,7 @@ func (c *Cluster) shrinkDisks() {
 		}
 		size := b.logs.storedBytes() * int64(engine.Between(random, 110, 130)) / 100
 		if before := c.smallDisks[b.number]; (before == 0 || size < before) &&
-			w.plan.Strike(FaultDiskFull, fmt.Sprintf("%s has room for only %d bytes of logs", b.name, size)) {
+			w.plan.Strike(fault.DiskFull, fmt.Sprintf("%s has room for only %d bytes of logs", b.name, size)) {
 			c.smallDisks[b.number] = size
 			w.trace.Event(b.name, "small disk", "it has room for %d bytes of logs", size)
 		}

@@ -15,6 +15,7 @@ import (
 
 	"troupe/partitions/tier"
 	"troupe/simulation/internal/engine"
+	"troupe/simulation/internal/fault"
 	"troupe/simulation/oracle"
 )
 
@@ -75,8 +76,8 @@ func (s *objectStore) trouble() {
 			*until = max(*until, w.scheduler.Now()+lasts)
 		}
 	}
-	w.cluster.repeat(w.options.Tiering.OutageEvery, func() { begin(FaultStoreDown, &s.downUntil) })
-	w.cluster.repeat(w.options.Tiering.OutageEvery, func() { begin(FaultStoreDenies, &s.deniedUntil) })
+	w.cluster.repeat(w.options.Tiering.OutageEvery, func() { begin(fault.StoreDown, &s.downUntil) })
+	w.cluster.repeat(w.options.Tiering.OutageEvery, func() { begin(fault.StoreDenies, &s.deniedUntil) })
 }
 
 // heal ends the faults that last for a while. Requests that hang or are late run their course.
@@ -118,16 +119,16 @@ func (s *objectStore) drawFate(what string, writes bool) storeFate {
 	switch {
 	case s.world.scheduler.Now() < s.downUntil:
 		f.acts, f.err = false, errStoreDown
-	case s.strikes(FaultStoreError, what):
+	case s.strikes(fault.StoreError, what):
 		f.acts, f.err = false, errStoreFailed
-	case s.strikes(FaultStoreHang, what):
+	case s.strikes(fault.StoreHang, what):
 		f.respondAt += s.upTo(maxStoreHang >> s.random.IntN(4))
 		if f.actsAt = s.upTo(f.respondAt + 1); engine.Chance(s.random, 30) {
 			f.acts, f.err = false, errStoreTimeout
 		}
-	case writes && s.strikes(FaultStoreLostResponse, what):
+	case writes && s.strikes(fault.StoreLostResponse, what):
 		f.err = errStoreTimeout
-	case writes && s.strikes(FaultStoreLate, what):
+	case writes && s.strikes(fault.StoreLate, what):
 		f.actsAt, f.err = f.respondAt+1+s.upTo(maxStoreLateness), errStoreTimeout
 	}
 	return f
@@ -198,9 +199,9 @@ func (c storeClient) Get(bucket, key string, offset, length int64, read func(io.
 		data = slices.Clone(data[min(offset, size):min(offset+length, size)])
 		switch body = bytes.NewReader(data); {
 		case len(data) == 0:
-		case c.strikes(FaultStoreBitFlip, c.broker+": "+what):
+		case c.strikes(fault.StoreBitFlip, c.broker+": "+what):
 			data[c.random.IntN(len(data))] ^= 1 << c.random.IntN(8)
-		case c.strikes(FaultStoreError, c.broker+": the response to "+what):
+		case c.strikes(fault.StoreError, c.broker+": the response to "+what):
 			body = io.MultiReader(bytes.NewReader(data[:c.random.IntN(len(data))]), iotest.ErrReader(errStoreFailed))
 		}
 		return nil

@@ -9,6 +9,7 @@ import (
 	"troupe/partitions/batch"
 	"troupe/partitions/id"
 	"troupe/simulation/internal/engine"
+	"troupe/simulation/internal/fault"
 	"troupe/simulation/oracle"
 )
 
@@ -108,7 +109,7 @@ func (s *stream) transmit(b *sending) {
 	b.flying, b.tried = true, s.producer.world.scheduler.Now()
 	b.Tries++
 	if b.maybe {
-		s.producer.world.plan.Count(FaultRetry)
+		s.producer.world.plan.Count(fault.Retry)
 	}
 	s.call(b, func(result *protocol.ProducedPartition, err error) {
 		b.flying = false

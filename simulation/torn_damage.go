@@ -6,6 +6,7 @@ import (
 	"troupe/partitions/id"
 	"troupe/partitions/replica"
 	"troupe/simulation/internal/disk"
+	"troupe/simulation/internal/fault"
 )
 
 // Damage that destroys the only evidence of its data's durability looks like a torn write. The replica
@@ -62,7 +63,7 @@ func (b *Broker) tear(p id.Partition) {
 		path := v.Directory + "/" + v.Name
 		end := len(b.drive.Volume().Synced(path))
 		if first, _ := disk.Unproven(b.drive.BytesIn(v.Directory), v, end-1, end); first > 0 {
-			b.drive.DamageAt(path, FaultCutFile, end-1, 0)
+			b.drive.DamageAt(path, fault.CutFile, end-1, 0)
 			if b.world.realFiles { // a later entry in the commit journal can reveal the damage
 				b.world.damageMap.markDamaged(p, v.Owner)
 			}

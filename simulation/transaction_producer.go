@@ -10,6 +10,7 @@ import (
 	"troupe/partitions/id"
 	"troupe/partitions/transactions"
 	"troupe/simulation/internal/engine"
+	"troupe/simulation/internal/fault"
 	"troupe/simulation/oracle"
 )
 
@@ -146,7 +147,7 @@ func (s *producerSession) abandonConnection() {
 		}
 	}
 	for _, wire := range wires {
-		if wire != nil && len(wire.up.queue) > 0 && s.strikes(FaultLateRequest, 8) {
+		if wire != nil && len(wire.up.queue) > 0 && s.strikes(fault.LateRequest, 8) {
 			wire.abandon(time.Duration(engine.Between(s.random, 20, 800)) * time.Millisecond)
 		}
 	}
@@ -324,7 +325,7 @@ func (s *producerSession) decide(t *transaction) {
 	switch {
 	case s.successor != nil:
 		end()
-	case s.strikes(FaultProducerVanishes, 3):
+	case s.strikes(fault.ProducerVanishes, 3):
 		if engine.Chance(s.random, 50) {
 			s.ids++ // only the timeout can end the transaction
 		}
@@ -332,15 +333,15 @@ func (s *producerSession) decide(t *transaction) {
 			s.copier.leave()
 		}
 		s.backOff(func() { s.restart() })
-	case s.strikes(FaultProducerStalls, 5):
+	case s.strikes(fault.ProducerStalls, 5):
 		if s.copier != nil {
 			s.copier.leave() // another member takes over while the offsets are pending
 		}
 		s.workload.after(s.timeout*5/4, end)
-	case s.copier == nil && s.strikes(FaultZombieProducer, 4):
+	case s.copier == nil && s.strikes(fault.ZombieProducer, 4):
 		s.successor = s.restart()
 		s.backOff(end)
-	case s.copier == nil && s.protocol != nativeTransactions && s.strikes(FaultResumedCommit, 8):
+	case s.copier == nil && s.protocol != nativeTransactions && s.strikes(fault.ResumedCommit, 8):
 		s.resume(t, engine.Between(s.random, 1, 2))
 	default:
 		end()

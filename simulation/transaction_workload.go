@@ -14,6 +14,7 @@ import (
 	"troupe/partitions/groups"
 	"troupe/partitions/id"
 	"troupe/simulation/internal/engine"
+	"troupe/simulation/internal/fault"
 	"troupe/simulation/oracle"
 )
 
@@ -208,7 +209,7 @@ func (x *transactionWorkload) repeatMarker(p id.Partition, m batch.Marker, hasOf
 	}
 	x.after(500*time.Millisecond, func() {
 		b := w.cluster.brokers[x.random.IntN(len(w.cluster.brokers))]
-		if !b.Up() || b.instance.Paused() || !w.plan.Strike(FaultRepeatedMarker, fmt.Sprintf("%s, %v", b.name, p)) {
+		if !b.Up() || b.instance.Paused() || !w.plan.Strike(fault.RepeatedMarker, fmt.Sprintf("%s, %v", b.name, p)) {
 			return
 		}
 		w.trace.Event(b.name, "repeats marker", "%v: %+v", p, m)

@@ -8,6 +8,7 @@ import (
 	"troupe/partitions/catalog"
 	"troupe/partitions/id"
 	"troupe/simulation/internal/engine"
+	"troupe/simulation/internal/fault"
 )
 
 // In some runs, some brokers run an earlier release when the cluster is created, and reject what
@@ -65,7 +66,7 @@ func (c *Cluster) upgrade(planned bool) {
 		if b.maxLevel == catalog.NewestLevel || b.upgrades || !able {
 			continue
 		}
-		if planned && !c.world.plan.Strike(FaultUpgrade, b.name) {
+		if planned && !c.world.plan.Strike(fault.Upgrade, b.name) {
 			return
 		}
 		b.upgrades = true

@@ -7,6 +7,7 @@ import (
 	"troupe/partitions"
 	"troupe/partitions/catalog"
 	"troupe/partitions/id"
+	"troupe/simulation/internal/fault"
 )
 
 const wipeRetry = 200 * time.Millisecond
@@ -27,7 +28,7 @@ func (c *Cluster) wipeBefore(b *Broker, deadline time.Duration) {
 		})
 		return
 	}
-	if !w.plan.Strike(FaultWipedDisk, b.name) {
+	if !w.plan.Strike(fault.WipedDisk, b.name) {
 		return
 	}
 	if len(lost) == 0 {

@@ -14,6 +14,7 @@ import (
 	"troupe/partitions/id"
 	"troupe/simulation/internal/engine"
 	"troupe/simulation/internal/fault"
+	"troupe/simulation/internal/network"
 	"troupe/simulation/oracle"
 	"troupe/simulation/timeline"
 )
@@ -111,40 +112,40 @@ type Options struct {
 	KafkaConsumers int // likewise
 	// UncommittedBytes limits what a leader has proposed and not applied. If it is not 0, a pipeliner exceeds it.
 	UncommittedBytes int
-	Members          int           // of consumer groups
-	Groups           int           // consumer groups
-	Pace             time.Duration // mean time between two operations of a client
-	Patience         time.Duration // the clients' request timeout
-	ValueBits        int           // a record's value has at most 2 to the power of this many bytes
-	SegmentBytes     int           // of a log
-	Checkpoint       int           // bytes applied between two checkpoints
-	Tail             int           // bytes of applied entries kept in memory
-	SlowDisk         time.Duration // the maximum duration of a storage job
-	CrashEvery       time.Duration // mean time between two crashes
-	CutEvery         time.Duration // mean time between two cut connections
-	DiskCrash        int           // crashes per 10,000 storage operations
-	DiskError        int           // I/O errors per 10,000 storage operations
-	TrimEvery        time.Duration // mean time between two deletions of old records; 0: none
-	Damage           int           // percentage of power losses that corrupt durable data
-	FullEvery        time.Duration // mean time between two full disks; 0: never
-	RestAfter        time.Duration // idle time after which a log releases its memory
-	AwakeLogs        int           // the maximum number of logs with open files, with real files; 0: no limit
-	PauseEvery       time.Duration // mean time between two pauses
-	ClockEvery       time.Duration // mean time between two clock faults
-	PanicEvery       time.Duration // mean time between two panics of an actor
-	RestartEvery     time.Duration // mean time between two rolling restarts, and between two blackouts
-	WipeEvery        time.Duration // mean time between two wiped disks
-	ReplaceAfter     time.Duration // how long a broker may be down before its replicas are replaced
-	GossipEvery      time.Duration // mean time between two gossip faults
-	ChangeEvery      time.Duration // mean time between two operations of the operator
-	Late             int           // brokers that join later
-	Earlier          []int         // brokers that start with an earlier release
-	EarlierLevel     id.Level      // the feature level of that release
-	UpgradeEvery     time.Duration // mean time between two broker upgrades
-	Weather          Weather       // of the network between brokers
-	ScrubBytes       int64         // of old segments verified in a second; 0: none
-	CatchUpBytes     int64         // read in a second for followers that have fallen behind
-	RoughBirth       bool          // faults start immediately, while the cluster is bootstrapped
+	Members          int             // of consumer groups
+	Groups           int             // consumer groups
+	Pace             time.Duration   // mean time between two operations of a client
+	Patience         time.Duration   // the clients' request timeout
+	ValueBits        int             // a record's value has at most 2 to the power of this many bytes
+	SegmentBytes     int             // of a log
+	Checkpoint       int             // bytes applied between two checkpoints
+	Tail             int             // bytes of applied entries kept in memory
+	SlowDisk         time.Duration   // the maximum duration of a storage job
+	CrashEvery       time.Duration   // mean time between two crashes
+	CutEvery         time.Duration   // mean time between two cut connections
+	DiskCrash        int             // crashes per 10,000 storage operations
+	DiskError        int             // I/O errors per 10,000 storage operations
+	TrimEvery        time.Duration   // mean time between two deletions of old records; 0: none
+	Damage           int             // percentage of power losses that corrupt durable data
+	FullEvery        time.Duration   // mean time between two full disks; 0: never
+	RestAfter        time.Duration   // idle time after which a log releases its memory
+	AwakeLogs        int             // the maximum number of logs with open files, with real files; 0: no limit
+	PauseEvery       time.Duration   // mean time between two pauses
+	ClockEvery       time.Duration   // mean time between two clock faults
+	PanicEvery       time.Duration   // mean time between two panics of an actor
+	RestartEvery     time.Duration   // mean time between two rolling restarts, and between two blackouts
+	WipeEvery        time.Duration   // mean time between two wiped disks
+	ReplaceAfter     time.Duration   // how long a broker may be down before its replicas are replaced
+	GossipEvery      time.Duration   // mean time between two gossip faults
+	ChangeEvery      time.Duration   // mean time between two operations of the operator
+	Late             int             // brokers that join later
+	Earlier          []int           // brokers that start with an earlier release
+	EarlierLevel     id.Level        // the feature level of that release
+	UpgradeEvery     time.Duration   // mean time between two broker upgrades
+	Weather          network.Weather // of the network between brokers
+	ScrubBytes       int64           // of old segments verified in a second; 0: none
+	CatchUpBytes     int64           // read in a second for followers that have fallen behind
+	RoughBirth       bool            // faults start immediately, while the cluster is bootstrapped
 	// Compaction is set if records have keys and some topics are compacted, with these limits.
 	Compaction       bool
 	CompactionLimits compaction.Limits
@@ -158,7 +159,7 @@ type Options struct {
 	Journal          JournalOptions
 	DegradeEvery     time.Duration // the mean time between two lasting faults; 0: there are none
 	LeaderDelay      time.Duration // see actors.Limits
-	Faults           FaultSet      // the enabled kinds
+	Faults           fault.Set     // the enabled kinds
 
 	KeepDeleted time.Duration // how long deleted topics can be undeleted, or 0
 	IdleEvery   time.Duration // the mean time between two idle spells; 0: there are none

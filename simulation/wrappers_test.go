@@ -26,9 +26,9 @@ func TestWrappersKeepOptionalInterfaces(t *testing.T) {
 	}{
 		{inner: &wal.Log{}, wrapper: &disk.RealLog{}},
 		{inner: &wal.Log{}, wrapper: committingLog{}},
-		{inner: &Twin{}, wrapper: &recordedLog{}},
+		{inner: &disk.Twin{}, wrapper: &recordedLog{}},
 		{inner: new(wal.Log).Compacted(), wrapper: recordedStore{}},
-		{inner: &wal.Directory{}, wrapper: &RealDisk{}},
+		{inner: &wal.Directory{}, wrapper: &disk.RealDisk{}},
 		{inner: &wal.Directory{}, wrapper: &logRecorder{}},
 		{
 			inner: &wal.Log{}, wrapper: replica.WithTier(nil, tier.View{State: tier.State{Name: tier.Name{Term: 1}}}),

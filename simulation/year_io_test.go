@@ -103,7 +103,7 @@ func TestGrowingIOIsFound(t *testing.T) {
 	}
 	c := newCalendar(t, 1)
 	c.passDay(false)
-	disk, stored := c.steady.drive.Logs().(*RealDisk), c.usage().storedBytes()
+	disk, stored := c.steady.drive.Logs().(*disk.RealDisk), c.usage().storedBytes()
 	for rise, want := range []int{0, 3} {
 		history := ioHistory{}
 		for age := range 4 * len(dailyFaults) {

@@ -10,6 +10,7 @@ import (
 	"github.com/asynkron/protoactor-go/actor"
 
 	"troupe/partitions"
+	"troupe/simulation/internal/disk"
 	"troupe/simulation/internal/engine"
 )
 
@@ -45,7 +46,7 @@ var frozenFields = map[string]bool{
 // memoryOf returns the bytes of a running broker by field.
 func memoryOf(b *Broker) map[string]int {
 	h := heapWalk{bytes: map[string]int{}, seen: map[heapObject]bool{}}
-	h.walk(reflect.ValueOf(b.drive.Logs().(*RealDisk).Directory), "roots")
+	h.walk(reflect.ValueOf(b.drive.Logs().(*disk.RealDisk).Directory), "roots")
 	h.walk(reflect.ValueOf(b.node), "roots")
 	registry := b.cluster.system.ProcessRegistry
 	for _, name := range actorsOf(b) {

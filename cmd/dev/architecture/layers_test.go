@@ -188,8 +188,6 @@ var layers = []layer{
 	{folder: "simulation/serve", tests: []string{"github.com/twmb/franz-go"},
 		imports: []string{"simulation", "simulation/internal/appcheck", "simulation/internal/hosting", "simulation/internal/stage", "simulation/timeline"}},
 	{folder: testEnv},
-	// Deprecated forwarders, which nothing may import.
-	{folder: "simulation/tier", imports: []string{testEnv}},
 	{folder: "simulation/internal/overlay", banned: []string{"net"}, clockless: true, sequential: true},
 	// A separate module, which sees Troupe as an application does.
 	{folder: "simulation/examples", imports: []string{"gateway/client", "simulation/simtest", "simulation/simtest/simregistry"},

@@ -50,10 +50,10 @@ func TestTwinConformsToWAL(t *testing.T) {
 }
 
 // conform opens the replica's log on both disks, and applies the same operations to each.
-func conform(t *testing.T, s *logWriter, real, twin actors.Disk) {
+func conform(t *testing.T, s *logWriter, real, twin actors.ReplicaStore) {
 	t.Helper()
 	logs := [2]partitions.Log{}
-	for i, d := range []actors.Disk{real, twin} {
+	for i, d := range []actors.ReplicaStore{real, twin} {
 		log, err := d.Open(twinPartition, twinReplica)
 		must(t, err)
 		logs[i] = log

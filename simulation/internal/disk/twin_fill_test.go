@@ -66,7 +66,7 @@ func TestTwinFillsLikeWAL(t *testing.T) {
 		must(t, err)
 		twin := w.boot(t, random, 0, 0)
 		s := newLogWriter(random)
-		disks := [2]actors.Disk{real, twin}
+		disks := [2]actors.ReplicaStore{real, twin}
 		for _, d := range disks {
 			must(t, d.Create(twinPartition, twinReplica, s.origin, s.state))
 		}
@@ -111,7 +111,7 @@ func TestTwinFillsLikeWAL(t *testing.T) {
 
 // fillBoth opens both logs, fills their holes and closes them. It returns false if not all holes
 // can be filled.
-func fillBoth(t *testing.T, s *logWriter, disks [2]actors.Disk) bool {
+func fillBoth(t *testing.T, s *logWriter, disks [2]actors.ReplicaStore) bool {
 	t.Helper()
 	var logs [2]partitions.Log
 	var failed [2]error

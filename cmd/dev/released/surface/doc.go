@@ -1,5 +1,5 @@
 // Package surface records the public surface of the last release, one item per line: exported names
-// of every importable package with their types, commands and flags, settings, metrics, JSON keys,
+// of the four documented packages with their types, commands and flags, settings, metrics, JSON keys,
 // routes and the protocol. Tests here and in cmd/troupe build the same lists from the current tree,
 // and fail if a line is missing. Additions are allowed. At a release, `go test
 // ./cmd/dev/released/surface ./cmd/troupe -run Surface -record` records them.

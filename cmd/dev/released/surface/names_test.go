@@ -24,20 +24,28 @@ var clientPackages = []string{module + "gateway/client", module + "gateway/troup
 // variables and constructors with it.
 var handedOut = []string{module + "partitions/id", module + "partitions/batch", module + "gateway/protocol"}
 
+// undocumented is a method of troupetest for this module's own tests. It exposes the whole broker.
+const undocumented = "Broker.Inside"
+
 // TestNamesSurface lists the exported names of the client packages with their types.
 func TestNamesSurface(t *testing.T) {
 	testenv.Long(t)
+	Hold(t, "names", exportedNames(t, handedOut, clientPackages))
+}
+
+// exportedNames returns a line for each name that packages export or expose.
+func exportedNames(t *testing.T, exposed, packages []string) []string {
 	// The order matters: an import alone loads only the parts of a package that the importer
 	// mentions.
-	all := load(t, slices.Concat(handedOut, clientPackages))
+	all := load(t, slices.Concat(exposed, packages))
 	n := newNames(all)
 	n.packages = all
-	for _, p := range all[len(handedOut):] {
+	for _, p := range all[len(exposed):] {
 		for _, name := range p.Scope().Names() {
 			n.object(p.Scope().Lookup(name))
 		}
 	}
-	Hold(t, "names", n.lines)
+	return n.lines
 }
 
 // load reads the packages' export data.
@@ -159,7 +167,7 @@ func (n *names) members(o *types.TypeName) {
 	}
 	methods := types.NewMethodSet(types.NewPointer(o.Type()))
 	for m := range methods.Methods() {
-		if m.Obj().Exported() && !types.IsInterface(o.Type()) {
+		if m.Obj().Exported() && !types.IsInterface(o.Type()) && o.Name()+"."+m.Obj().Name() != undocumented {
 			n.add(o, o.Name()+"."+m.Obj().Name(), "method %s", n.text(m.Type()))
 		}
 	}
