@@ -6,6 +6,8 @@ import (
 	"testing"
 	"time"
 
+	"troupe/actors/admin"
+
 	"github.com/google/go-cmp/cmp"
 
 	"troupe/partitions"
@@ -103,7 +105,7 @@ func TestRefusedTopics(t *testing.T) {
 		t.Errorf("bad name: %v", err)
 	}
 	var got responses[error]
-	w.node.Router().DeleteTopic(99, got.take)
+	admin.New(w.node.Router()).DeleteTopic(99, got.take)
 	w.run()
 	if err := got.only(t); !errors.Is(err, partitions.ErrUnknownTopic) {
 		t.Errorf("delete: %v", err)

@@ -7,6 +7,8 @@ import (
 	"testing"
 	"time"
 
+	"troupe/actors/admin"
+
 	"troupe/partitions"
 	"troupe/partitions/catalog"
 	"troupe/partitions/id"
@@ -301,10 +303,12 @@ func TestReplaceLostBucket(t *testing.T) {
 	s.endpoint = endpoint{secondBucket: emptyBucket()}
 	s.write()
 	deleted := s.createTiered("deleted")
-	s.do(func(r *Router, done func(error)) { r.DeleteTopic(deleted.ID, done) })
+	s.do(func(r *Router, done func(error)) { admin.New(r).DeleteTopic(deleted.ID, done) })
 	s.settle()
 	s.wantError(s.setBucket(secondBucket), "troupe tier abandon")
-	s.do(func(r *Router, done func(error)) { r.AbandonPurges(func(_ []string, err error) { done(err) }) })
+	s.do(func(r *Router, done func(error)) {
+		admin.New(r).AbandonPurges(func(_ []string, err error) { done(err) })
+	})
 	s.wantError(s.takeOver(secondBucket, false), "--accept-loss")
 	s.wantError(s.takeOver(secondBucket, true), "")
 	s.wantError(s.repair(partitions.TierAdopt), "troupe tier repair --accept-loss")

@@ -10,6 +10,7 @@ import (
 	"testing"
 	"time"
 
+	"troupe/actors/admin"
 	"troupe/partitions"
 	"troupe/partitions/batch"
 	"troupe/partitions/catalog"
@@ -152,12 +153,12 @@ func result[T any](s *site, call func(func(T))) T {
 
 func (s *site) setBucket(url string) error {
 	set := catalog.AlterSettings{Scope: catalog.ScopeCluster, Set: map[string]string{catalog.RemoteStorageURL: url}}
-	return result(s, func(done func(error)) { s.router().AlterSettings(set, done) })
+	return result(s, func(done func(error)) { admin.New(s.router()).AlterSettings(set, done) })
 }
 
 func (s *site) takeOver(url string, acceptLoss bool) error {
 	change := partitions.BucketChange{URL: url, Takeover: true, AcceptLoss: acceptLoss}
-	return result(s, func(done func(error)) { s.router().ChangeBucket(change, done) })
+	return result(s, func(done func(error)) { admin.New(s.router()).ChangeBucket(change, done) })
 }
 
 // repair returns the problem that is left.

@@ -7,6 +7,8 @@ import (
 	"testing"
 	"time"
 
+	"troupe/actors/admin"
+
 	"troupe/partitions"
 	"troupe/partitions/catalog"
 	"troupe/partitions/tier"
@@ -55,9 +57,11 @@ func TestCopyElsewhereLeavesAStoppedOwnerAlone(t *testing.T) {
 		}
 		copied.boot()
 		copied.drill()
-		copied.do(func(r *Router, done func(error)) { r.AbandonPurges(func(_ []string, err error) { done(err) }) })
+		copied.do(func(r *Router, done func(error)) {
+			admin.New(r).AbandonPurges(func(_ []string, err error) { done(err) })
+		})
 		unset := catalog.AlterSettings{Scope: catalog.ScopeCluster, Unset: []string{catalog.RemoteStorageURL}}
-		copied.do(func(r *Router, done func(error)) { r.AlterSettings(unset, done) })
+		copied.do(func(r *Router, done func(error)) { admin.New(r).AlterSettings(unset, done) })
 		copied.wantError(copied.setBucket(firstBucket), "troupe tier takeover")
 		if len(copied.changed) > 0 {
 			t.Fatalf("the copy has changed %q", copied.changed)

@@ -6,6 +6,8 @@ import (
 	"testing"
 	"time"
 
+	"troupe/actors/admin"
+
 	"troupe/actors/internal/env"
 	"troupe/partitions"
 	"troupe/partitions/catalog"
@@ -92,7 +94,7 @@ func (c *sizedCluster) setBalancing(value string) {
 	c.t.Helper()
 	var got responses[error]
 	set := map[string]string{catalog.AutoBalanceEnable: value}
-	c.brokers[0].node.Router().AlterSettings(catalog.AlterSettings{Scope: catalog.ScopeCluster, Set: set}, got.take)
+	admin.New(c.brokers[0].node.Router()).AlterSettings(catalog.AlterSettings{Scope: catalog.ScopeCluster, Set: set}, got.take)
 	c.until("altered", func() bool { return len(got.all) > 0 })
 	if err := got.only(c.t); err != nil {
 		c.t.Fatal(err)

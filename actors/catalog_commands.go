@@ -25,28 +25,6 @@ type proposal interface {
 	conclude(c *catalogActor, r catalog.Result, err error)
 }
 
-type alterTopicRequest struct {
-	command catalog.AlterTopic
-	done    resultCompletion[*catalog.Topic]
-}
-
-func (o *alterTopicRequest) begin(c *catalogActor) { c.propose(o.command, o) }
-
-// conclude sends the new settings to the topic's local partitions before it responds.
-func (o *alterTopicRequest) conclude(c *catalogActor, r catalog.Result, err error) {
-	if err == nil {
-		c.log.Info("topic altered", "topic", string(r.Topic.Name), "id", r.Topic.ID.String(), "settings", r.Topic.Settings)
-	}
-	c.reconcile()
-	o.complete(r.Topic, err)
-}
-
-func (o *alterTopicRequest) complete(t *catalog.Topic, err error) {
-	o.done.call(t, err)
-}
-
-func (o *alterTopicRequest) reject(err error) { o.complete(nil, err) }
-
 // bootstrapProposal creates the cluster.
 type bootstrapProposal struct{ command catalog.Bootstrap }
 
@@ -103,11 +81,14 @@ func (d *decision) begin(c *catalogActor) {
 }
 
 func deletesTopic(p proposal) bool {
-	switch p.(type) {
-	case *deleteTopicRequest, purgeDeletedProposal:
-		return true
+	if q, ok := p.(*commandRequest); ok {
+		switch q.command.(type) {
+		case catalog.DeleteTopic, catalog.HideTopic, catalog.PurgeDeleted:
+			return true
+		}
 	}
-	return false
+	_, purges := p.(purgeDeletedProposal)
+	return purges
 }
 
 func (d *decision) reject(err error) {

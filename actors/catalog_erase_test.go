@@ -4,6 +4,8 @@ import (
 	"testing"
 	"time"
 
+	"troupe/actors/admin"
+
 	"troupe/partitions"
 	"troupe/partitions/catalog"
 	"troupe/partitions/id"
@@ -37,7 +39,7 @@ func TestDeletedTopicLeavesNoFailedCreation(t *testing.T) {
 	disk := &unregisteringDisk{memoryDisk: b.disk, left: map[id.Replica]id.Partition{}, removeErr: errDisk}
 	c.configure = func(_ *testBroker, o *Options) { o.Seams.Disk = disk }
 	c.startAll()
-	b.node.Router().DeleteTopic(c.create(b, "t", 1, b).ID, func(error) {})
+	admin.New(b.node.Router()).DeleteTopic(c.create(b, "t", 1, b).ID, func(error) {})
 	c.pass(5 * time.Second)
 	if doomed := b.node.Router().Catalog().Doomed; len(disk.left) != 1 || len(doomed) != 1 {
 		t.Fatalf("while the removal fails: the disk has %v, and the catalog %v", disk.left, doomed)

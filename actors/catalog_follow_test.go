@@ -6,6 +6,8 @@ import (
 	"testing"
 	"time"
 
+	"troupe/actors/admin"
+
 	"github.com/google/go-cmp/cmp"
 
 	"troupe/partitions"
@@ -66,7 +68,7 @@ func TestProposalsThroughAnyBroker(t *testing.T) {
 	if err := altered.only(t); err != nil {
 		t.Errorf("alter: %v", err)
 	}
-	through.node.Router().DeleteTopic(topic.ID, func(err error) {
+	admin.New(through.node.Router()).DeleteTopic(topic.ID, func(err error) {
 		if through.node.Router().Catalog().Topic("orders") != nil {
 			t.Error("the broker that deleted it still shows it")
 		}
@@ -326,7 +328,7 @@ func TestCatalogStaysCurrentWhileItsReplicaLeaves(t *testing.T) {
 		})
 		b := c.broker(held.Replicas[leaving].Node)
 		other := c.broker(held.Replicas[(leaving+1)%3].Node).node.Router()
-		other.Drain(catalog.Drain{Node: b.id, On: true}, c.must)
+		admin.New(other).Drain(catalog.Drain{Node: b.id, On: true}, c.must)
 		for range 20 {
 			want := other.Catalog().Version
 			c.pass(300 * time.Millisecond)

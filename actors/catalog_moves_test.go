@@ -8,6 +8,8 @@ import (
 	"testing"
 	"time"
 
+	"troupe/actors/admin"
+
 	"github.com/google/go-cmp/cmp"
 
 	"troupe/partitions"
@@ -108,7 +110,7 @@ func TestDrainedBrokerHoldsNothing(t *testing.T) {
 	p := id.Partition{Topic: topic.ID, Number: 1}
 	c.brokers[2].produce(p, "a")
 	var done responses[error]
-	c.brokers[1].node.Router().Drain(catalog.Drain{Node: 4, On: true}, done.take)
+	admin.New(c.brokers[1].node.Router()).Drain(catalog.Drain{Node: 4, On: true}, done.take)
 	c.until("drained", func() bool { return len(done.all) > 0 })
 	if err := done.only(t); err != nil {
 		t.Fatal(err)
@@ -141,7 +143,7 @@ func TestDrainNeedsBrokersThatAreThere(t *testing.T) {
 	c.create(c.brokers[0], "t", 1, c.brokers[0], c.brokers[1], c.brokers[2])
 	drain := func() error {
 		var done responses[error]
-		c.brokers[0].node.Router().Drain(catalog.Drain{Node: 3, On: true}, done.take)
+		admin.New(c.brokers[0].node.Router()).Drain(catalog.Drain{Node: 3, On: true}, done.take)
 		c.until("answered", func() bool { return len(done.all) > 0 })
 		return done.only(t)
 	}
@@ -252,7 +254,7 @@ func TestMoveToUnregisteredBrokerIsCanceled(t *testing.T) {
 	p := at(c.create(c.brokers[0], "t", 1, c.brokers[0], c.brokers[1], c.brokers[2]), 0)
 	c.settled("registered", func(s *catalog.State) bool { return len(s.Nodes) == 3 })
 	var done responses[error]
-	c.brokers[0].node.Router().Assign(catalog.Assign{Partition: p, Nodes: []id.Node{1, 2, 9}, If: catalog.AnyVersion},
+	admin.New(c.brokers[0].node.Router()).Assign(catalog.Assign{Partition: p, Nodes: []id.Node{1, 2, 9}, If: catalog.AnyVersion},
 		func(_ *catalog.Topic, err error) { done.take(err) })
 	c.until("assigned", func() bool { return len(done.all) > 0 })
 	if err := done.only(t); err != nil {
@@ -279,7 +281,7 @@ func TestMoveToABrokerThatDiesIsTakenBack(t *testing.T) {
 	held := holding(c.brokers[0].node.Router().Catalog(), p)
 	c.split(c.brokers[3], c.leader(p), true) // or it would have arrived by then
 	var done responses[error]
-	c.brokers[0].node.Router().Assign(catalog.Assign{Partition: p, Nodes: []id.Node{4, 1, 2}, If: catalog.AnyVersion},
+	admin.New(c.brokers[0].node.Router()).Assign(catalog.Assign{Partition: p, Nodes: []id.Node{4, 1, 2}, If: catalog.AnyVersion},
 		func(_ *catalog.Topic, err error) { done.take(err) })
 	c.until("assigned", func() bool { return len(done.all) > 0 })
 	if err := done.only(t); err != nil {
@@ -314,7 +316,7 @@ func TestSoleReplicaWithoutItsBaseSaysWhyItCannotMove(t *testing.T) {
 	for _, node := range []id.Node{1, 2} {
 		command := catalog.Assign{Partition: p, Nodes: []id.Node{node}, If: catalog.AnyVersion}
 		var moved responses[error]
-		victim.node.Router().Assign(command, func(_ *catalog.Topic, err error) { moved.take(err) })
+		admin.New(victim.node.Router()).Assign(command, func(_ *catalog.Topic, err error) { moved.take(err) })
 		c.pass(3 * time.Second)
 		if got := fmt.Sprint(victim.node.Problems()); strings.Contains(got, immovableProblem) != (node != victim.id) {
 			t.Errorf("after a move to broker %d (%v): %s", node, moved.all, got)
@@ -339,7 +341,7 @@ func TestLeaderWithoutItsBaseHandsOver(t *testing.T) {
 	}
 	nodes := []id.Node{2, 1, 4}
 	moved := &responses[error]{}
-	victim.node.Router().Assign(catalog.Assign{Partition: p, Nodes: nodes, If: catalog.AnyVersion}, func(_ *catalog.Topic, err error) { moved.take(err) })
+	admin.New(victim.node.Router()).Assign(catalog.Assign{Partition: p, Nodes: nodes, If: catalog.AnyVersion}, func(_ *catalog.Topic, err error) { moved.take(err) })
 	c.settled("moved", func(s *catalog.State) bool { return strings.Contains(holding(s, p), "0004") })
 	if err := moved.only(t); err != nil {
 		t.Error(err)

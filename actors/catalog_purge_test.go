@@ -12,6 +12,8 @@ import (
 	"testing"
 	"time"
 
+	"troupe/actors/admin"
+
 	"troupe/actors/internal/bucket"
 	"troupe/partitions/catalog"
 	"troupe/partitions/id"
@@ -118,7 +120,7 @@ func newPurgeRig(t *testing.T) *purgeRig {
 		return len(a.Replicas) == 3 && !a.Moving()
 	})
 	r.do(func(router *Router, done func(error)) {
-		router.AlterSettings(catalog.AlterSettings{
+		admin.New(router).AlterSettings(catalog.AlterSettings{
 			Scope: catalog.ScopeCluster, Set: map[string]string{catalog.RemoteStorageURL: "s3://records"},
 		}, done)
 	})
@@ -157,7 +159,7 @@ func (r *purgeRig) createTiered(name id.Topic) *catalog.Topic {
 }
 
 func (r *purgeRig) deleteTopic() {
-	r.do(func(router *Router, done func(error)) { router.DeleteTopic(r.topic.ID, done) })
+	r.do(func(router *Router, done func(error)) { admin.New(router).DeleteTopic(r.topic.ID, done) })
 }
 
 func (r *purgeRig) empty() bool { return len(r.bucket.keys(r.prefix)) == 0 }

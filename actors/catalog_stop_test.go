@@ -6,6 +6,8 @@ import (
 	"testing"
 	"time"
 
+	"troupe/actors/admin"
+
 	"troupe/partitions"
 	"troupe/partitions/catalog"
 	"troupe/partitions/id"
@@ -33,7 +35,7 @@ func (w *testWorld) stop() {
 func (w *testWorld) delete(t id.TopicID) {
 	w.t.Helper()
 	var got responses[error]
-	w.node.Router().DeleteTopic(t, got.take)
+	admin.New(w.node.Router()).DeleteTopic(t, got.take)
 	w.run()
 	if err := got.only(w.t); err != nil {
 		w.t.Fatal(err)
@@ -48,7 +50,7 @@ func TestDeleteWhileRequestsAreInFlight(t *testing.T) {
 	w.run()
 	w.holding = true
 	var deleted responses[error]
-	w.node.Router().DeleteTopic(topic.ID, deleted.take)
+	admin.New(w.node.Router()).DeleteTopic(topic.ID, deleted.take)
 	w.run()
 	w.jobs[0]() // the catalog's write
 	w.jobs = w.jobs[1:]

@@ -5,6 +5,8 @@ import (
 	"strings"
 	"testing"
 
+	"troupe/actors/admin"
+
 	"troupe/partitions/catalog"
 )
 
@@ -21,7 +23,7 @@ func TestUsersAreKnownToEveryBroker(t *testing.T) {
 	change := func(b *testBroker, command catalog.SecurityCommand) error {
 		t.Helper()
 		var results []error
-		b.node.Router().ChangeSecurity(command, func(err error) { results = append(results, err) })
+		admin.New(b.node.Router()).ChangeSecurity(command, func(err error) { results = append(results, err) })
 		c.until("an answer", func() bool { return len(results) > 0 })
 		return results[0]
 	}
@@ -64,7 +66,7 @@ func TestRevocationAndDeletingTheLastUserWaitForTheUpgrade(t *testing.T) {
 	change := func(b *testBroker, command catalog.SecurityCommand, want error) {
 		t.Helper()
 		var results []error
-		b.node.Router().ChangeSecurity(command, func(err error) { results = append(results, err) })
+		admin.New(b.node.Router()).ChangeSecurity(command, func(err error) { results = append(results, err) })
 		c.until("a response", func() bool { return len(results) > 0 })
 		if err := results[0]; !errors.Is(err, want) || err != nil && !strings.Contains(err.Error(), "first upgrade") {
 			t.Fatalf("%v: %v, want %v", command, err, want)
@@ -98,7 +100,7 @@ func TestSecurityChangeIsVisibleOnCompletion(t *testing.T) {
 	for i, name := range []string{"ann", "ben", "cat"} {
 		router, done := c.brokers[i].node.Router(), false
 		c.until("the feature level", func() bool { return c.brokers[i].level() >= catalog.Access })
-		router.ChangeSecurity(testUser(name), func(err error) {
+		admin.New(router).ChangeSecurity(testUser(name), func(err error) {
 			done = true
 			if err != nil || router.Catalog().Security.Users.At(name) == nil {
 				t.Errorf("broker %d completed with %v, and its catalog lacks the user", i, err)

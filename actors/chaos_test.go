@@ -6,6 +6,8 @@ import (
 	"testing"
 	"time"
 
+	"troupe/actors/admin"
+
 	"github.com/google/go-cmp/cmp"
 
 	"troupe/partitions"
@@ -73,7 +75,7 @@ func (c *chaos) sendRequest() {
 		c.breakDisk()
 		done("break", nil)
 	case 10:
-		r.DeleteTopic(c.topics[c.IntN(len(c.topics))].ID, func(err error) { done("delete", err) })
+		admin.New(r).DeleteTopic(c.topics[c.IntN(len(c.topics))].ID, func(err error) { done("delete", err) })
 	case 11:
 		name := []id.Topic{"a", "b", "c"}[c.IntN(3)]
 		r.CreateTopic(catalog.CreateTopic{Name: name, Partitions: 2}, func(t *catalog.Topic, err error) {

@@ -6,6 +6,8 @@ import (
 	"testing"
 	"time"
 
+	"troupe/actors/admin"
+
 	"troupe/partitions"
 	"troupe/partitions/batch"
 	"troupe/partitions/catalog"
@@ -122,7 +124,7 @@ func TestStateExpiresOnTimeAfterWrongClocks(t *testing.T) {
 			b, p := c.brokers[0], at(topic, 0)
 			c.until("offsets expire after a week", func() bool {
 				week := map[string]string{catalog.OffsetsRetention: "7d"}
-				b.node.Router().AlterSettings(catalog.AlterSettings{Scope: catalog.ScopeCluster, Set: week}, func(error) {})
+				admin.New(b.node.Router()).AlterSettings(catalog.AlterSettings{Scope: catalog.ScopeCluster, Set: week}, func(error) {})
 				return b.node.Router().Catalog().ClusterSettings[catalog.OffsetsRetention] != ""
 			})
 			for i, next := range []id.Timestamp{skew, 0} {

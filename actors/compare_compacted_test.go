@@ -8,6 +8,8 @@ import (
 	"testing"
 	"time"
 
+	"troupe/actors/admin"
+
 	"troupe/actors/internal/env"
 	"troupe/partitions"
 	"troupe/partitions/batch"
@@ -59,7 +61,7 @@ func (d alteredDisk) Open(p id.Partition, r id.Replica) (partitions.Log, error) 
 
 func (c *walCluster) compareOnce(q partitions.Compare) partitions.Comparison {
 	var got responses[partitions.Comparison]
-	c.brokers[0].node.Router().Compare(c.p, q, got.take)
+	admin.New(c.brokers[0].node.Router()).Compare(c.p, q, got.take)
 	c.until("compared", func() bool { return len(got.all) > 0 })
 	return got.only(c.t)
 }

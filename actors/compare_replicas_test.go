@@ -6,6 +6,8 @@ import (
 	"strings"
 	"testing"
 
+	"troupe/actors/admin"
+
 	"github.com/google/go-cmp/cmp"
 
 	"troupe/partitions"
@@ -19,7 +21,7 @@ func (b *testBroker) compare(p id.Partition, q partitions.Compare) (c partitions
 	b.cluster.t.Helper()
 	for {
 		var got responses[partitions.Comparison]
-		b.node.Router().Compare(p, q, got.take)
+		admin.New(b.node.Router()).Compare(p, q, got.take)
 		b.cluster.until("compared", func() bool { return len(got.all) > 0 })
 		c = got.only(b.cluster.t)
 		pieces++
@@ -89,10 +91,10 @@ func TestComparisonGoesInPieces(t *testing.T) {
 	}
 	c.settled("at rest", everywhere(3))
 	var got responses[partitions.Comparison]
-	c.brokers[1].node.Router().Compare(p, partitions.Compare{}, got.take)
+	admin.New(c.brokers[1].node.Router()).Compare(p, partitions.Compare{}, got.take)
 	c.until("a piece", func() bool { return len(got.all) > 0 })
 	first := got.only(t)
-	if first.Through >= first.End || first.Bytes < compareBytes || first.Bytes > compareBytes+2<<20 {
+	if first.Through >= first.End || first.Bytes < admin.CompareBytes || first.Bytes > admin.CompareBytes+2<<20 {
 		t.Errorf("the first piece: %+v", first)
 	}
 	c.brokers[0].produce(p, "later")

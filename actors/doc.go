@@ -19,9 +19,9 @@
 // turn of the actor) and storage.go. A turn is the handling of one message.
 //
 // A file's prefix names its component: partition_*, catalog_*, router_*, and peer_* for the links
-// to other brokers. Admin commands have their own files: drain_node.go, assign_replicas.go,
-// plan_moves.go, recover_partition.go, compare_replicas.go. A message type is declared in the file
-// of the actor that receives it.
+// to other brokers. Operators' requests are in package admin, except those that read hosted replicas
+// or the planner's state: recover_partition.go and plan_moves.go. A message type is declared in the
+// file of the actor that receives it.
 //
 // request_table.go has a row for each kind of request between brokers, and coordinator_table.go has
 // one for each kind of coordinator. Rows are declared beside their code, as in delete_request.go

@@ -6,6 +6,8 @@ import (
 	"testing"
 	"time"
 
+	"troupe/actors/admin"
+
 	"github.com/google/go-cmp/cmp"
 
 	"troupe/partitions"
@@ -261,7 +263,7 @@ func TestACatalogThatCannotOpenFailsTheStart(t *testing.T) {
 		t.Fatalf("%v, %v", err, w.node.Problems())
 	}
 	var got responses[error]
-	w.node.Router().DeleteTopic(16, got.take)
+	admin.New(w.node.Router()).DeleteTopic(16, got.take)
 	w.run()
 	if err := got.only(t); !errors.Is(err, partitions.ErrDamaged) {
 		t.Fatal(err)
@@ -282,7 +284,7 @@ func TestACrashOfTheCatalogsActorLeavesPartitionsAlone(t *testing.T) {
 	}
 	w.holding = false
 	w.run()
-	w.node.Router().DeleteTopic(topic.ID, late.take)
+	admin.New(w.node.Router()).DeleteTopic(topic.ID, late.take)
 	w.run()
 	if err := late.only(t); !errors.Is(err, partitions.ErrUnavailable) {
 		t.Errorf("who came later: %v", err)

@@ -5,6 +5,7 @@ import (
 	"sync/atomic"
 
 	"troupe/partitions"
+	"troupe/partitions/catalog"
 )
 
 // fence holds the reason why a broker rejects all writes. Once set, it stays set.
@@ -38,4 +39,10 @@ func (n *Node) Fenced() string {
 		return *reason
 	}
 	return ""
+}
+
+// Removed reports whether this broker was permanently removed from the cluster.
+func (n *Node) Removed() bool {
+	known := n.router.Catalog().Nodes[n.options.Node]
+	return known != nil && known.State == catalog.Gone
 }

@@ -5,6 +5,8 @@ import (
 	"slices"
 	"testing"
 
+	"troupe/actors/admin"
+
 	"troupe/partitions"
 	"troupe/partitions/groups"
 )
@@ -15,7 +17,7 @@ func TestFenceRejectsWritesAndServesReads(t *testing.T) {
 	b.node.Fence("a second cluster")
 	router := b.node.Router()
 	got := map[string]error{"produce": b.produce(p, "e").Err}
-	router.DeleteTopic(p.Topic, func(err error) { got["delete topic"] = err })
+	admin.New(router).DeleteTopic(p.Topic, func(err error) { got["delete topic"] = err })
 	router.DeleteRecords(p, partitions.DeleteRecords{}, func(a partitions.DeleteAnswer) { got["delete records"] = a.Err })
 	router.Coordinate(&groups.CommitOffsets{}, func(a groups.Answer) { got["commit"] = a.Refused() })
 	for _, write := range []string{"produce", "delete topic", "delete records", "commit"} {

@@ -7,6 +7,8 @@ import (
 	"testing"
 	"time"
 
+	"troupe/actors/admin"
+
 	"troupe/partitions"
 	"troupe/partitions/catalog"
 	"troupe/partitions/id"
@@ -21,7 +23,7 @@ func newInheritingQueue(t *testing.T, brokers int) *testQueue {
 	c := newQueueCluster(t, brokers, nil)
 	c.changeCatalog(func(done func(error)) {
 		set := map[string]string{"log.retention.ms": "2000"}
-		c.alive().node.Router().AlterSettings(catalog.AlterSettings{Scope: catalog.ScopeCluster, Set: set}, done)
+		admin.New(c.alive().node.Router()).AlterSettings(catalog.AlterSettings{Scope: catalog.ScopeCluster, Set: set}, done)
 	})
 	q := &testQueue{testCluster: c, name: "mail", p: c.createInheriting("jobs", nil)}
 	q.open()

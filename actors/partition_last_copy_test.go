@@ -4,6 +4,8 @@ import (
 	"testing"
 	"time"
 
+	"troupe/actors/admin"
+
 	"github.com/google/go-cmp/cmp"
 
 	"troupe/partitions"
@@ -39,7 +41,7 @@ func TestShrinkingOntoADamagedReplicaKeepsAllRecords(t *testing.T) {
 				}
 				var done responses[error]
 				shrink := catalog.Assign{Partition: p, Nodes: []id.Node{b.id}, If: catalog.AnyVersion, Pinned: true}
-				c.brokers[1].node.Router().Assign(shrink, func(_ *catalog.Topic, err error) { done.take(err) })
+				admin.New(c.brokers[1].node.Router()).Assign(shrink, func(_ *catalog.Topic, err error) { done.take(err) })
 				c.until("assigned", func() bool { return len(done.all) == 1 })
 				if done.all[0] != nil {
 					t.Fatal(done.all[0])

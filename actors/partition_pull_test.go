@@ -8,6 +8,8 @@ import (
 	"testing"
 	"time"
 
+	"troupe/actors/admin"
+
 	"troupe/partitions"
 	"troupe/partitions/catalog"
 	"troupe/partitions/compaction"
@@ -141,11 +143,11 @@ func TestThrottledMoveOfCompactedData(t *testing.T) {
 	before := c.manifest(leader)
 	var done responses[error]
 	take := func(_ *catalog.Topic, err error) { done.take(err) }
-	router.AlterSettings(catalog.AlterSettings{Scope: catalog.ScopeCluster, Set: map[string]string{catalog.LeaderThrottledRate: "50"}}, done.take)
+	admin.New(router).AlterSettings(catalog.AlterSettings{Scope: catalog.ScopeCluster, Set: map[string]string{catalog.LeaderThrottledRate: "50"}}, done.take)
 	router.AlterTopic(catalog.AlterTopic{Topic: c.p.Topic, Set: map[string]string{
 		"leader.replication.throttled.replicas": "*", "segment.ms": "100", "min.cleanable.dirty.ratio": "0.01",
 	}}, take)
-	router.Assign(catalog.Assign{Partition: c.p, Nodes: []id.Node{leader.id, c.followers()[0].id, target.id}, If: catalog.AnyVersion, Pinned: true}, take)
+	admin.New(router).Assign(catalog.Assign{Partition: c.p, Nodes: []id.Node{leader.id, c.followers()[0].id, target.id}, If: catalog.AnyVersion, Pinned: true}, take)
 	c.until("assigned", func() bool { return len(done.all) == 3 })
 	if err := errors.Join(done.all...); err != nil {
 		t.Fatal(err)

@@ -7,6 +7,8 @@ import (
 	"testing"
 	"time"
 
+	"troupe/actors/admin"
+
 	"troupe/actors/internal/delta"
 	"troupe/partitions"
 	"troupe/partitions/catalog"
@@ -76,7 +78,7 @@ func (c *testCluster) createOnFirst(name id.Topic) id.Partition {
 	p := at(c.create(c.brokers[0], name, 1, c.brokers[0]), 0)
 	var got responses[error]
 	pin := catalog.Assign{Partition: p, Nodes: []id.Node{1}, If: catalog.AnyVersion, Pinned: true}
-	c.brokers[0].node.Router().Assign(pin, func(_ *catalog.Topic, err error) { got.take(err) })
+	admin.New(c.brokers[0].node.Router()).Assign(pin, func(_ *catalog.Topic, err error) { got.take(err) })
 	c.until("pinned", func() bool { return len(got.all) > 0 })
 	if err := got.only(c.t); err != nil {
 		c.t.Fatal(err)

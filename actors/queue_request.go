@@ -28,11 +28,11 @@ func (r *Router) Queue(p id.Partition, q queues.Request, done func(queues.Answer
 		return func() {}
 	}
 	if state := r.Catalog(); len(q.Zones) > 0 && state.Level < catalog.Scheduling {
-		call.reject(r.plannerInput(state).Below("scheduled records need", catalog.Scheduling))
+		call.reject(r.PlannerInput(state).Below("scheduled records need", catalog.Scheduling))
 		return func() {}
 	}
 	if state := r.Catalog(); (len(q.Kept)+len(q.Delays) > 0 || q.Op >= queues.OpListKept) && state.Level < catalog.SafeDefaults {
-		call.reject(r.plannerInput(state).Below("keeping dead records or restoring delays needs", catalog.SafeDefaults))
+		call.reject(r.PlannerInput(state).Below("keeping dead records or restoring delays needs", catalog.SafeDefaults))
 		return func() {}
 	}
 	w := &routedRequest{router: r, partition: p}
@@ -60,18 +60,19 @@ func (r *Router) checkQueueRequest(p id.Partition, op queues.Op) error {
 	case r.shared.fence.err() != nil:
 		return r.shared.fence.err()
 	}
-	return r.checkQueueLevel()
+	return r.CheckQueueLevel()
 }
 
-// checkQueueLevel returns an error unless every broker knows queues.
-func (r *Router) checkQueueLevel() error {
+// CheckQueueLevel returns an error unless every broker knows queues.
+// CheckQueueLevel returns an error unless the cluster supports queues.
+func (r *Router) CheckQueueLevel() error {
 	switch state := r.Catalog(); {
 	case state.Level >= catalog.Queues:
 		return nil
 	case state.Cluster == 0:
 		return fmt.Errorf("the catalog is not loaded yet: %w", partitions.ErrNotReady)
 	default:
-		return r.plannerInput(state).Below("queues need", catalog.Queues)
+		return r.PlannerInput(state).Below("queues need", catalog.Queues)
 	}
 }
 

@@ -8,6 +8,8 @@ import (
 	"testing"
 	"time"
 
+	"troupe/actors/admin"
+
 	"troupe/partitions"
 	"troupe/partitions/catalog"
 	"troupe/partitions/groups"
@@ -104,7 +106,7 @@ func (c *testCluster) alive() *testBroker {
 }
 
 func (b *testBroker) changeQueues(command catalog.QueueCommand) error {
-	return await(b.cluster, func(done func(error)) { b.node.Router().ChangeQueues(command, done) })
+	return await(b.cluster, func(done func(error)) { admin.New(b.node.Router()).ChangeQueues(command, done) })
 }
 
 func (q *testQueue) open() {
@@ -133,7 +135,7 @@ func (q *testQueue) set(pairs ...string) {
 			command.Set[pair[0]] = pair[1]
 		}
 	}
-	q.must(await(q.testCluster, func(done func(error)) { q.alive().node.Router().AlterSettings(command, done) }))
+	q.must(await(q.testCluster, func(done func(error)) { admin.New(q.alive().node.Router()).AlterSettings(command, done) }))
 	q.pass(100 * time.Millisecond)
 }
 
@@ -505,7 +507,7 @@ func TestDeletedTopicEndsQueueRequests(t *testing.T) {
 	q := c.newTestQueue(c.brokers[1])
 	local, _ := q.park(c.brokers[1], queues.Request{Op: queues.OpAwait, MaxRecords: 1})
 	forwarded, _ := q.park(c.brokers[0], queues.Request{Op: queues.OpAwait, MaxRecords: 1})
-	c.must(await(c, func(done func(error)) { c.brokers[0].node.Router().DeleteTopic(q.p.Topic, done) }))
+	c.must(await(c, func(done func(error)) { admin.New(c.brokers[0].node.Router()).DeleteTopic(q.p.Topic, done) }))
 	for _, a := range []queues.Answer{q.await(local), q.await(forwarded)} {
 		if !errors.Is(a.Err, partitions.ErrUnknownTopic) {
 			t.Errorf("got %v, want %v", a.Err, partitions.ErrUnknownTopic)

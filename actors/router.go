@@ -83,7 +83,7 @@ func (r *Router) CreateTopic(c catalog.CreateTopic, done func(*catalog.Topic, er
 			done(nil, err)
 		default:
 			c.Placements, c.At = placements, r.Now().Time
-			r.submitToCatalog(&createRequest{command: c, logMessage: "topic created", done: done})
+			r.ProposeTopic(c, "topic created", done)
 		}
 	})
 }
@@ -103,12 +103,12 @@ func (r *Router) AddPartitions(c catalog.AddPartitions, done func(*catalog.Topic
 			return
 		}
 		c.Placements = placements
-		r.submitToCatalog(&createRequest{command: c, logMessage: "partitions added", done: done})
+		r.ProposeTopic(c, "partitions added", done)
 	})
 }
 
-// plannerInput returns what the planner needs to place replicas, as seen from here.
-func (r *Router) plannerInput(state *catalog.State) *planner.Input {
+// PlannerInput returns what the planner needs to place replicas, as seen from here.
+func (r *Router) PlannerInput(state *catalog.State) *planner.Input {
 	return &planner.Input{
 		State: state, View: r.members.View(), Linked: r.shared.reachable, Disks: r.shared.disks(state),
 		Usage: r.shared.capacities.disks.Load(),
@@ -125,7 +125,10 @@ func (r *Router) AlterTopic(c catalog.AlterTopic, done func(*catalog.Topic, erro
 		done(nil, err)
 		return
 	}
-	r.submitToCatalog(&alterTopicRequest{command: c, done: done})
+	r.Propose(c, func(result catalog.Result) {
+		t := result.Topic
+		r.shared.log.Info("topic altered", "topic", string(t.Name), "id", t.ID.String(), "settings", t.Settings)
+	}, done)
 }
 
 // InitProducer returns a new producer id, with epoch 0. No id is ever returned twice.

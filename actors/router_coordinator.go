@@ -109,7 +109,7 @@ func (t *topicCreation) create(r *Router, row *coordinatorTopic) {
 		if err := r.shared.space.err(); err != nil {
 			return nil, err
 		}
-		return r.plannerInput(state).Place(row.name, row.topic, 0, row.partitions, 0)
+		return r.PlannerInput(state).Place(row.name, row.topic, 0, row.partitions, 0)
 	}, func(placements [][]id.Node, err error) {
 		if placements == nil { // it failed, or another broker has created the topic
 			t.created(row, err)

@@ -6,6 +6,8 @@ import (
 	"testing"
 	"time"
 
+	"troupe/actors/admin"
+
 	"troupe/partitions"
 	"troupe/partitions/id"
 )
@@ -180,7 +182,7 @@ func TestPurgedTopicIsNotForwarded(t *testing.T) {
 	near, far := c.brokers[0], c.brokers[1]
 	p := at(c.create(near, "orders", 1, far), 0)
 	c.leader(p)
-	near.node.Router().DeleteTopic(p.Topic, func(error) {})
+	admin.New(near.node.Router()).DeleteTopic(p.Topic, func(error) {})
 	c.until("the purge", func() bool { return near.node.Router().Catalog().StoredTopic(p.Topic) == nil })
 	near.node.shared.leaders.learn(p, 100, far.id)
 	c.lose = func(_, _ id.Node, frame []byte) bool {

@@ -20,7 +20,7 @@ func (r *Router) PlaceTopic(state *catalog.State, c catalog.CreateTopic) ([][]id
 	if err := r.acceptsPartitions(); err != nil || len(c.Placements) > 0 {
 		return c.Placements, err
 	}
-	return r.plannerInput(state).PlaceTopic(c)
+	return r.PlannerInput(state).PlaceTopic(c)
 }
 
 // PlacePartitions is PlaceTopic for AddPartitions.
@@ -33,7 +33,7 @@ func (r *Router) PlacePartitions(state *catalog.State, c catalog.AddPartitions) 
 	if err != nil || more == 0 {
 		return nil, err
 	}
-	return r.plannerInput(state).Place(t.Name, t.ID, int32(len(t.Partitions)), more, state.AddedReplicas(t))
+	return r.PlannerInput(state).Place(t.Name, t.ID, int32(len(t.Partitions)), more, state.AddedReplicas(t))
 }
 
 func (r *Router) acceptsPartitions() error { return cmp.Or(r.shared.space.err(), r.shared.fence.err()) }

@@ -24,7 +24,7 @@ func TestPlacementRefreshesAStaleCatalog(t *testing.T) {
 			enlist.Level = catalog.NewestLevel
 		}
 		var enlisted responses[error]
-		first.submitToCatalog(&nodeRequest{command: enlist, done: enlisted.take})
+		first.Propose(enlist, nil, func(_ *catalog.Topic, err error) { enlisted.take(err) })
 		c.run()
 		if err := enlisted.only(t); err != nil {
 			t.Fatal(err)

@@ -3,6 +3,8 @@ package actors
 import (
 	"testing"
 
+	"troupe/actors/admin"
+
 	"troupe/partitions"
 	"troupe/partitions/id"
 )
@@ -52,7 +54,7 @@ func TestWatchPrecedesTheAcknowledgement(t *testing.T) {
 
 func TestWatchEndsWithTheLeadership(t *testing.T) {
 	for name, end := range map[string]func(*testWorld, id.Partition){
-		"deleted":    func(w *testWorld, p id.Partition) { w.node.Router().DeleteTopic(p.Topic, func(error) {}) },
+		"deleted":    func(w *testWorld, p id.Partition) { admin.New(w.node.Router()).DeleteTopic(p.Topic, func(error) {}) },
 		"superseded": func(w *testWorld, p id.Partition) { w.node.shared.leaders.learn(p, 99, 0) },
 		"failed": func(w *testWorld, p id.Partition) {
 			w.node.shared.send(w.node.Router().find(p).pid, failed{instance: 1, err: partitions.ErrClosed})

@@ -5,6 +5,8 @@ import (
 	"testing"
 	"time"
 
+	"troupe/actors/admin"
+
 	"troupe/partitions"
 	"troupe/partitions/catalog"
 	"troupe/partitions/id"
@@ -186,7 +188,7 @@ func TestAbsentLearnerCatchesUp(t *testing.T) {
 	r.drop = func(_, to id.Node, _ byte, messages []replica.Message) bool {
 		return to == added.id && len(messages) > 0
 	}
-	r.brokers[0].node.Router().Assign(catalog.Assign{Partition: r.p, Nodes: []id.Node{2, 3, 5}, If: catalog.AnyVersion, Pinned: true},
+	admin.New(r.brokers[0].node.Router()).Assign(catalog.Assign{Partition: r.p, Nodes: []id.Node{2, 3, 5}, If: catalog.AnyVersion, Pinned: true},
 		func(*catalog.Topic, error) {})
 	if r.pass(10 * time.Second); len(r.replicas[r.lead.id].Status().Learners) != 1 || r.replicas[r.lead.id].Status().Asleep {
 		t.Fatalf("the leader is %+v", r.replicas[r.lead.id].Status())

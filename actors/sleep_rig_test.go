@@ -6,6 +6,8 @@ import (
 	"testing"
 	"time"
 
+	"troupe/actors/admin"
+
 	"troupe/membership"
 	"troupe/partitions"
 	"troupe/partitions/catalog"
@@ -103,7 +105,7 @@ func newAwakeRig(t *testing.T, s sleepSetup) *sleepRig {
 	router.CreateTopic(catalog.CreateTopic{Name: "t", Partitions: 1, Settings: s.settings, Placements: catalog.PlaceOn(1, 2, 3, 4)}, fail)
 	r.until("created", func() bool { return router.Catalog().Topic("t") != nil })
 	r.p = at(router.Catalog().Topic("t"), 0)
-	router.Assign(catalog.Assign{Partition: r.p, Nodes: []id.Node{2, 3, 4}, If: catalog.AnyVersion, Pinned: true}, fail)
+	admin.New(router).Assign(catalog.Assign{Partition: r.p, Nodes: []id.Node{2, 3, 4}, If: catalog.AnyVersion, Pinned: true}, fail)
 	r.pass(3 * time.Second)
 	if r.leader(r.p) != r.lead {
 		t.Fatal("the preferred replica does not lead")

@@ -5,6 +5,8 @@ import (
 	"testing"
 	"time"
 
+	"troupe/actors/admin"
+
 	"github.com/asynkron/protoactor-go/actor"
 
 	"troupe/actors/internal/slots"
@@ -116,7 +118,7 @@ func TestStopDoesNotWaitForRemovals(t *testing.T) {
 	topic := w.create("many", 2*maxErasures)
 	w.disk.onRemove = func(id.Replica) error { w.holding = true; return nil }
 	deleted := 0
-	w.node.Router().DeleteTopic(topic.ID, func(error) { deleted++ })
+	admin.New(w.node.Router()).DeleteTopic(topic.ID, func(error) { deleted++ })
 	w.run()
 	stopped := 0
 	w.node.Stop(func() { stopped++ })
@@ -156,7 +158,7 @@ func TestFewAreRemovedBesideWriters(t *testing.T) {
 	}
 	write()
 	w.pass(tickTime)
-	w.node.Router().DeleteTopic(many.ID, func(error) {})
+	admin.New(w.node.Router()).DeleteTopic(many.ID, func(error) {})
 	w.run()
 	version, each := w.node.Router().Catalog().Version, DefaultLimits.RemovalsASecond/int(time.Second/tickTime)
 	for range 3 {

@@ -18,7 +18,7 @@ func (r *Router) RepairTier(p id.Partition, q partitions.TierRepair, done func(p
 	if err := r.shared.fence.err(); err != nil {
 		call.reject(err)
 	} else if state := r.Catalog(); state.Level < tierRepairKind.level {
-		call.reject(r.plannerInput(state).Below("repairs of tiered storage need", tierRepairKind.level))
+		call.reject(r.PlannerInput(state).Below("repairs of tiered storage need", tierRepairKind.level))
 	} else {
 		r.send(p, call)
 	}

@@ -12,6 +12,8 @@ import (
 	"testing"
 	"time"
 
+	"troupe/actors/admin"
+
 	"github.com/google/go-cmp/cmp"
 
 	"troupe/actors/internal/scrub"
@@ -329,7 +331,7 @@ func (c *walCluster) assign(brokers ...*testBroker) {
 		nodes = append(nodes, b.id)
 	}
 	var done responses[error]
-	brokers[0].node.Router().Assign(catalog.Assign{Partition: c.p, Nodes: nodes, If: catalog.AnyVersion, Pinned: true},
+	admin.New(brokers[0].node.Router()).Assign(catalog.Assign{Partition: c.p, Nodes: nodes, If: catalog.AnyVersion, Pinned: true},
 		func(_ *catalog.Topic, err error) { done.take(err) })
 	c.until("assigned", func() bool { return len(done.all) > 0 })
 	if err := done.only(c.t); err != nil {

@@ -36,13 +36,18 @@ func HideNames(resp *protocol.DescribeClusterResponse, from *access.Identity, st
 	return resp
 }
 
+type clusterReader interface {
+	exchange.CatalogReader
+	exchange.Topology
+}
+
 // DescribeCluster describes the cluster as a broker sees it.
-func DescribeCluster(b Broker) *protocol.DescribeClusterResponse {
+func DescribeCluster(b clusterReader) *protocol.DescribeClusterResponse {
 	return describeClusterWith(b, catalog.MaxTopics, catalog.MaxPartitionsInAll)
 }
 
 // describeClusterWith is DescribeCluster for a broker with the given limits on topics and partitions.
-func describeClusterWith(b Broker, maxTopics, maxPartitions int) *protocol.DescribeClusterResponse {
+func describeClusterWith(b clusterReader, maxTopics, maxPartitions int) *protocol.DescribeClusterResponse {
 	state, view := b.Catalog(), b.Cluster()
 	resp := &protocol.DescribeClusterResponse{Cluster: view.Cluster, Self: view.Self, Catalog: state.Version,
 		Level: int64(state.Level), NextLevel: int64(view.NextLevel), Behind: view.Behind, Notices: notices(state)}

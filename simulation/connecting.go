@@ -31,7 +31,7 @@ type session interface {
 // Connect returns a wire from a client to the broker's gateway.
 func (b *Broker) Connect(client *Client) *Wire {
 	return b.accept(client, client.name, client.instance, true, func(send func(gateway.Reply), _ func(error)) session {
-		return gateway.NewSession(readRecorder{b.node.Router(), b}, gateway.Limits{}, send)
+		return gateway.NewSession(readRecorder{b.router(), b}, gateway.Limits{}, send)
 	})
 }
 
@@ -45,7 +45,7 @@ func (c *Cluster) connectKafka(at catalog.Listener, caller caller, name string, 
 	return b, b.accept(caller, name, instance, at.Port != 0 && b.listener() == at, func(send func(gateway.Reply), hangUp func(error)) session {
 		limits := gateway.Limits{}.WithDefaults()
 		config := exchange.ConnConfig{
-			Broker: readRecorder{b.node.Router(), b}, Limits: limits, Shared: exchange.NewShared(limits, 1), Identity: access.Anybody(), Send: send, Run: func(f func()) { f() },
+			Broker: readRecorder{b.router(), b}, Limits: limits, Shared: exchange.NewShared(limits, 1), Identity: access.Anybody(), Send: send, Run: func(f func()) { f() },
 			HangUp: hangUp,
 		}
 		proto := kafka.Protocol{

@@ -96,7 +96,7 @@ func (c *Cluster) degrade() {
 func (o *Operator) demote(b *Broker, on bool, done func(error)) {
 	if contact := o.contact(); contact != nil {
 		o.world.trace.Event("operator", "demote", "%s: %v", b.name, on)
-		contact.node.Router().Demote(catalog.Demote{Node: b.identity, On: on}, done)
+		contact.router().Demote(catalog.Demote{Node: b.identity, On: on}, done)
 	}
 }
 

@@ -178,7 +178,7 @@ func TestBrokenLinkIsNamedAndAvoided(t *testing.T) {
 			c := newDegradedCluster(t, 3, nil)
 			brokers := c.world.cluster.brokers
 			off := catalog.AlterSettings{Scope: catalog.ScopeCluster, Set: map[string]string{catalog.AutoDemotionEnable: "false"}}
-			brokers[0].node.Router().AlterSettings(off, func(err error) { must(t, err) })
+			brokers[0].router().AlterSettings(off, func(err error) { must(t, err) })
 			c.do("demote c", "assign single a", "expect leader single is a within 10s", cut)
 			c.run(15 * time.Second)
 			if c.leads(0) != 1 || c.leads(1) != 0 {

@@ -4,6 +4,8 @@ import (
 	"fmt"
 	"time"
 
+	"troupe/actors/admin"
+
 	"troupe/actors"
 	"troupe/partitions/catalog"
 	"troupe/partitions/id"
@@ -68,7 +70,7 @@ func (x *disaster) prepare() bool {
 	x.world.trace.Event("operator", "balancing", "%s", balancing)
 	command := catalog.AlterSettings{Scope: catalog.ScopeCluster, Set: map[string]string{catalog.AutoBalanceEnable: balancing}}
 	x.load.call("change a setting in", catalog.Partition(), func(r *actors.Router, accept func(error) bool) {
-		r.AlterSettings(command, func(err error) { accept(err) })
+		admin.New(r).AlterSettings(command, func(err error) { accept(err) })
 	})
 	for n, replicas := range []int{1, 3, 3, catalog.MaxReplicas} {
 		x.createTopic(fmt.Sprintf("exposed-%d", n), min(replicas, maxReplicas(len(x.brokers))))

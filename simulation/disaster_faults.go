@@ -4,6 +4,8 @@ import (
 	"fmt"
 	"slices"
 
+	"troupe/actors/admin"
+
 	"troupe/partitions"
 	"troupe/partitions/catalog"
 	"troupe/partitions/id"
@@ -165,7 +167,7 @@ func (x *disaster) move(b *Broker) {
 	command := catalog.Assign{Partition: t.partition, Nodes: x.anyNodes(t.replicas), If: catalog.AnyVersion}
 	if what := fmt.Sprintf("%v to %v", t.partition, command.Nodes); b.Up() && x.world.plan.Strike(fault.Move, what) {
 		x.world.trace.Event("operator", "move", "%s", what)
-		b.node.Router().Assign(command, func(*catalog.Topic, error) {})
+		b.router().Assign(command, func(*catalog.Topic, error) {})
 	}
 }
 
@@ -181,7 +183,7 @@ func (x *disaster) drainNode(node id.Node) {
 	router.CheckDrainRoom(node, func(err error) {
 		w.trace.Event("operator", "drain", "broker %v, forced: %t, check: %v", node, forced, err)
 		if err == nil || forced {
-			router.Drain(catalog.Drain{Node: node, On: true}, func(error) {})
+			admin.New(router).Drain(catalog.Drain{Node: node, On: true}, func(error) {})
 		}
 	})
 }

@@ -21,7 +21,7 @@
 //   - network has the links between brokers.
 //   - schemacheck checks the schema registry's responses.
 //
-// Their released names are in aliases.go and deprecated.go.
+// aliases.go has the few of their names that troupe-sim needs.
 //
 // # Damage
 //

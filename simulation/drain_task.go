@@ -78,12 +78,12 @@ func (o *Operator) poll(t *drainTask) {
 	case over && state == catalog.Active:
 		o.end(t, "accepts replicas again")
 	case over:
-		o.send(t, func(done func(error)) { b.node.Router().Drain(catalog.Drain{Node: t.node}, done) })
+		o.send(t, func(done func(error)) { b.router().Drain(catalog.Drain{Node: t.node}, done) })
 	case state == catalog.Active && o.endangersCatalog(s, t.node):
 	case state == catalog.Active:
-		o.send(t, func(done func(error)) { b.node.Router().Drain(catalog.Drain{Node: t.node, On: true}, done) })
+		o.send(t, func(done func(error)) { b.router().Drain(catalog.Drain{Node: t.node, On: true}, done) })
 	case t.until == 0 && len(s.Holding(t.node)) == 0:
-		o.send(t, func(done func(error)) { b.node.Router().Dismiss(catalog.Dismiss{Node: t.node}, done) })
+		o.send(t, func(done func(error)) { b.router().Dismiss(catalog.Dismiss{Node: t.node}, done) })
 	}
 }
 

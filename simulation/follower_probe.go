@@ -55,7 +55,7 @@ func (f *followerProbe) applied(at placement, index, committed id.Index) {
 
 // fetchAtEnd fetches at the end of a broker's replica, without waiting.
 func fetchAtEnd(b *Broker, p id.Partition) {
-	router := readRecorder{b.node.Router(), b}
+	router := readRecorder{b.router(), b}
 	bounds, local, cancel := router.WatchFollower(p, nil)
 	cancel()
 	if !local {

@@ -45,7 +45,7 @@ func newHostedGateway() hostedGateway {
 // begin returns the production session for a connection, configured as a broker is by default.
 func (g hostedGateway) begin(c *hostedConn, send func(gateway.Reply), hangUp func(error)) session {
 	b := c.broker
-	router := memberWatcher{readRecorder{b.node.Router(), b}, func(m groupMember) {
+	router := memberWatcher{readRecorder{b.router(), b}, func(m groupMember) {
 		if known := g.members[c.machine]; m.id != "" && !slices.Contains(known, m) {
 			g.members[c.machine] = append(known, m)
 		}

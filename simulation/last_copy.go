@@ -50,7 +50,7 @@ func (c *lastCopies) shrink(a catalog.Assignment, node id.Node, h *damagedReplic
 		if b := w.operator.contact(); b != nil {
 			w.trace.Event("operator", "rebuild", "replica %d of %v", h.replica, p)
 			command := catalog.Assign{Partition: p, Nodes: nodes, Replace: []id.Replica{h.replica}, If: a.Version}
-			b.node.Router().Assign(command, func(*catalog.Topic, error) {})
+			b.router().Assign(command, func(*catalog.Topic, error) {})
 		}
 	case !w.load || p == catalog.Partition() || len(a.Replicas) < 3 || a.Moving():
 	case slices.ContainsFunc(w.cluster.brokers, func(b *Broker) bool { return b.identity == node }):

@@ -115,7 +115,7 @@ func newCalendar(t *testing.T, seed uint64) *calendar {
 	c.run(settleTime)
 	c.retry("set the bucket", func(done func(error)) {
 		set := map[string]string{catalog.RemoteStorageURL: simulatedBucket}
-		c.steady.node.Router().AlterSettings(catalog.AlterSettings{Scope: catalog.ScopeCluster, Set: set}, done)
+		c.steady.router().AlterSettings(catalog.AlterSettings{Scope: catalog.ScopeCluster, Set: set}, done)
 	})
 	for _, kind := range topicKinds {
 		c.createTopic(kind.name, kind.settings)

@@ -114,7 +114,7 @@ func (o *Operator) assign(p id.Partition, nodes []id.Node, done func(error)) {
 		o.world.replicas.recordReplicationFactor(p, len(nodes))
 	}
 	if b := o.contact(); b != nil {
-		b.node.Router().Assign(catalog.Assign{Partition: p, Nodes: nodes, If: catalog.AnyVersion}, func(t *catalog.Topic, err error) {
+		b.router().Assign(catalog.Assign{Partition: p, Nodes: nodes, If: catalog.AnyVersion}, func(t *catalog.Topic, err error) {
 			if err == nil {
 				o.follow(p, t.Partitions[p.Number].Version)
 			}
@@ -140,7 +140,7 @@ func (o *Operator) rebuild() {
 		}
 		if b := o.contact(); b != nil {
 			o.world.trace.Event("operator", "rebuild", "replicas %v of %v", command.Replace, p)
-			b.node.Router().Assign(command, func(*catalog.Topic, error) {})
+			b.router().Assign(command, func(*catalog.Topic, error) {})
 		}
 	}
 }

@@ -35,7 +35,7 @@ func (x *queueWorkload) setDefaultRetention(done func()) {
 	}
 	if b := w.operator.contact(); b != nil {
 		command := catalog.AlterSettings{Scope: catalog.ScopeCluster, Set: map[string]string{"log.retention.ms": value}}
-		b.node.Router().AlterSettings(command, func(error) {})
+		b.router().AlterSettings(command, func(error) {})
 	}
 	w.scheduler.At(x.admin.client.instance, 100*time.Millisecond, func() { x.setDefaultRetention(done) })
 }

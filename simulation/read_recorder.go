@@ -2,15 +2,24 @@ package simulation
 
 import (
 	"troupe/actors"
+	"troupe/actors/admin"
 	"troupe/partitions"
 	"troupe/partitions/id"
 	"troupe/simulation/oracle"
 )
 
+// router is a broker as its gateway sees it.
+type router struct {
+	*actors.Router
+	admin.Requests
+}
+
+func (b *Broker) router() router { return router{b.node.Router(), admin.New(b.node.Router())} }
+
 // readRecorder wraps a broker's router, and checks every read result at the moment the router
 // returns it to a session. It implements gateway.Broker.
 type readRecorder struct {
-	*actors.Router
+	router
 	broker *Broker
 }
 

@@ -6,6 +6,8 @@ import (
 	"slices"
 	"time"
 
+	"troupe/actors/admin"
+
 	"troupe/actors"
 	"troupe/partitions"
 	"troupe/partitions/catalog"
@@ -290,7 +292,7 @@ func (x *rollback) takeOver() bool {
 	}
 	l := x.load
 	l.call("take over the bucket in", catalog.Partition(), func(r *actors.Router, accept func(error) bool) {
-		r.ChangeBucket(partitions.BucketChange{Takeover: true}, func(err error) { accept(err) })
+		admin.New(r).ChangeBucket(partitions.BucketChange{Takeover: true}, func(err error) { accept(err) })
 	})
 	if !x.reach("takeover", x.converged) {
 		return false

@@ -4,6 +4,8 @@ import (
 	"errors"
 	"time"
 
+	"troupe/actors/admin"
+
 	"troupe/actors"
 	"troupe/partitions"
 	"troupe/partitions/catalog"
@@ -42,11 +44,11 @@ func (x *rollbackDeletions) start() {
 	}
 	x.requested, x.newest = x.world.scheduler.Now(), x.world.operator.catalog()
 	l.call("delete a topic in", catalog.Partition(), func(r *actors.Router, accept func(error) bool) {
-		r.DeleteTopic(x.topic, func(err error) { accept(repeated(err)) })
+		admin.New(r).DeleteTopic(x.topic, func(err error) { accept(repeated(err)) })
 	})
 	x.world.scheduler.At(l.instance, rollbackKeepDeleted*5/6, func() {
 		l.call("undelete a topic in", catalog.Partition(), func(r *actors.Router, accept func(error) bool) {
-			r.UndeleteTopic(catalog.UndeleteTopic{Topic: x.topic}, func(_ *catalog.Topic, err error) {
+			admin.New(r).UndeleteTopic(catalog.UndeleteTopic{Topic: x.topic}, func(_ *catalog.Topic, err error) {
 				accept(repeated(err))
 			})
 		})

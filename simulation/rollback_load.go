@@ -7,6 +7,8 @@ import (
 	"slices"
 	"time"
 
+	"troupe/actors/admin"
+
 	"troupe/actors"
 	"troupe/partitions"
 	"troupe/partitions/batch"
@@ -126,7 +128,7 @@ func (l *rollbackLoad) setUp() {
 		topics++ // for rollbackDeletions
 	}
 	l.call("change a setting in", catalog.Partition(), func(r *actors.Router, accept func(error) bool) {
-		r.AlterSettings(command, func(err error) {
+		admin.New(r).AlterSettings(command, func(err error) {
 			if accept(err) {
 				for range topics {
 					l.createTopic()

@@ -107,7 +107,7 @@ func (a *securityAdmin) change(c catalog.SecurityCommand, done func(error)) *Bro
 		return nil
 	}
 	b := up[a.random.IntN(len(up))]
-	b.node.Router().ChangeSecurity(c, done)
+	b.router().ChangeSecurity(c, done)
 	return b
 }
 

@@ -171,7 +171,7 @@ func (x *streamsWorkload) allowShortSessions() {
 	brokers := x.world.cluster.brokers
 	if b := brokers[x.random.IntN(len(brokers))]; x.available && b.Up() {
 		set := map[string]string{catalog.StreamsMinSessionTimeout: strconv.Itoa(minStreamsSession)}
-		b.node.Router().AlterSettings(catalog.AlterSettings{Scope: catalog.ScopeCluster, Set: set}, func(error) {})
+		b.router().AlterSettings(catalog.AlterSettings{Scope: catalog.ScopeCluster, Set: set}, func(error) {})
 	}
 	x.after(retryWithin, x.allowShortSessions)
 }

@@ -22,7 +22,7 @@ func (c *tieringChecker) setBucket() {
 	}
 	if b := w.cluster.brokers[c.random.IntN(len(w.cluster.brokers))]; b.Up() && c.catalog.Level >= catalog.Tiering {
 		set := map[string]string{catalog.RemoteStorageURL: simulatedBucket}
-		b.node.Router().AlterSettings(catalog.AlterSettings{Scope: catalog.ScopeCluster, Set: set}, func(error) {})
+		b.router().AlterSettings(catalog.AlterSettings{Scope: catalog.ScopeCluster, Set: set}, func(error) {})
 	}
 	w.scheduler.At(w.store.scope, 200*time.Millisecond, c.setBucket)
 }

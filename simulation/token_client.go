@@ -63,7 +63,7 @@ func (c *tokenClient) String() string {
 }
 
 func (c *tokenClient) connect() {
-	router := c.broker.node.Router()
+	router := c.broker.router()
 	now := func() time.Time { return time.UnixMilli(int64(router.Now().Time)) }
 	policy, limits := &access.Policy{Tokens: &access.Tokens{Keys: c.issuer, Now: now}}, gateway.Limits{}.WithDefaults()
 	c.wire = c.broker.accept(c, c.name, c.instance, true, func(send func(gateway.Reply), hangUp func(error)) session {

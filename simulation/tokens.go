@@ -75,7 +75,7 @@ func (w *World) enableTokens() bool {
 	var configure func()
 	configure = func() {
 		up := a.reachable()
-		up[a.random.IntN(len(up))].node.Router().AlterSettings(settings, func(err error) {
+		up[a.random.IntN(len(up))].router().AlterSettings(settings, func(err error) {
 			if err != nil {
 				w.scheduler.At(a.instance, pollInterval, configure)
 			}

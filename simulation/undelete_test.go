@@ -17,7 +17,7 @@ import (
 
 func (c *calendar) hide(name string) id.TopicID {
 	topic := c.catalog().Topic(id.Topic(name)).ID
-	c.retry("delete "+name, func(done func(error)) { c.steady.node.Router().DeleteTopic(topic, done) },
+	c.retry("delete "+name, func(done func(error)) { c.steady.router().DeleteTopic(topic, done) },
 		partitions.ErrUnknownTopic)
 	return topic
 }
@@ -25,7 +25,7 @@ func (c *calendar) hide(name string) id.TopicID {
 func (c *calendar) undelete(topic id.TopicID, name string) {
 	c.retry("undelete "+name, func(done func(error)) {
 		command := catalog.UndeleteTopic{Topic: topic, Name: id.Topic(name)}
-		c.steady.node.Router().UndeleteTopic(command, func(_ *catalog.Topic, err error) {
+		c.steady.router().UndeleteTopic(command, func(_ *catalog.Topic, err error) {
 			if c.catalog().Topics.At(topic) != nil {
 				err = nil // an earlier response was lost
 			}

@@ -8,6 +8,8 @@ import (
 	"strings"
 	"time"
 
+	"troupe/actors/admin"
+
 	"troupe/partitions"
 	"troupe/partitions/catalog"
 	"troupe/partitions/id"
@@ -64,7 +66,7 @@ func (x *undeleteWorkload) administer() {
 	}
 	if x.catalog.DeletedRetention() == 0 && w.load {
 		set := map[string]string{catalog.DeletedTopicRetention: strconv.FormatInt(w.options.KeepDeleted.Milliseconds(), 10)}
-		b.node.Router().AlterSettings(catalog.AlterSettings{Scope: catalog.ScopeCluster, Set: set}, func(error) {})
+		b.router().AlterSettings(catalog.AlterSettings{Scope: catalog.ScopeCluster, Set: set}, func(error) {})
 		return
 	}
 	for _, topic := range slices.Sorted(maps.Keys(x.hidden)) {
@@ -83,7 +85,7 @@ func (x *undeleteWorkload) deleteByMistake(b *Broker) {
 	}
 	t := all[x.random.IntN(len(all))]
 	w.trace.Event("catalog", "mistake", "deleting %s (%v)", t.Name, t.ID)
-	b.node.Router().DeleteTopic(t.ID, func(error) {})
+	b.router().DeleteTopic(t.ID, func(error) {})
 }
 
 // canSpare reports whether the run can go on if a topic is purged.
@@ -109,10 +111,10 @@ func (x *undeleteWorkload) tend(b *Broker, topic id.TopicID) {
 		x.renamer.bringBack(t)
 	case !w.deleted[p] && engine.Chance(x.random, 40):
 		x.undeleteRequested[topic] = true
-		router.UndeleteTopic(catalog.UndeleteTopic{Topic: topic}, func(*catalog.Topic, error) {})
+		admin.New(router).UndeleteTopic(catalog.UndeleteTopic{Topic: topic}, func(*catalog.Topic, error) {})
 	case w.deleted[p] && engine.Chance(x.random, 3):
 		x.purgeRequested[topic] = true
-		router.PurgeDeleted(x.catalog.Deleted.At(topic).Purge(), func(error) {})
+		admin.New(router).PurgeDeleted(x.catalog.Deleted.At(topic).Purge(), func(error) {})
 	}
 }
 
@@ -130,9 +132,9 @@ func (x *undeleteWorkload) erase(t *Topic, done func()) bool {
 	x.purgeRequested[t.ID] = true
 	if b := x.world.cluster.brokers[x.random.IntN(len(x.world.cluster.brokers))]; b.Up() {
 		if d := x.catalog.Deleted.At(t.ID); d != nil {
-			b.node.Router().PurgeDeleted(d.Purge(), func(error) {})
+			b.router().PurgeDeleted(d.Purge(), func(error) {})
 		} else {
-			b.node.Router().PurgeTopic(t.ID, func(error) {})
+			b.router().PurgeTopic(t.ID, func(error) {})
 		}
 	}
 	x.world.scheduler.At(x.scope, pollInterval, func() { x.erase(t, done) })

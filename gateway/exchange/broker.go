@@ -13,7 +13,7 @@ import (
 )
 
 // Broker is the gateway's interface to the rest of the broker. It is composed of roles; code that
-// needs only some of them takes those. actors.Router implements it.
+// needs only some of them takes those. actors.Router and admin.Requests implement it together.
 //
 // No method blocks. A method with a completion calls it exactly once, on any goroutine, possibly
 // before the method returns. A completion must not block. Callers leave the Request numbers inside

@@ -13,6 +13,7 @@ import (
 	"time"
 
 	"troupe/actors"
+	"troupe/actors/admin"
 	"troupe/gateway"
 	"troupe/gateway/client"
 	"troupe/gateway/kafka"
@@ -311,7 +312,7 @@ func (b *Broker) logOptions() wal.Options {
 
 // serve accepts the clients of both protocols in the background.
 func (b *Broker) serve(listener, kafkaListener net.Listener, advertised kafka.Advertised) {
-	b.inside = clientBroker{b.node.Router(), registry.New(b.node.Router(), nil, b.options.log)}
+	b.inside = clientBroker{b.node.Router(), admin.New(b.node.Router()), registry.New(b.node.Router(), nil, b.options.log)}
 	b.server = gateway.NewServer(b.inside, b.options.limits, b.options.log)
 	b.served = make(chan error, 2)
 	go func() { b.served <- b.server.ServeAt(b.security.guard(listener, nil)) }()

@@ -14,6 +14,8 @@ import (
 	"sync"
 	"testing"
 
+	"troupe/actors/admin"
+
 	"github.com/twmb/franz-go/pkg/kerr"
 	"github.com/twmb/franz-go/pkg/kgo"
 	"github.com/twmb/franz-go/pkg/sasl"
@@ -44,7 +46,7 @@ func (w *logBuffer) Write(p []byte) (int, error) {
 func (b *Broker) change(t *testing.T, c catalog.SecurityCommand) {
 	t.Helper()
 	done := make(chan error, 1)
-	b.node.Router().ChangeSecurity(c, func(err error) { done <- err })
+	admin.New(b.node.Router()).ChangeSecurity(c, func(err error) { done <- err })
 	if err := <-done; err != nil {
 		t.Fatal(err)
 	}
@@ -59,7 +61,7 @@ func (b *Broker) guard(t *testing.T, log *slog.Logger) (string, *tls.Config, fun
 	if err != nil {
 		t.Fatal(err)
 	}
-	server, port := gateway.NewServer(b.node.Router(), gateway.Limits{}, log), l.Addr().(*net.TCPAddr).Port
+	server, port := gateway.NewServer(b.inside, gateway.Limits{}, log), l.Addr().(*net.TCPAddr).Port
 	go server.ServeAt(gateway.Listener{
 		Listener: l, Language: kafka.Protocol{Numbers: kafka.OneAddress{Host: "127.0.0.1", Port: int32(port)}},
 		Policy:     &access.Policy{Audit: access.NewAudit(log)},

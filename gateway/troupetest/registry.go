@@ -4,6 +4,8 @@ import (
 	"crypto/tls"
 	"net"
 
+	"troupe/actors/admin"
+
 	"troupe/actors"
 	"troupe/gateway"
 	"troupe/gateway/registry"
@@ -12,6 +14,7 @@ import (
 // clientBroker is what the broker's clients use: the router and the schema registry.
 type clientBroker struct {
 	*actors.Router
+	admin.Requests
 	*registry.Registry
 }
 

@@ -31,7 +31,7 @@ const (
 )
 
 var brokerPackages = []string{
-	"partitions", "partitions/replica", "partitions/id", "partitions/batch", "partitions/catalog", "partitions/codec", "partitions/compaction", "partitions/excerpt", "partitions/groups", "partitions/queues", "partitions/schemas", "partitions/transactions", "partitions/sizing", "partitions/sorted", "partitions/tier", "wal", "membership", "actors",
+	"partitions", "partitions/replica", "partitions/id", "partitions/batch", "partitions/catalog", "partitions/codec", "partitions/compaction", "partitions/excerpt", "partitions/groups", "partitions/queues", "partitions/schemas", "partitions/transactions", "partitions/sizing", "partitions/sorted", "partitions/tier", "wal", "membership", "actors", "actors/admin",
 	"gateway", "gateway/access", "gateway/exchange", "gateway/kafka", "gateway/protocol", "gateway/client", "gateway/troupetest",
 }
 
@@ -120,10 +120,12 @@ var layers = []layer{
 	{folder: "membership", imports: []string{"partitions/id"}, libraries: []string{"github.com/hashicorp/serf", "github.com/hashicorp/memberlist", "github.com/hashicorp/go-msgpack", "github.com/cespare/xxhash/v2"}},
 	{folder: "actors",
 		imports:   []string{"actors/internal/capacity", "actors/internal/delta", "actors/internal/demotion", "actors/planner", "partitions", "partitions/replica", "partitions/id", "partitions/batch", "partitions/catalog", "partitions/codec", "partitions/compaction", "partitions/excerpt", "partitions/groups", "partitions/queues", "partitions/schemas", "partitions/transactions", "partitions/sizing", "partitions/sorted", "partitions/tier", "membership"},
-		tests:     []string{"wal"},
+		tests:     []string{"actors/admin", "wal"},
 		libraries: []string{protoactor, "github.com/orcaman/concurrent-map"}, banned: []string{"os", "net", "math/rand", "crypto/rand"},
 		exempt:    []string{"actors/world.go", "actors/internal/env/clock.go", "actors/internal/env/crew.go", "actors/internal/env/pool.go"},
 		clockless: true, sequential: true},
+	{folder: "actors/admin", imports: []string{"actors", "actors/planner", "partitions", "partitions/id", "partitions/catalog", "partitions/tier"},
+		banned: []string{"os", "net", "math/rand", "crypto/rand"}, clockless: true, sequential: true},
 	{folder: "actors/internal/capacity",
 		imports:   []string{"actors/planner", "partitions", "partitions/id", "partitions/catalog"},
 		banned:    []string{"os", "net", "sync", "math/rand", "crypto/rand"},
@@ -229,7 +231,7 @@ var layers = []layer{
 		libraries: []string{"github.com/dustin/go-humanize"}, tests: []string{"gateway/troupetest"}},
 	{folder: "cmd/troupe/broker",
 		imports: []string{"cmd/troupe/certificates", "gateway/charset", "cmd/troupe/config", "gateway/console", "gateway/tools/health", "cmd/troupe/internal/certwatch", "cmd/troupe/internal/objectstore", "gateway/tools/oidc", "gateway/rest", "cmd/troupe/internal/tierstore", "cmd/troupe/metrics", "cmd/troupe/terminal",
-			"actors", "actors/remote", "gateway", "gateway/access", "gateway/certfile", "gateway/client", "gateway/exchange", "gateway/kafka", "gateway/protocol", "gateway/registry", "membership", "partitions", "partitions/catalog", "partitions/id", "partitions/sizing", "partitions/tier", "partitions/transactions", "wal"},
+			"actors", "actors/admin", "actors/remote", "gateway", "gateway/access", "gateway/certfile", "gateway/client", "gateway/exchange", "gateway/kafka", "gateway/protocol", "gateway/registry", "membership", "partitions", "partitions/catalog", "partitions/id", "partitions/sizing", "partitions/tier", "partitions/transactions", "wal"},
 		libraries: []string{"github.com/KimMachineGun/automemlimit/memlimit", "go.opentelemetry.io/otel"}},
 	{folder: "cmd/troupe/certificates", imports: []string{"cmd/troupe/internal/certwatch", "actors/remote", "gateway/certfile"}},
 	{folder: "gateway/charset", libraries: []string{"golang.org/x/text"}, banned: []string{"os", "net"}},
@@ -310,7 +312,7 @@ var layers = []layer{
 		tests:     []string{"gateway/troupetest"}, banned: []string{"os"}},
 	{folder: "cmd/troupe/local", imports: []string{"cmd/troupe/config", "cmd/troupe/terminal", "gateway/client", "gateway/protocol"}},
 	{folder: "cmd/troupe/metrics",
-		imports:   []string{"actors", "gateway", "gateway/exchange", "gateway/kafka", "gateway/protocol", "membership", "partitions", "partitions/catalog", "partitions/groups", "partitions/queues", "partitions/transactions", "partitions/id"},
+		imports:   []string{"actors", "actors/admin", "gateway", "gateway/exchange", "gateway/kafka", "gateway/protocol", "membership", "partitions", "partitions/catalog", "partitions/groups", "partitions/queues", "partitions/transactions", "partitions/id"},
 		libraries: []string{"github.com/prometheus/client_golang/prometheus", "github.com/prometheus/client_model/go"},
 		tests:     []string{"gateway/troupetest", "partitions/batch", "partitions/replica", "simulation/real", "wal"}},
 	{folder: "cmd/troupe/login", imports: []string{"cmd/troupe/internal/smallfile", "partitions", "actors/remote", "gateway/charset", "cmd/troupe/internal/yamltext", "cmd/troupe/terminal", "gateway/certfile", "gateway/client"},

@@ -14,6 +14,7 @@ import (
 	"time"
 
 	"troupe/actors"
+	"troupe/actors/admin"
 	"troupe/cmd/troupe/config"
 	"troupe/cmd/troupe/metrics"
 	"troupe/cmd/troupe/terminal"
@@ -159,7 +160,7 @@ func (s *httpServer) broker() exchange.Broker {
 
 // watch makes the server report on a node and its members from now on.
 func (s *httpServer) watch(node *actors.Node, schemas *registry.Registry, members membership.Feed) {
-	s.clients.Store(&clientBroker{node.Router(), schemas})
+	s.clients.Store(&clientBroker{node.Router(), admin.New(node.Router()), schemas})
 	s.node.Store(node)
 	s.metrics.Watch(node, members)
 }

@@ -9,6 +9,8 @@ import (
 	"sync"
 	"syscall"
 
+	"troupe/actors/admin"
+
 	"troupe/actors"
 	"troupe/gateway/console"
 	"troupe/gateway/registry"
@@ -19,6 +21,7 @@ import (
 // clientBroker is what the broker's clients and its console use: the router and the schema registry.
 type clientBroker struct {
 	*actors.Router
+	admin.Requests
 	*registry.Registry
 }
 

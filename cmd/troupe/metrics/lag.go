@@ -65,7 +65,7 @@ func (c *lagCollector) Collect(to chan<- prometheus.Metric) {
 	if node == nil {
 		return
 	}
-	router, measured := node.Router(), make(chan *gateway.LagReport, 1)
+	router, measured := brokerOf(node), make(chan *gateway.LagReport, 1)
 	query := gateway.LagQuery{Coordinator: router.Brokers().Self, Timeout: observeTimeout}
 	gateway.MeasureLag(router, query, func(r *gateway.LagReport) { measured <- r })
 	report := <-measured

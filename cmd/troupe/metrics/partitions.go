@@ -156,7 +156,7 @@ func (c *partitionsCollector) Collect(to chan<- prometheus.Metric) {
 	collectTiering(to, seen.Partitions, node.TierUsage())
 	collectTransactions(seen.Partitions, node.Router().Catalog(), time.Now(), send)
 	if collector := c.queues.Load(); collector != nil {
-		oldest := exchange.NewQueues(node.Router(), queues.StartDefault).Oldest
+		oldest := exchange.NewQueues(brokerOf(node), queues.StartDefault).Oldest
 		collector.collect(to, seen.Partitions, node.Router().Catalog(), time.Now(), oldest)
 	}
 	send(omittedDesc, float64(c.collectPerPartition(seen.Partitions, node.Router().Catalog(), send)))

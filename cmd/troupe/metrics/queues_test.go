@@ -5,6 +5,8 @@ import (
 	"testing"
 	"time"
 
+	"troupe/actors/admin"
+
 	"github.com/prometheus/client_golang/prometheus"
 
 	"troupe/actors"
@@ -40,7 +42,7 @@ func (s *queueScene) Collect(to chan<- prometheus.Metric) {
 func openQueue(t *testing.T, node *actors.Node, name string, topic id.TopicID) queues.ID {
 	t.Helper()
 	done := make(chan error, 1)
-	node.Router().ChangeQueues(catalog.OpenQueue{Name: name, Topics: []id.TopicID{topic}}, func(err error) { done <- err })
+	admin.New(node.Router()).ChangeQueues(catalog.OpenQueue{Name: name, Topics: []id.TopicID{topic}}, func(err error) { done <- err })
 	if err := <-done; err != nil {
 		t.Fatal(err)
 	}
@@ -68,7 +70,7 @@ func scheduleRecord(t *testing.T, node *actors.Node, p id.Partition) {
 			t.Fatal(err)
 		}
 	}
-	router.AlterSettings(catalog.AlterSettings{
+	admin.New(router).AlterSettings(catalog.AlterSettings{
 		Scope: catalog.ScopeGroup, Name: "later", Set: map[string]string{catalog.QueueDelay: "1h"},
 	}, func(err error) { done <- err })
 	wait()

@@ -5,6 +5,8 @@ import (
 	"strconv"
 	"testing"
 
+	"troupe/actors/admin"
+
 	"github.com/prometheus/client_golang/prometheus"
 
 	"troupe/actors"
@@ -29,7 +31,7 @@ func produceTiered(t *testing.T, node *actors.Node) int {
 		}
 	}
 	bucket := catalog.AlterSettings{Scope: catalog.ScopeCluster, Set: map[string]string{catalog.RemoteStorageURL: "s3://bucket"}}
-	node.Router().AlterSettings(bucket, func(err error) { done <- err })
+	admin.New(node.Router()).AlterSettings(bucket, func(err error) { done <- err })
 	await()
 	var partition id.Partition
 	node.Router().CreateTopic(catalog.CreateTopic{Name: "events", Partitions: 1, Settings: map[string]string{

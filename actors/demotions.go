@@ -10,24 +10,6 @@ import (
 	"troupe/partitions/id"
 )
 
-// Demote proposes that a broker leads only what no other can, and sets At. With On false, it ends the
-// demotion. It completes when the catalog has recorded it; the transfers follow.
-//
-// Errors: catalog.ErrLevel, ErrUnknownNode, ErrNodeInUse if every other broker is demoted, and those of
-// a produce to the catalog's partition.
-func (r *Router) Demote(c catalog.Demote, done func(error)) {
-	if state := r.Catalog(); state.Level < catalog.Demotions {
-		done(r.plannerInput(state).Below("demoting or promoting a broker needs", catalog.Demotions))
-		return
-	}
-	what := "broker promoted"
-	if c.On {
-		what = "broker demoted"
-	}
-	c.At = r.Now().Time
-	r.submitToCatalog(&nodeRequest{command: c, node: c.Node, logMessage: what, done: done})
-}
-
 // recordedCause returns why the catalog demotes a broker.
 func recordedCause(s *catalog.State, n id.Node) partitions.DemotionCause {
 	if node := s.Nodes[n]; node != nil {

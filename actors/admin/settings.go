@@ -1,4 +1,4 @@
-package actors
+package admin
 
 import (
 	"fmt"
@@ -14,21 +14,23 @@ import (
 //
 // Errors: catalog.ErrInvalidSetting, catalog.ErrLevel, and those of a produce to the catalog's
 // partition.
-func (r *Router) AlterSettings(c catalog.AlterSettings, done func(error)) {
-	state := r.Catalog()
+func (r Requests) AlterSettings(c catalog.AlterSettings, done func(error)) {
+	state := r.host.Catalog()
 	// A released broker would stop at a command that it cannot decode.
 	if state.Level < catalog.KafkaParity {
-		done(r.plannerInput(state).Below("cluster, broker and group settings need", catalog.KafkaParity))
+		done(r.host.PlannerInput(state).Below("cluster, broker and group settings need", catalog.KafkaParity))
 		return
 	}
 	propose := func(err error) {
 		if err != nil {
 			done(err)
 		} else {
-			r.submitToCatalog(&settingsRequest{command: c, done: done})
+			r.propose(c, done, func(catalog.Result) {
+				r.host.Logger().Info("settings changed", "of", c.String(), "set", c.Set, "unset", c.Unset)
+			})
 		}
 	}
-	switch url, store := c.NewBucket(state), r.shared.seams.Store; {
+	switch url, store := c.NewBucket(state), r.host.Store(); {
 	case url == "" || store == nil:
 		propose(nil)
 	case c.Check(state) != nil:
@@ -44,20 +46,3 @@ func (r *Router) AlterSettings(c catalog.AlterSettings, done func(error)) {
 		})
 	}
 }
-
-type settingsRequest struct {
-	command catalog.AlterSettings
-	done    completion[error]
-}
-
-func (o *settingsRequest) begin(c *catalogActor) { c.propose(o.command, o) }
-
-func (o *settingsRequest) conclude(c *catalogActor, _ catalog.Result, err error) {
-	if err == nil {
-		c.log.Info("settings changed", "of", o.command.String(), "set", o.command.Set, "unset", o.command.Unset)
-	}
-	c.reconcile()
-	o.reject(err)
-}
-
-func (o *settingsRequest) reject(err error) { o.done.call(err) }

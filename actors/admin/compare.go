@@ -1,4 +1,4 @@
-package actors
+package admin
 
 import (
 	"errors"
@@ -6,13 +6,14 @@ import (
 	"slices"
 	"sync"
 
+	"troupe/actors/internal/env"
 	"troupe/partitions"
 	"troupe/partitions/id"
 )
 
-// compareBytes is how much payload each replica reads for one comparison. It reads at least one
+// CompareBytes is how much payload each replica reads for one comparison. It reads at least one
 // entry.
-const compareBytes = 4 << 20
+const CompareBytes = 4 << 20
 
 // Compare compares one range of the logs of a partition's replicas. Each broker computes a digest
 // of the same entries, outside the partition's actor. If the digests differ, a binary search finds
@@ -20,16 +21,16 @@ const compareBytes = 4 << 20
 // own pace.
 //
 // Errors: partitions.ErrUnknownTopic. A replica that cannot be compared has a reason in the result.
-func (r *Router) Compare(p id.Partition, q partitions.Compare, done func(partitions.Comparison)) {
-	a, found := r.Catalog().Assignment(p)
+func (r Requests) Compare(p id.Partition, q partitions.Compare, done func(partitions.Comparison)) {
+	a, found := r.host.Catalog().Assignment(p)
 	if !found {
-		done(partitions.Comparison{Err: unknown(p)})
+		done(partitions.Comparison{Err: fmt.Errorf("partition %v: %w", p, partitions.ErrUnknownTopic)})
 		return
 	}
 	if q.Scope == partitions.CompareDefault {
 		done = requireCompacted(done)
 	}
-	c := &comparing{router: r, partition: p, req: q, placed: a.Replicas, done: done}
+	c := &comparing{host: r.host, partition: p, req: q, placed: a.Replicas, done: done}
 	c.survey()
 }
 
@@ -41,7 +42,7 @@ func (r *Router) Compare(p id.Partition, q partitions.Compare, done func(partiti
 // Invariant: left responses are outstanding, and each arrives once. A step's results are read only
 // when all have arrived.
 type comparing struct {
-	router     *Router
+	host       Host
 	partition  id.Partition
 	req        partitions.Compare
 	placed     []partitions.Placed
@@ -75,9 +76,6 @@ func (c *comparing) await(n int, then func()) (arrived func()) {
 	}
 }
 
-// send sends a request to a replica's broker.
-func (c *comparing) send(p partitions.Placed, q forwarded) { c.router.sendToReplica(c.partition, p, q) }
-
 // survey requests the status of every replica.
 func (c *comparing) survey() {
 	c.result = partitions.Comparison{Offset: -1, Replicas: make([]partitions.Compared, len(c.placed))}
@@ -85,16 +83,16 @@ func (c *comparing) survey() {
 	arrived := c.await(len(c.placed), func() { c.surveyed(all) })
 	for i, p := range c.placed {
 		c.result.Replicas[i] = partitions.Compared{Placed: p, Offset: -1}
-		c.send(p, statusRequest(c.partition, p, func(s partitions.Status) {
+		c.host.DescribeReplica(c.partition, p, func(s partitions.Status) {
 			all[i] = s
 			arrived()
-		}))
+		})
 	}
 }
 
 // commitWait is how long a follower may take to learn of a commit: until the next heartbeat, which
 // waits one more tick to be sent with others.
-const commitWait = (partitions.HeartbeatTicks + 2) * tickTime
+const commitWait = (partitions.HeartbeatTicks + 2) * env.TickTime
 
 // awaitsCommit reports whether a replica holds an entry that only another replica has applied so
 // far. A comparison would leave that entry out, although it was acknowledged.
@@ -110,7 +108,7 @@ func awaitsCommit(all []partitions.Status) bool {
 func (c *comparing) surveyed(all []partitions.Status) {
 	if c.req.End == 0 && c.req.Scope != partitions.CompareCompacted && !c.waited && awaitsCommit(all) {
 		c.waited = true
-		c.router.After(commitWait, c.survey)
+		c.host.After(commitWait, c.survey)
 		return
 	}
 	c.compared = nil
@@ -118,7 +116,7 @@ func (c *comparing) surveyed(all []partitions.Status) {
 	tiered := false
 	for i, s := range all {
 		switch {
-		case s.Role == partitions.RoleStopped && !c.router.shared.linked(c.placed[i].Node):
+		case s.Role == partitions.RoleStopped && !c.host.Linked(c.placed[i].Node):
 			c.markUncompared(i, "its broker is unreachable")
 		case s.Role == partitions.RoleStopped || s.Role == partitions.RoleQuarantined:
 			c.markUncompared(i, s.Problem)
@@ -183,7 +181,7 @@ func (c *comparing) excludeAll(reason string) {
 // first gets a digest from one replica, which fixes the end of the range for the others.
 func (c *comparing) first() {
 	c.digests, c.lo, c.hi = make([]partitions.Digest, len(c.compared)), c.result.From, 0
-	c.requestDigest(0, c.result.End, compareBytes, c.await(1, func() {
+	c.requestDigest(0, c.result.End, CompareBytes, c.await(1, func() {
 		switch d := c.digests[0]; {
 		case d.Err != nil:
 			c.fail()
@@ -204,10 +202,10 @@ func (c *comparing) rest(n int) {
 }
 
 func (c *comparing) requestDigest(i int, through id.Index, maxBytes uint32, arrived func()) {
-	c.send(c.placed[c.compared[i]], &digestRequest{lo: c.lo, hi: through + 1, maxBytes: maxBytes, done: func(d partitions.Digest) {
+	c.host.Digest(c.partition, c.placed[c.compared[i]], c.lo, through+1, maxBytes, func(d partitions.Digest) {
 		c.digests[i] = d
 		arrived()
-	}})
+	})
 }
 
 // fail excludes the replicas whose digest failed, and restarts with the others. If a log was

@@ -1,4 +1,4 @@
-package actors
+package admin
 
 import (
 	"cmp"
@@ -38,11 +38,11 @@ func (c *compactedComparison) request(lo, hi int, maxBytes uint32, next func()) 
 	arrived := c.await(hi-lo, next)
 	for n, i := range c.compared[lo:hi] {
 		result := &c.results[lo+n]
-		c.send(c.placed[i], &recordDigestRequest{from: c.from, end: c.until, maxBytes: maxBytes,
-			done: func(d partitions.RecordDigest, err error) {
+		c.host.DigestRecords(c.partition, c.placed[i], c.from, c.until, maxBytes,
+			func(d partitions.RecordDigest, err error) {
 				*result = recordDigestResult{d, err}
 				arrived()
-			}})
+			})
 	}
 }
 
@@ -98,7 +98,7 @@ func (c *compactedComparison) first() {
 	case c.from >= c.until:
 		c.finish(make([]bool, len(c.compared)))
 	default:
-		c.request(0, 1, compareBytes, c.rest)
+		c.request(0, 1, CompareBytes, c.rest)
 	}
 }
 
