@@ -9,6 +9,7 @@ import (
 	"troupe/partitions/id"
 	"troupe/wal/internal/format"
 	"troupe/wal/internal/fsys"
+	"troupe/wal/internal/fsys/fsystest"
 )
 
 // lastEntryIn returns the last entry that the offline tools read in a replica's directory.
@@ -58,11 +59,11 @@ func TestAbandonedLogHasJournaledWrites(t *testing.T) {
 func TestAbandonInterrupted(t *testing.T) {
 	for failAt, done := 1, false; !done; failAt++ {
 		for _, after := range []bool{false, true} {
-			sys := &faulty{}
+			sys := &fsystest.Faulty{}
 			b := newBench(t, Options{system: sys})
-			sys.count, sys.failAt, sys.after = 0, failAt, after
+			sys.Count, sys.FailAt, sys.After = 0, failAt, after
 			_, err := b.directory.Abandon(testPartition, testReplica, 1000)
-			done, sys.failAt = err == nil, 0
+			done, sys.FailAt = err == nil, 0
 			_, err = b.directory.Abandoned() // must not remove the holder of an unfinished move
 			must(t, err)
 			b.kill()

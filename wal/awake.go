@@ -26,7 +26,7 @@ type awakeLogs struct {
 	available *sync.Cond // signaled when a log is no longer in use, or has closed its files
 }
 
-func newAwakeLogs(o *Options) *awakeLogs {
+func newAwakeLogs(o *SharedLimits) *awakeLogs {
 	a := &awakeLogs{maxLogs: o.AwakeLogs, displaced: o.Displaced}
 	a.available = sync.NewCond(&a.mu)
 	return a
@@ -47,12 +47,11 @@ func (a *awakeLogs) enter(l *Log) {
 	l.lruElement = a.lru.PushBack(l)
 }
 
-// MakeRoom closes the files of logs until at most Options.AwakeLogs have any open. Call it before
-// opening other files.
-func (d *Directory) MakeRoom() {
-	d.awake.mu.Lock()
-	defer d.awake.mu.Unlock()
-	d.awake.shrink(0)
+// MakeRoom closes the files of logs until at most SharedLimits.AwakeLogs have any open.
+func (s *Shared) MakeRoom() {
+	s.awake.mu.Lock()
+	defer s.awake.mu.Unlock()
+	s.awake.shrink(0)
 }
 
 // shrink evicts logs until extra more fit within the limit. The caller holds a.mu, which is

@@ -7,6 +7,7 @@ import (
 
 	"troupe/partitions"
 	"troupe/partitions/id"
+	"troupe/wal/internal/fsys/fsystest"
 )
 
 // multiLog is a bench with many open logs, and what was written to each.
@@ -124,7 +125,7 @@ func TestAwakeLogInUseIsLeftAlone(t *testing.T) {
 		defer close(done)
 		m.write(1)
 	}()
-	for m.directory.awake.waiting.Load() == 0 {
+	for m.directory.shared.awake.waiting.Load() == 0 {
 		runtime.Gosched()
 	}
 	if got := m.awake(); len(got) != 1 || got[0] != 0 {
@@ -177,12 +178,12 @@ func TestAwakeLogsAtOnce(t *testing.T) {
 // TestAwakeLogFailsToRest: a disk error during an eviction does not affect the evicting log. The
 // evicted log reports it on its next write, and nothing acknowledged is lost.
 func TestAwakeLogFailsToRest(t *testing.T) {
-	sys := &faulty{}
+	sys := &fsystest.Faulty{}
 	m := newMultiLog(t, 2, Options{AwakeLogs: atMost(1), system: sys})
 	m.write(0)
-	sys.failAt = sys.count + 1 // the closing of its segment
+	sys.FailAt = sys.Count + 1 // the closing of its segment
 	m.write(1)
-	if got := sys.trace[sys.failAt-1]; got != "close" {
+	if got := sys.Trace[sys.FailAt-1]; got != "close" {
 		t.Fatalf("%s failed instead of close", got)
 	}
 	before := *m.stories[0]

@@ -15,7 +15,7 @@ func (o *opening) findRequiredEnd() (err error) {
 		o.requiredEnd = o.base.RequiredEnd
 		return nil
 	}
-	o.requiredEnd, err = offlineLogs{}.InferRequiredEnd(o.directory, o.owner, o.names, o.newest)
+	o.requiredEnd, err = OfflineLogs{}.InferRequiredEnd(o.directory, o.owner, o.names, o.newest)
 	return err
 }
 
@@ -33,7 +33,7 @@ func (o *opening) completeBase() {
 
 // InferRequiredEnd replaces the RequiredEnd of a base checkpoint that is corrupt or missing: the
 // compacted segments must reach the first offset of the log. names are those of the directory.
-func (offlineLogs) InferRequiredEnd(directory string, owner id.Replica, names []string, newest *partitions.Checkpoint) (id.Offset, error) {
+func (OfflineLogs) InferRequiredEnd(directory string, owner id.Replica, names []string, newest *partitions.Checkpoint) (id.Offset, error) {
 	if newest == nil || newest.Compaction.Through <= newest.LogStart {
 		return 0, nil
 	}

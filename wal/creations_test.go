@@ -9,6 +9,7 @@ import (
 
 	"troupe/partitions"
 	"troupe/partitions/id"
+	"troupe/wal/internal/fsys/fsystest"
 )
 
 // creationWatcher checks that no replica's directory gets its final name before all its files are
@@ -35,7 +36,7 @@ func (w *creationWatcher) Do(s Step, do func() error) error {
 	case StepSyncAll:
 		w.all++
 		if w.fails {
-			return errDisk
+			return fsystest.ErrDisk
 		}
 		covered := maps.Clone(w.unsynced)
 		w.mu.Unlock()

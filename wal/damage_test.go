@@ -12,6 +12,7 @@ import (
 	"troupe/partitions/id"
 	"troupe/simulation/testenv"
 	"troupe/wal/internal/format"
+	"troupe/wal/internal/fsys/fsystest"
 )
 
 // crashedLog is a log as a kill left it on disk: entries 2 to 14 in one segment, acknowledged up to
@@ -31,7 +32,7 @@ const (
 var crashedSegment = format.SegmentName(bornAt + 1)
 
 func newCrashedLog(t testing.TB) *crashedLog {
-	w := &crashedLog{bench: newBench(t, Options{system: &faulty{}}), story: newStory(), ends: map[id.Index]int{bornAt: 0}}
+	w := &crashedLog{bench: newBench(t, Options{system: &fsystest.Faulty{}}), story: newStory(), ends: map[id.Index]int{bornAt: 0}}
 	l := w.open()
 	w.story.commit(t, l, w.story.empty())
 	for range 3 {

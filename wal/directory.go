@@ -1,7 +1,6 @@
 package wal
 
 import (
-	"cmp"
 	"errors"
 	"fmt"
 	"math/rand/v2"
@@ -113,9 +112,8 @@ type Directory struct {
 	options      Options
 	lock         *os.File
 	spare        *fsys.Spare
-	awake        *awakeLogs
+	shared       *Shared
 	creations    *creations
-	level        featureLevel
 	journal      *journal.Journal
 	pacer        *device.Pacer
 	device       device.Monitor
@@ -123,8 +121,6 @@ type Directory struct {
 	namesDurable bool              // all names that an earlier process created are durable
 	replayed     journal.Recovered // set while the directory is opened
 
-	indexCache indexCache
-	openMemory openMemory
 	abandoned  abandonedLogs
 	background backgroundCalls
 
@@ -138,7 +134,7 @@ type Directory struct {
 	peerStarts map[id.Node]PeerStart // nil until Met is called
 	open       map[id.Replica]bool   // logs open now, or being opened or removed
 	// failures has the logs for which a write or fsync failed, while open or while being opened.
-	failures map[id.Replica]failure
+	failures map[id.Replica]Failure
 
 	// storedMu orders writes of the identity file. It is taken after mu, or alone.
 	storedMu sync.Mutex
@@ -170,13 +166,14 @@ func OpenDirectory(path string, options Options) (*Directory, error) {
 		return nil, err
 	}
 	d := &Directory{
-		path: path, options: options, spare: fsys.NewSpare(path), awake: newAwakeLogs(&options),
-		open: make(map[id.Replica]bool), creating: make(map[id.Replica]bool), fresh: make(map[id.Replica]bool), failures: make(map[id.Replica]failure),
+		path: path, options: options, spare: fsys.NewSpare(path),
+		open: make(map[id.Replica]bool), creating: make(map[id.Replica]bool), fresh: make(map[id.Replica]bool), failures: make(map[id.Replica]Failure),
 		opened: make(map[id.Replica]bool),
 	}
 	d.pacer, d.staggered = device.NewPacer(), staggered
-	d.indexCache.maxBytes = cmp.Or(options.IndexCacheBytes, indexCacheBytes)
-	d.openMemory.init(cmp.Or(options.OpenBytes, openBytes))
+	d.shared = NewShared(SharedLimits{
+		AwakeLogs: options.AwakeLogs, Displaced: options.Displaced, IndexCacheBytes: options.IndexCacheBytes, OpenBytes: options.OpenBytes,
+	})
 	var err error
 	if d.lock, err = fsys.LockDirectory(path, options.Holder); err != nil {
 		return nil, err
@@ -345,6 +342,14 @@ func (d *Directory) SetCluster(c id.Cluster, e id.Epoch) error {
 		"use an empty directory",
 		d.path, next.Cluster, next.Epoch, c, e)
 }
+
+// SetFeatureLevel allows the formats up to the given feature level of the cluster, also for logs
+// that are already open. It does no I/O, and ignores a level that is lower than an earlier one.
+func (d *Directory) SetFeatureLevel(l id.Level) { d.shared.SetFeatureLevel(l) }
+
+// MakeRoom closes the files of logs until at most Options.AwakeLogs have any open. Call it before
+// opening other files.
+func (d *Directory) MakeRoom() { d.shared.MakeRoom() }
 
 // Registered reports whether a replica was ever created here, even if it was removed since. After
 // CompactRegister, it is also true for older ids that can no longer be created.

@@ -9,6 +9,7 @@ import (
 	"troupe/partitions"
 	"troupe/wal/internal/format"
 	"troupe/wal/internal/fsys"
+	"troupe/wal/internal/fsys/fsystest"
 )
 
 func TestClosedDirectoryDoesNotRestoreSpare(t *testing.T) {
@@ -45,10 +46,10 @@ func TestClosedDirectoryLeavesNextOpeningAlone(t *testing.T) {
 
 func TestCloseWaitsForRegisterCompaction(t *testing.T) {
 	synctest.Test(t, func(t *testing.T) {
-		sys := &faulty{}
+		sys := &fsystest.Faulty{}
 		b := withRemovedReplicas(t, Options{system: sys})
 		resume, results := make(chan struct{}), make(chan error, 2)
-		sys.watch = func(string) { <-resume }
+		sys.Watch = func(string) { <-resume }
 		go func() { results <- b.directory.CompactRegister(endRemoved) }()
 		synctest.Wait()
 		go func() { results <- b.directory.Close() }()

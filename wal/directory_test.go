@@ -16,6 +16,7 @@ import (
 	"troupe/partitions/id"
 	"troupe/wal/internal/format"
 	"troupe/wal/internal/fsys"
+	"troupe/wal/internal/fsys/fsystest"
 )
 
 func TestDirectoryIdentity(t *testing.T) {
@@ -156,12 +157,12 @@ func TestHalfDoneCreate(t *testing.T) {
 // halfDoneCreate fails one operation of Create. It returns false if Create has fewer.
 func halfDoneCreate(t *testing.T, initial *partitions.Checkpoint, failAt int, after bool) bool {
 	t.Helper()
-	sys := &faulty{after: after}
+	sys := &fsystest.Faulty{After: after}
 	b := newBench(t, Options{system: sys})
 	p, r := id.Partition{Topic: 5}, id.Replica(55)
 	last, state := checkpointPosition(initial)
 	hard := partitions.HardState{Term: state, Commit: last}
-	sys.failAt = sys.count + failAt
+	sys.FailAt = sys.Count + failAt
 	err := b.directory.Create(p, r, initial, hard)
 	if err == nil {
 		if failAt < 7 {
@@ -169,7 +170,7 @@ func halfDoneCreate(t *testing.T, initial *partitions.Checkpoint, failAt int, af
 		}
 		return false
 	}
-	wantErr(t, err, errDisk)
+	wantErr(t, err, fsystest.ErrDisk)
 	_ = b.directory.Create(p, r, initial, hard) // refused after the register failed
 	b.restart()
 	must(t, b.directory.Create(p, r, initial, hard))
@@ -192,7 +193,7 @@ func TestHalfDoneDirectory(t *testing.T) {
 	for failAt := 1; ; failAt++ {
 		b := newBench(t, Options{})
 		path := filepath.Join(fastDirectory(t), "new")
-		sys := &faulty{failAt: failAt}
+		sys := &fsystest.Faulty{FailAt: failAt}
 		d, err := OpenDirectory(path, Options{Random: b.options.Random, system: sys})
 		if err == nil {
 			must(t, d.Close())
@@ -201,7 +202,7 @@ func TestHalfDoneDirectory(t *testing.T) {
 			}
 			break
 		}
-		wantErr(t, err, errDisk)
+		wantErr(t, err, fsystest.ErrDisk)
 		d, err = OpenDirectory(path, b.options)
 		must(t, err)
 		must(t, d.Create(testPartition, 1, newInitial(), partitions.HardState{}))
@@ -286,17 +287,17 @@ func TestDirectoryDamaged(t *testing.T) {
 // TestCreateCosts: a new replica's files are durable before the register names it, and the register
 // is durable at the end. For a removal, only the register must be.
 func TestCreateCosts(t *testing.T) {
-	sys := &faulty{}
+	sys := &fsystest.Faulty{}
 	b := newBench(t, Options{system: sys})
-	from := len(sys.trace)
+	from := len(sys.Trace)
 	must(t, b.directory.Create(id.Partition{Topic: 5}, 55, newInitial(), partitions.HardState{Term: 1, Commit: 1}))
 	want := "[write write fsync fsync fsync directory rename fsync directory write fsync]"
-	if got := fmt.Sprint(sys.trace[from:]); got != want {
+	if got := fmt.Sprint(sys.Trace[from:]); got != want {
 		t.Fatalf("got %s, want %s", got, want)
 	}
-	from = len(sys.trace)
+	from = len(sys.Trace)
 	must(t, b.directory.Remove(id.Partition{Topic: 5}, 55))
-	if got := fmt.Sprint(sys.trace[from:]); got != "[write fsync]" {
+	if got := fmt.Sprint(sys.Trace[from:]); got != "[write fsync]" {
 		t.Fatalf("got %s", got)
 	}
 }

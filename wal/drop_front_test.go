@@ -16,6 +16,7 @@ import (
 	"troupe/partitions/id"
 	"troupe/wal/internal/format"
 	"troupe/wal/internal/fsys"
+	"troupe/wal/internal/fsys/fsystest"
 )
 
 // baseAt returns the checkpoint that a trim would take after an entry.
@@ -279,14 +280,14 @@ func TestNothingDroppedWithoutBase(t *testing.T) {
 func TestDropFrontFails(t *testing.T) {
 	for _, after := range []bool{false, true} {
 		for failAt := 1; ; failAt++ {
-			sys := &faulty{after: after}
+			sys := &fsystest.Faulty{After: after}
 			b, l, s := longLog(t, Options{system: sys})
 			base := s.baseAt(l.segments[4].first - 1)
-			sys.failAt = sys.count + failAt
+			sys.FailAt = sys.Count + failAt
 			err := l.DropFront(base)
-			reached := sys.count >= sys.failAt
-			failed := sys.failAt
-			sys.failAt = 0
+			reached := sys.Count >= sys.FailAt
+			failed := sys.FailAt
+			sys.FailAt = 0
 			if !reached {
 				must(t, err)
 				if failAt < 4 {
@@ -294,10 +295,10 @@ func TestDropFrontFails(t *testing.T) {
 				}
 				break
 			}
-			wantErr(t, err, errDisk)
+			wantErr(t, err, fsystest.ErrDisk)
 			named := slices.Contains(checkpointFiles(t, b), format.BaseName(base.Index))
 			// The state after a failed rename is unknown.
-			if err := l.Sync(); (named || sys.trace[failed-1] == "rename") != (err != nil) {
+			if err := l.Sync(); (named || sys.Trace[failed-1] == "rename") != (err != nil) {
 				t.Fatalf("operation %d: the base has its name: %v; the next Sync returns %v", failAt, named, err)
 			}
 			_ = l.Close()

@@ -11,6 +11,7 @@ import (
 	"troupe/partitions"
 	"troupe/partitions/id"
 	"troupe/wal/internal/format"
+	"troupe/wal/internal/fsys/fsystest"
 )
 
 const (
@@ -84,15 +85,15 @@ func TestAdopt(t *testing.T) {
 func TestAdoptInterrupted(t *testing.T) {
 	for failAt, done := 1, false; !done; failAt++ {
 		for _, after := range []bool{false, true} {
-			sys := &faulty{}
+			sys := &fsystest.Faulty{}
 			b := newBench(t, Options{system: sys})
-			sys.count, sys.failAt, sys.after = 0, failAt, after
+			sys.Count, sys.FailAt, sys.After = 0, failAt, after
 			_, err := b.directory.Adopt(firstEpoch, testPartition)
 			done = err == nil
-			if !done && !errors.Is(err, errDisk) {
+			if !done && !errors.Is(err, fsystest.ErrDisk) {
 				t.Fatal(err)
 			}
-			sys.failAt = 0
+			sys.FailAt = 0
 			b.kill()
 			b.start()
 			epoch := b.directory.Identity().Epoch

@@ -18,6 +18,7 @@ import (
 	"troupe/partitions/id"
 	"troupe/simulation/testenv"
 	"troupe/wal/internal/format"
+	"troupe/wal/internal/fsys/fsystest"
 )
 
 // damagedLog is a closed log of many segments and three terms, which tests damage and fill.
@@ -268,14 +269,14 @@ func TestFillKeepsTears(t *testing.T) {
 // TestFillInterrupted opens every state that a kill during a fill can leave, and fills the rest.
 func TestFillInterrupted(t *testing.T) {
 	testenv.Long(t)
-	sys := &faulty{}
+	sys := &fsystest.Faulty{}
 	w := newDamagedLog(t, Options{system: sys}, false)
 	for what, spoil := range w.holeCases() {
 		w.damage(t, spoil)
 		var states []map[string][]byte
-		sys.watch = func(string) { states = append(states, readFiles(t, w.replicaPath())) }
+		sys.Watch = func(string) { states = append(states, readFiles(t, w.replicaPath())) }
 		w.fillAll(t, what, 2)
-		sys.watch = nil
+		sys.Watch = nil
 		for i, files := range states[:repetitions(len(states), min(1, len(states)))] {
 			w.damage(t, func(spoiled map[string][]byte) { clear(spoiled); maps.Copy(spoiled, files) })
 			w.fillAll(t, fmt.Sprintf("%s, step %d", what, i), 3)
@@ -287,25 +288,25 @@ func TestFillInterrupted(t *testing.T) {
 // the next.
 func TestFillFails(t *testing.T) {
 	testenv.Long(t)
-	sys := &faulty{}
+	sys := &fsystest.Faulty{}
 	w := newDamagedLog(t, Options{system: sys}, false)
 	wounds := w.holeCases()
 	for _, what := range []string{"bits of one segment", "a cut one, the next gone", "the first two gone", "near the very end"} {
 		for mode := range repetitions(4, 1) {
-			sys.after = mode&1 != 0
+			sys.After = mode&1 != 0
 			for failAt := 1; ; failAt++ {
 				w.damage(t, wounds[what])
 				l := w.open()
-				sys.failAt = sys.count + failAt
+				sys.FailAt = sys.Count + failAt
 				err := w.fillOnce(l)
-				reached := sys.count >= sys.failAt
-				sys.failAt = 0
+				reached := sys.Count >= sys.FailAt
+				sys.FailAt = 0
 				if !reached {
 					must(t, err)
 					w.checkComplete(t, what, l)
 					break
 				}
-				wantErr(t, err, errDisk)
+				wantErr(t, err, fsystest.ErrDisk)
 				_ = l.Close()
 				if mode&2 != 0 {
 					w.restart()

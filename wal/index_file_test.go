@@ -18,6 +18,7 @@ import (
 	"troupe/simulation/testenv"
 	"troupe/wal/internal/format"
 	"troupe/wal/internal/fsys"
+	"troupe/wal/internal/fsys/fsystest"
 )
 
 var goldenIndexRecord = indexRecord{
@@ -72,7 +73,7 @@ type timedLog struct {
 
 // indexDisk fails the writes to the index file on demand, after half of their bytes.
 type indexDisk struct {
-	faulty
+	fsystest.Faulty
 	full bool
 }
 
@@ -290,7 +291,7 @@ func TestIndexAgreesWithAFullScan(t *testing.T) {
 			var saved []byte
 			for range 60 {
 				k.randomStep(r, &saved)
-				k.directory.indexCache.maxBytes = 1000
+				k.directory.shared.indexCache.maxBytes = 1000
 				for range r.IntN(3) {
 					front := k.log.front
 					from := front + id.Offset(r.IntN(int(k.offset-front)+1))
@@ -360,7 +361,7 @@ func TestConcurrentLookupsShareTheirScans(t *testing.T) {
 	}
 	all.Wait()
 	must(t, k.log.Rest())
-	if cached, stored := len(k.directory.indexCache.queue), k.log.index.fileBytes.Load(); cached > 204 || stored != 200*indexRecordBytes {
+	if cached, stored := len(k.directory.shared.indexCache.queue), k.log.index.fileBytes.Load(); cached > 204 || stored != 200*indexRecordBytes {
 		t.Errorf("%d scans and %d bytes of records for 200 segments", cached, stored)
 	}
 }
@@ -447,7 +448,7 @@ func TestIndexAndDamage(t *testing.T) {
 
 func TestSparseIndexesAreBounded(t *testing.T) {
 	k := newTimedLog(t, IndexLevel)
-	k.directory.indexCache.maxBytes = 2000
+	k.directory.shared.indexCache.maxBytes = 2000
 	k.rising(100)
 	k.check(t, k.log)
 	if n := k.scanned(); n == 0 || n > 10 {

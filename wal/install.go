@@ -162,7 +162,7 @@ func (o *opening) finishInstall() error {
 			return err
 		}
 	}
-	o.failure = failure{} // it concerned only the log that is being replaced
+	o.failure = Failure{} // it concerned only the log that is being replaced
 	if err := replaceLog(o.sys, o.directory, c, format.SegmentNames(o.names), index); err != nil {
 		return err
 	}

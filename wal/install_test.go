@@ -17,6 +17,7 @@ import (
 	"troupe/partitions/id"
 	"troupe/simulation/testenv"
 	"troupe/wal/internal/format"
+	"troupe/wal/internal/fsys/fsystest"
 )
 
 // installCase is a log, the snapshot that replaces it, and what is expected before and after.
@@ -185,9 +186,9 @@ func TestInstall(t *testing.T) {
 // TestInstallOrder: nothing of the old log is removed before the slot is durable, and PhaseBegun is
 // not set before the names are.
 func TestInstallOrder(t *testing.T) {
-	sys := &faulty{}
+	sys := &fsystest.Faulty{}
 	s := installCases["ahead"](t, Options{system: sys})
-	sys.trace = nil
+	sys.Trace = nil
 	must(t, s.log.Append([]partitions.Write{s.write}))
 	want := []string{
 		"close",                                       // of the old segment
@@ -197,7 +198,7 @@ func TestInstallOrder(t *testing.T) {
 		"rename", "fsync directory", // the snapshot becomes the base
 		"write", "fsync", "rename", "fsync directory", // the new hard state file
 	}
-	if diff := cmp.Diff(want, slices.Compact(sys.trace)); diff != "" {
+	if diff := cmp.Diff(want, slices.Compact(sys.Trace)); diff != "" {
 		t.Fatalf("operations (-want +got):\n%s", diff)
 	}
 }
@@ -236,12 +237,12 @@ func TestInstallInterrupted(t *testing.T) {
 	testenv.Long(t)
 	for name, begin := range installCases {
 		t.Run(name, func(t *testing.T) {
-			sys := &faulty{}
+			sys := &fsystest.Faulty{}
 			s := begin(t, Options{system: sys})
 			var states []map[string][]byte
-			sys.watch = func(string) { states = append(states, readFiles(t, s.replicaPath())) }
+			sys.Watch = func(string) { states = append(states, readFiles(t, s.replicaPath())) }
 			must(t, s.log.Append([]partitions.Write{s.write}))
-			sys.watch = nil
+			sys.Watch = nil
 			states = append(states, readFiles(t, s.replicaPath()))
 			must(t, s.log.Close())
 			if len(states) < 9 {
@@ -361,10 +362,10 @@ func (s *installCase) undoNames(t *testing.T, during map[string][]byte) {
 // TestInstallDamaged: if the old log was given up and the snapshot is corrupt, the open fails and
 // changes nothing.
 func TestInstallDamaged(t *testing.T) {
-	sys := &faulty{}
+	sys := &fsystest.Faulty{}
 	s := installCases["ahead"](t, Options{system: sys})
 	var during map[string][]byte
-	sys.watch = func(string) {
+	sys.Watch = func(string) {
 		files := readFiles(t, s.replicaPath())
 		if slot, err := format.ParseSlots(files[format.HardStateName]); err == nil && slot.Phase == PhaseInstalling && during == nil {
 			during = files
@@ -372,7 +373,7 @@ func TestInstallDamaged(t *testing.T) {
 	}
 	must(t, s.log.Append([]partitions.Write{s.write}))
 	must(t, s.log.Close())
-	sys.watch = nil
+	sys.Watch = nil
 	for _, spoil := range []func(files map[string][]byte, name string){
 		func(files map[string][]byte, name string) { files[name][30] ^= 1 },
 		func(files map[string][]byte, name string) { files[name] = files[name][:10] },
@@ -416,12 +417,12 @@ func TestInstallFails(t *testing.T) {
 		for mode := range repetitions(8, 2) {
 			after, restart, twice := mode&1 != 0, mode&2 != 0, mode&4 != 0
 			for failAt := 1; ; failAt++ {
-				sys := &faulty{after: after}
+				sys := &fsystest.Faulty{After: after}
 				s := begin(t, Options{system: sys})
-				sys.failAt = sys.count + failAt
+				sys.FailAt = sys.Count + failAt
 				err := s.log.Append([]partitions.Write{s.write})
-				reached := sys.count >= sys.failAt
-				sys.failAt = 0
+				reached := sys.Count >= sys.FailAt
+				sys.FailAt = 0
 				if !reached {
 					must(t, err)
 					if failAt < 8 {
@@ -429,7 +430,7 @@ func TestInstallFails(t *testing.T) {
 					}
 					break
 				}
-				wantErr(t, err, errDisk)
+				wantErr(t, err, fsystest.ErrDisk)
 				wantErr(t, s.log.Sync(), partitions.ErrPoisoned)
 				_ = s.log.Close()
 				if restart {
@@ -442,19 +443,19 @@ func TestInstallFails(t *testing.T) {
 }
 
 // reopen opens the log after a failure. The open itself may fail several times, at any operation.
-func (s *installCase) reopen(t *testing.T, what string, sys *faulty, twice bool) {
+func (s *installCase) reopen(t *testing.T, what string, sys *fsystest.Faulty, twice bool) {
 	t.Helper()
 	slot, err := format.ParseSlots(readFiles(t, s.replicaPath())[format.HardStateName])
 	must(t, err)
 	replaced := slot.Phase == PhaseInstalling || slot.HardState == s.write.HardState
 	for failAt := 1; twice && failAt < 6; failAt++ {
-		sys.failAt = sys.count + failAt
+		sys.FailAt = sys.Count + failAt
 		l, err := s.directory.Open(testPartition, testReplica)
 		if err == nil {
 			_ = l.Close()
 		}
-		sys.failAt = 0
-		if err != nil && !errors.Is(err, errDisk) {
+		sys.FailAt = 0
+		if err != nil && !errors.Is(err, fsystest.ErrDisk) {
 			t.Fatalf("%s: %v", what, err)
 		}
 	}

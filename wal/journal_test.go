@@ -58,7 +58,7 @@ func TestJournalIsBypassed(t *testing.T) {
 	for name, prepare := range map[string]func(*journalRig) (size int){
 		"by a large commit": func(*journalRig) int { return 2000 },
 		"below its level": func(r *journalRig) int {
-			r.directory.level.value.Store(uint32(JournalLevel - 1))
+			r.directory.shared.level.value.Store(uint32(JournalLevel - 1))
 			return 100
 		},
 		"after a write without a sync": func(r *journalRig) int {

@@ -31,10 +31,10 @@ func (f *featureLevel) reached(l id.Level) bool { return f != nil && f.value.Loa
 
 // SetFeatureLevel allows the formats up to the given feature level of the cluster, also for logs
 // that are already open. It does no I/O, and ignores a level that is lower than an earlier one.
-func (d *Directory) SetFeatureLevel(l id.Level) {
+func (s *Shared) SetFeatureLevel(l id.Level) {
 	for {
-		old := d.level.value.Load()
-		if old >= uint32(l) || d.level.value.CompareAndSwap(old, uint32(l)) {
+		old := s.level.value.Load()
+		if old >= uint32(l) || s.level.value.CompareAndSwap(old, uint32(l)) {
 			return
 		}
 	}

@@ -15,7 +15,7 @@ func BenchmarkManySegments(b *testing.B) {
 	k := newTimedLog(b, IndexLevel)
 	for range *manySegments / 100 {
 		k.rising(100)
-		k.entries, k.disk.trace = nil, nil
+		k.entries, k.disk.Trace = nil, nil
 	}
 	heap := func() float64 {
 		runtime.GC()
@@ -48,7 +48,7 @@ func BenchmarkManySegments(b *testing.B) {
 	})
 	write := func(int) {
 		k.rising(1)
-		k.entries, k.disk.trace = nil, nil
+		k.entries, k.disk.Trace = nil, nil
 	}
 	run("write a segment", write)
 	run("write a segment and rest", func(i int) {

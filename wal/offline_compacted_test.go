@@ -19,6 +19,7 @@ import (
 	"troupe/partitions/id"
 	"troupe/simulation/testenv"
 	"troupe/wal/internal/format"
+	"troupe/wal/internal/fsys/fsystest"
 )
 
 // repair damages the scene and accepts the loss. Exactly the records that the loss names must be
@@ -364,7 +365,7 @@ func TestCompactedRepairInterrupted(t *testing.T) {
 	damaged := with(s.stored, map[string][]byte{name: corrupt("flip", s.stored[name], 70), format.ManifestName: []byte("corrupt")})
 	for failAt := 1; ; failAt++ {
 		s.put(damaged)
-		sys := &faulty{failAt: failAt}
+		sys := &fsystest.Faulty{FailAt: failAt}
 		s.offlineSystem = sys
 		o, i := s.inspect()
 		s.offlineSystem = nil
@@ -372,8 +373,8 @@ func TestCompactedRepairInterrupted(t *testing.T) {
 		must(t, err)
 		_, failure := o.Repair(i, loss)
 		must(t, o.Close())
-		if failure == nil && (sys.count >= failAt || failAt < 10) {
-			t.Fatalf("step %d of %v failed without an error", failAt, sys.trace)
+		if failure == nil && (sys.Count >= failAt || failAt < 10) {
+			t.Fatalf("step %d of %v failed without an error", failAt, sys.Trace)
 		}
 		o, i = s.inspect()
 		if !i.Finishable && i.Health() > HealthWhole && !maps.EqualFunc(damaged, s.files(), bytes.Equal) {

@@ -9,6 +9,7 @@ import (
 	"troupe/partitions"
 	"troupe/partitions/id"
 	"troupe/wal/internal/format"
+	"troupe/wal/internal/fsys/fsystest"
 	"troupe/wal/internal/offline"
 )
 
@@ -48,12 +49,12 @@ func TestInspectEmpty(t *testing.T) {
 func TestInspectInstall(t *testing.T) {
 	for name, begin := range installCases {
 		t.Run(name, func(t *testing.T) {
-			sys := &faulty{}
+			sys := &fsystest.Faulty{}
 			s := begin(t, Options{system: sys})
 			var states []map[string][]byte
-			sys.watch = func(string) { states = append(states, readFiles(t, s.replicaPath())) }
+			sys.Watch = func(string) { states = append(states, readFiles(t, s.replicaPath())) }
 			must(t, s.log.Append([]partitions.Write{s.write}))
-			sys.watch = nil
+			sys.Watch = nil
 			must(t, s.log.Close())
 			interrupted := 0
 			for n, files := range states {
@@ -130,7 +131,7 @@ func (b *bench) openOffline() (*Offline, error) {
 	if b.offlineSystem == nil {
 		return OpenOffline(b.path, "a test")
 	}
-	return offline.Open(b.offlineSystem, offlineLogs{}, b.path, "a test", false)
+	return offline.Open(b.offlineSystem, OfflineLogs{}, b.path, "a test", false)
 }
 
 // newestCheckpoint returns the index of the newest checkpoint that verifies.

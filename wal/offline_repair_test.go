@@ -17,6 +17,7 @@ import (
 	"troupe/partitions/replica"
 	"troupe/simulation/testenv"
 	"troupe/wal/internal/format"
+	"troupe/wal/internal/fsys/fsystest"
 	"troupe/wal/internal/offline"
 )
 
@@ -422,13 +423,13 @@ func TestTearIsCutAndKept(t *testing.T) {
 // finished.
 func TestRepairInterrupted(t *testing.T) {
 	s := newScene(t, 17)
-	name, sys := s.segments()[1], &faulty{}
+	name, sys := s.segments()[1], &fsystest.Faulty{}
 	s.offlineSystem = sys
 	o, i := s.inspectWith(map[string][]byte{name: nil})
 	l, err := i.Loss()
 	must(t, err)
 	for fails := 1; ; fails++ {
-		*sys = faulty{failAt: fails}
+		*sys = fsystest.Faulty{FailAt: fails}
 		done, err := o.Repair(i, l)
 		if err == nil && !done.Finished {
 			if fails < 5 {
@@ -437,7 +438,7 @@ func TestRepairInterrupted(t *testing.T) {
 			break
 		}
 		must(t, o.Close())
-		*sys = faulty{}
+		*sys = fsystest.Faulty{}
 		o, err = s.openOffline()
 		must(t, err)
 		i, err = o.Inspect(o.Replicas[0])

@@ -37,12 +37,12 @@ type opening struct {
 	memory       *openMemory      // nil: no limit
 	journal      *journal.Journal // nil: none
 	pacer        *device.Pacer    // nil: none
-	// hasFailure is set if this process has recorded a failure for the log. failure.durable is
+	// hasFailure is set if this process has recorded a failure for the log. failure.Durable is
 	// raised to what the survey finds, so that it is remembered if this open fails too.
 	hasFailure bool
 	// namesDurable is set if no earlier process can have left unsynced names in the directory.
 	namesDurable bool
-	failure      failure
+	failure      Failure
 	firstOpen    bool // this process has not opened the log before
 
 	names        []string
@@ -66,17 +66,6 @@ type opening struct {
 	compacted *partitions.Damage
 }
 
-// failure records that a write or fsync of a log has failed in this process, so that its files may
-// read differently from what is on disk.
-type failure struct {
-	// poisoned is set if the failure happened while the log was open. Nothing above durable is then
-	// trusted, even if it verifies; none of it was acknowledged. Otherwise an open failed, or a
-	// write found the disk full: the files are as trustworthy as before, but nothing is certainly
-	// durable.
-	poisoned bool
-	durable  id.Index
-}
-
 // open opens the log. The error unwraps to partitions.ErrDamaged if not even a read-only log can be
 // opened, or to partitions.ErrNewer. Other errors are the operating system's.
 func (o *opening) open() (*Log, error) {
@@ -93,7 +82,7 @@ func (o *opening) open() (*Log, error) {
 	if err := o.survey(); err != nil {
 		return nil, err
 	}
-	o.failure.durable = max(o.failure.durable, o.verdict.Durable)
+	o.failure.Durable = max(o.failure.Durable, o.verdict.Durable)
 	if o.compacted, err = o.readManifest(); err != nil {
 		return nil, err
 	}
@@ -207,10 +196,10 @@ func (o *opening) survey() error {
 	known := Known{
 		Durable:  max(o.slot.Durable, index),
 		Commit:   max(o.slot.HardState.Commit, index),
-		Poisoned: o.failure.poisoned,
+		Poisoned: o.failure.Poisoned,
 	}
-	if o.failure.poisoned {
-		known.Durable = max(known.Durable, o.failure.durable)
+	if o.failure.Poisoned {
+		known.Durable = max(known.Durable, o.failure.Durable)
 	}
 	for o.lo = len(o.firsts); ; {
 		o.lo--
@@ -415,7 +404,7 @@ func (o *opening) repairTail() error {
 	}
 	end := o.segments[v.Segment]
 	path := filepath.Join(o.directory, format.SegmentName(end.First))
-	if o.failure.poisoned {
+	if o.failure.Poisoned {
 		// The old file may have pages that are marked clean but are not on disk. A new file has
 		// none.
 		if err := fsys.ReplaceFile(o.sys, path, end.Bytes[:v.At]); err != nil {
@@ -440,7 +429,7 @@ func (o *opening) repairTail() error {
 func (o *opening) renewSlots(next Slot) error {
 	next.Sequence = o.slot.Sequence + 1
 	err := hardstate.Create(o.sys, o.directory, next)
-	if err == nil || o.failure.poisoned || !errors.Is(err, partitions.ErrDiskFull) {
+	if err == nil || o.failure.Poisoned || !errors.Is(err, partitions.ErrDiskFull) {
 		o.slot, o.durablePlace = next, 0
 		return err
 	}

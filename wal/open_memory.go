@@ -8,7 +8,7 @@ import (
 	"troupe/wal/internal/format"
 )
 
-// openBytes is the default of Options.OpenBytes.
+// openBytes is the default of SharedLimits.OpenBytes.
 const openBytes = 256 << 20
 
 // openMemory limits the segments that the openings of a directory's logs hold at once. A segment is as large as its

@@ -11,7 +11,7 @@ func TestOpeningsWaitForMemory(t *testing.T) {
 		l, s := b.open(), newStory()
 		s.commit(t, l, s.batch(300_000)) // alone, it may exceed the limit
 		must(t, l.Close())
-		memory := &b.directory.openMemory
+		memory := &b.directory.shared.openMemory
 		waits := func(what string, f func()) {
 			memory.take(1)
 			done := false

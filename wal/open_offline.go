@@ -13,19 +13,20 @@ import (
 // inside or outside one. It returns ErrLocked while a broker is running on it, and ErrNoData if it
 // is neither.
 func OpenOffline(path, holder string) (*Offline, error) {
-	return offline.Open(fsys.Disk{}, offlineLogs{}, path, holder, false)
+	return offline.Open(fsys.Disk{}, OfflineLogs{}, path, holder, false)
 }
 
 // OpenReadOnly is OpenOffline for inspection only. It writes nothing, not even the lock file, so it
 // works on a snapshot or a read-only mount. Several readers may have a directory open at once.
 func OpenReadOnly(path string) (*Offline, error) {
-	return offline.Open(fsys.Disk{}, offlineLogs{}, path, "", true)
+	return offline.Open(fsys.Disk{}, OfflineLogs{}, path, "", true)
 }
 
-// offlineLogs lets the offline tools use logs that belong to no open directory.
-type offlineLogs struct{}
+// OfflineLogs lets the offline tools use logs that belong to no open directory.
+type OfflineLogs struct{}
 
-func (offlineLogs) Reopen(sys fsys.System, directory string, owner id.Replica) (partitions.Recovered, error) {
+// Reopen implements offline.Logs.
+func (OfflineLogs) Reopen(sys fsys.System, directory string, owner id.Replica) (partitions.Recovered, error) {
 	opening := &opening{sys: sys, directory: directory, owner: owner, segmentBytes: format.DefaultSegmentBytes}
 	l, err := opening.open()
 	if err != nil {
@@ -35,10 +36,12 @@ func (offlineLogs) Reopen(sys fsys.System, directory string, owner id.Replica) (
 	return l.Recovered(), l.Close()
 }
 
-func (offlineLogs) CreateCompacted(sys fsys.System, directory string) (compaction.TempFile, error) {
+// CreateCompacted implements offline.Logs.
+func (OfflineLogs) CreateCompacted(sys fsys.System, directory string) (compaction.TempFile, error) {
 	return (&compactedStore{log: &Log{sys: sys, directory: directory}}).Create()
 }
 
-func (offlineLogs) VerifyAborted(directory string, c *partitions.Checkpoint, trimmed id.Index) (string, error) {
+// VerifyAborted implements offline.Logs.
+func (OfflineLogs) VerifyAborted(directory string, c *partitions.Checkpoint, trimmed id.Index) (string, error) {
 	return verifyAborted(directory, c, trimmed)
 }

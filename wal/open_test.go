@@ -15,6 +15,7 @@ import (
 	"troupe/partitions/id"
 	"troupe/wal/internal/format"
 	"troupe/wal/internal/fsys"
+	"troupe/wal/internal/fsys/fsystest"
 )
 
 // TestMisnamedSegment: a segment that has the name of another segment of its log does not verify.
@@ -32,7 +33,7 @@ func TestMisnamedSegment(t *testing.T) {
 // reach the disk. The log ends before it.
 func TestNameLost(t *testing.T) {
 	for lost := 1; lost <= 4; lost++ {
-		b := newBench(t, Options{SegmentBytes: 1000, system: &faulty{}})
+		b := newBench(t, Options{SegmentBytes: 1000, system: &fsystest.Faulty{}})
 		l, s := b.open(), newStory()
 		s.commit(t, l, s.batches(3, 100)...)
 		must(t, l.Append([]partitions.Write{{Entries: s.batches(40, 100)}}))
@@ -58,7 +59,7 @@ func TestNameLost(t *testing.T) {
 // TestDurableFarBack: an unacknowledged group commit fills more than the two segments that an open
 // always reads.
 func TestDurableFarBack(t *testing.T) {
-	b := newBench(t, Options{SegmentBytes: 1000, system: &faulty{}})
+	b := newBench(t, Options{SegmentBytes: 1000, system: &fsystest.Faulty{}})
 	l, s := b.open(), newStory()
 	s.commit(t, l, s.batches(3, 100)...)
 	must(t, l.Append([]partitions.Write{{Entries: s.batches(40, 100)}}))
@@ -124,7 +125,7 @@ func TestUnfinishedFiles(t *testing.T) {
 
 // TestNameOfTheTailAfterCut: after a truncation, the last segment's name must still be fsynced.
 func TestNameOfTheTailAfterCut(t *testing.T) {
-	sys := &faulty{}
+	sys := &fsystest.Faulty{}
 	b := newBench(t, Options{SegmentBytes: 1000, system: sys})
 	l, s := b.open(), newStory()
 	s.commit(t, l, s.batches(3, 100)...)
@@ -135,16 +136,16 @@ func TestNameOfTheTailAfterCut(t *testing.T) {
 	}
 	s.next, s.term = s.next-1, 2
 	must(t, l.Append([]partitions.Write{{Entries: s.batches(1, 50)}}))
-	from := len(sys.trace)
+	from := len(sys.Trace)
 	must(t, l.Sync())
-	if got, want := fmt.Sprint(sys.trace[from:]), "[fsync tail fsync directory write]"; got != want {
+	if got, want := fmt.Sprint(sys.Trace[from:]), "[fsync tail fsync directory write]"; got != want {
 		t.Fatalf("got %s, want %s", got, want)
 	}
 	must(t, l.Close())
 }
 
 func TestBrokenInvariants(t *testing.T) {
-	b := newBench(t, Options{system: &faulty{}})
+	b := newBench(t, Options{system: &fsystest.Faulty{}})
 	l, s := b.open(), newStory()
 	s.commit(t, l, s.batches(4, 100)...)
 	above := initialCheckpoint()
@@ -175,7 +176,7 @@ func TestBrokenInvariants(t *testing.T) {
 // TestTornBeforeReported tears the first of two appends without a sync between them. Nothing
 // records it as durable.
 func TestTornBeforeReported(t *testing.T) {
-	b := newBench(t, Options{system: &faulty{}})
+	b := newBench(t, Options{system: &fsystest.Faulty{}})
 	l, s := b.open(), newStory()
 	s.commit(t, l, s.batches(3, 100)...)
 	from := l.Size().Bytes - HardStateBytes - l.checkpoints.bytes.Load()
@@ -197,7 +198,7 @@ func TestTornBeforeReported(t *testing.T) {
 // TestKeepSparesTheNewest: a crash tears the write of a new term and loses the scratch slot. The
 // previous term remains.
 func TestKeepSparesTheNewest(t *testing.T) {
-	b := newBench(t, Options{system: &faulty{}})
+	b := newBench(t, Options{system: &fsystest.Faulty{}})
 	l := b.open()
 	path := filepath.Join(b.replicaPath(), format.HardStateName)
 	for term := id.Term(2); term < 7; term++ {
@@ -230,12 +231,12 @@ func TestKeepSparesTheNewest(t *testing.T) {
 
 // TestReadersWaitForCut: no file shrinks during a read.
 func TestReadersWaitForCut(t *testing.T) {
-	sys := &faulty{}
+	sys := &fsystest.Faulty{}
 	b := newBench(t, Options{SegmentBytes: 1000, system: sys})
 	l, s := b.open(), newStory()
 	must(t, l.Append([]partitions.Write{{Entries: s.batches(20, 100)}}))
 	removals := 0
-	sys.watch = func(what string) {
+	sys.Watch = func(what string) {
 		if what != "fsync directory" {
 			return
 		}
@@ -247,7 +248,7 @@ func TestReadersWaitForCut(t *testing.T) {
 	}
 	s.next = 4
 	must(t, l.Append([]partitions.Write{{Entries: s.batches(1, 100)}}))
-	sys.watch = nil
+	sys.Watch = nil
 	if removals == 0 {
 		t.Fatal("no segment was removed")
 	}

@@ -11,6 +11,7 @@ import (
 	"troupe/partitions"
 	"troupe/partitions/id"
 	"troupe/wal/internal/format"
+	"troupe/wal/internal/fsys/fsystest"
 )
 
 // TestPoisoned: after a failed fsync the log rejects writes. The next open trusts nothing above the
@@ -19,7 +20,7 @@ func TestPoisoned(t *testing.T) {
 	for _, failing := range []string{"append", "fsync tail"} {
 		for _, after := range []bool{false, true} {
 			t.Run(fmt.Sprint(failing, after), func(t *testing.T) {
-				sys := &faulty{after: after}
+				sys := &fsystest.Faulty{After: after}
 				b := newBench(t, Options{system: sys})
 				l, s := b.open(), newStory()
 				s.commit(t, l, s.empty())
@@ -29,12 +30,12 @@ func TestPoisoned(t *testing.T) {
 				before, err := os.Stat(tail)
 				must(t, err)
 
-				sys.failAt = sys.count + map[string]int{"append": 1, "fsync tail": 2}[failing]
+				sys.FailAt = sys.Count + map[string]int{"append": 1, "fsync tail": 2}[failing]
 				write := []partitions.Write{{Entries: s.batches(3, 90), HardState: s.state(6), Changed: true}}
-				if err := errors.Join(l.Append(write), l.Sync()); !errors.Is(err, errDisk) {
+				if err := errors.Join(l.Append(write), l.Sync()); !errors.Is(err, fsystest.ErrDisk) {
 					t.Fatalf("got %v", err)
 				}
-				if got := sys.trace[sys.failAt-1]; got != failing {
+				if got := sys.Trace[sys.FailAt-1]; got != failing {
 					t.Fatalf("%s failed instead of %s", got, failing)
 				}
 				wantErr(t, l.Append(write), partitions.ErrPoisoned)
@@ -82,27 +83,27 @@ func TestEveryOperationFails(t *testing.T) {
 
 // runUntilFailure returns false if the workload ended before the operation that was to fail.
 func runUntilFailure(t *testing.T, failAt int, after, restart bool) bool {
-	sys := &faulty{after: after}
+	sys := &fsystest.Faulty{After: after}
 	b := newBench(t, Options{system: sys, SegmentBytes: 1024})
-	begun := sys.count
-	sys.failAt = begun + failAt
+	begun := sys.Count
+	sys.FailAt = begun + failAt
 	l, err := b.directory.Open(testPartition, testReplica)
 	durable, vote, term := bornAt, id.Replica(0), id.Term(1)
 	offered := map[id.Index][]string{}
 	if err == nil {
 		durable, vote, term, err = workload(l, offered)
 	}
-	reached := sys.count >= sys.failAt
+	reached := sys.Count >= sys.FailAt
 	if reached != (err != nil) {
 		t.Fatalf("operation %d (after: %v): reached %v, error %v", failAt, after, reached, err)
 	}
-	if err != nil && !errors.Is(err, errDisk) {
+	if err != nil && !errors.Is(err, fsystest.ErrDisk) {
 		t.Fatalf("operation %d (after: %v): %v", failAt, after, err)
 	}
 	if l != nil {
 		_ = l.Close() // it fails if the workload already closed it
 	}
-	sys.failAt = 0
+	sys.FailAt = 0
 	if restart {
 		b.restart()
 	}
@@ -170,24 +171,24 @@ func workload(l partitions.Log, offered map[id.Index][]string) (durable id.Index
 // TestMendWritesAgain: another process cannot know that an fsync failed. It rewrites the accepted
 // entries above the durable index before it fsyncs, and writes the hard state to a new file.
 func TestMendWritesAgain(t *testing.T) {
-	sys := &faulty{}
+	sys := &fsystest.Faulty{}
 	b := newBench(t, Options{system: sys})
 	l, s := b.open(), newStory()
 	s.commit(t, l, s.empty())
 	must(t, l.Append([]partitions.Write{{Entries: s.batches(2, 90)}}))
 	b.restart()
-	from := len(sys.trace)
+	from := len(sys.Trace)
 	b.open()
 	want := []string{"write", "fsync", "write", "fsync", "rename", "fsync directory"}
-	if got := fmt.Sprint(sys.trace[from:]); got != fmt.Sprint(want) {
+	if got := fmt.Sprint(sys.Trace[from:]); got != fmt.Sprint(want) {
 		t.Fatalf("got %s, want %s", got, want)
 	}
 	must(t, l.Close())
 	b.restart()
-	from = len(sys.trace)
+	from = len(sys.Trace)
 	b.open()
 	// A log that needs no repair may have got there by a rename whose process was killed before its fsync of the directory.
-	if got := fmt.Sprint(sys.trace[from:]); got != "[fsync directory]" {
+	if got := fmt.Sprint(sys.Trace[from:]); got != "[fsync directory]" {
 		t.Fatalf("opening a closed log: got %s", got)
 	}
 }
@@ -199,7 +200,7 @@ func TestKilledLogOpens(t *testing.T) {
 	want := []string{"write", "fsync", "write", "fsync", "write", "fsync directory"}
 	for step := range len(want) + 1 { // 0: none fails
 		for _, after := range []bool{false, true} {
-			sys := &faulty{after: after}
+			sys := &fsystest.Faulty{After: after}
 			b := newBench(t, Options{system: sys})
 			l, s := b.open(), newStory()
 			state := partitions.HardState{Term: 3, Vote: 2, Commit: 4}
@@ -208,19 +209,19 @@ func TestKilledLogOpens(t *testing.T) {
 				must(t, l.Sync())
 			}
 			b.restart()
-			from := len(sys.trace)
+			from := len(sys.Trace)
 			if step > 0 {
-				sys.failAt = sys.count + step
+				sys.FailAt = sys.Count + step
 				_, err := b.directory.Open(testPartition, testReplica)
-				wantErr(t, err, errDisk)
+				wantErr(t, err, fsystest.ErrDisk)
 				b.restart()
-				from = len(sys.trace)
+				from = len(sys.Trace)
 			}
 			l = b.open()
 			if got := l.Recovered(); got.HardState != state || got.Last != s.next-1 || got.Durable != got.Last {
 				t.Errorf("after step %d of an opening failed (after: %v), found %+v", step, after, got)
 			}
-			if got := fmt.Sprint(sys.trace[from:]); step == 0 && got != fmt.Sprint(want) {
+			if got := fmt.Sprint(sys.Trace[from:]); step == 0 && got != fmt.Sprint(want) {
 				t.Errorf("got %s, want %s", got, want)
 			}
 			must(t, l.Close())
@@ -233,15 +234,15 @@ func TestKilledLogOpens(t *testing.T) {
 // simulator as sequence-forgotten.
 func TestFailedOpeningCutsNothing(t *testing.T) {
 	for step := 1; step <= 6; step++ { // the steps that TestMendWritesAgain lists
-		sys := &faulty{}
+		sys := &fsystest.Faulty{}
 		b := newBench(t, Options{system: sys})
 		l, s := b.open(), newStory()
 		s.commit(t, l, s.empty())
 		must(t, l.Append([]partitions.Write{{Entries: s.batches(2, 90)}}))
 		b.restart()
-		sys.failAt = sys.count + step
+		sys.FailAt = sys.Count + step
 		_, err := b.directory.Open(testPartition, testReplica)
-		wantErr(t, err, errDisk)
+		wantErr(t, err, fsystest.ErrDisk)
 		l = b.open()
 		if got, want := l.Recovered().Last, s.next-1; got != want {
 			t.Errorf("after step %d of an opening failed, the log ends at %d, want %d", step, got, want)
@@ -252,7 +253,7 @@ func TestFailedOpeningCutsNothing(t *testing.T) {
 
 // TestSyncCosts checks which operations wait for the disk.
 func TestSyncCosts(t *testing.T) {
-	sys := &faulty{}
+	sys := &fsystest.Faulty{}
 	b := newBench(t, Options{system: sys, SegmentBytes: 1000})
 	l, s := b.open(), newStory()
 	steps := []struct {
@@ -269,21 +270,21 @@ func TestSyncCosts(t *testing.T) {
 		{"roll", partitions.Write{Entries: s.batches(12, 100)}, "[append fsync tail fsync directory write]"},
 	}
 	for _, step := range steps {
-		from := len(sys.trace)
+		from := len(sys.Trace)
 		must(t, l.Append([]partitions.Write{step.write}))
 		must(t, l.Sync())
-		if got := fmt.Sprint(sys.trace[from:]); got != step.want {
+		if got := fmt.Sprint(sys.Trace[from:]); got != step.want {
 			t.Fatalf("%s: got %s, want %s", step.name, got, step.want)
 		}
 	}
-	from := len(sys.trace)
+	from := len(sys.Trace)
 	must(t, l.Close())
-	if got := fmt.Sprint(sys.trace[from:]); got != "[write fsync write close]" {
+	if got := fmt.Sprint(sys.Trace[from:]); got != "[write fsync write close]" {
 		t.Fatalf("closing: got %s", got)
 	}
-	from = len(sys.trace)
+	from = len(sys.Trace)
 	b.open()
-	if got := fmt.Sprint(sys.trace[from:]); got != "[fsync directory]" {
+	if got := fmt.Sprint(sys.Trace[from:]); got != "[fsync directory]" {
 		t.Fatalf("opening what was closed: got %s", got)
 	}
 }
@@ -291,7 +292,7 @@ func TestSyncCosts(t *testing.T) {
 // TestPoisonRemembersDurable: after a failure, the files may lack acknowledged writes. The process
 // remembers the durable index.
 func TestPoisonRemembersDurable(t *testing.T) {
-	sys := &faulty{}
+	sys := &fsystest.Faulty{}
 	b := newBench(t, Options{system: sys})
 	l, s := b.open(), newStory()
 	path := filepath.Join(b.replicaPath(), format.HardStateName)
@@ -300,8 +301,8 @@ func TestPoisonRemembersDurable(t *testing.T) {
 	s.commit(t, l, s.batches(3, 90)...)
 	s.commit(t, l, s.batches(3, 90)...)
 	reported := *s
-	sys.failAt = sys.count + 1
-	wantErr(t, l.Append([]partitions.Write{{Entries: s.batches(1, 90)}}), errDisk)
+	sys.FailAt = sys.Count + 1
+	wantErr(t, l.Append([]partitions.Write{{Entries: s.batches(1, 90)}}), fsystest.ErrDisk)
 	must(t, l.Close())
 	must(t, os.WriteFile(path, old, 0o640))
 	l = b.open()

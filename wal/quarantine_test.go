@@ -7,6 +7,7 @@ import (
 	"troupe/partitions"
 	"troupe/wal/internal/format"
 	"troupe/wal/internal/fsys"
+	"troupe/wal/internal/fsys/fsystest"
 )
 
 func TestQuarantineOutlastsACrash(t *testing.T) {
@@ -29,11 +30,11 @@ func TestQuarantineOutlastsACrash(t *testing.T) {
 // The disk fails at every step. The log must never be deleted, nor be subject to the limits of abandoned ones.
 func TestKeepDivergedInterrupted(t *testing.T) {
 	for failAt, done := 1, false; !done; failAt++ {
-		sys := &faulty{}
+		sys := &fsystest.Faulty{}
 		b := newBench(t, Options{system: sys})
-		sys.count, sys.failAt = 0, failAt
+		sys.Count, sys.FailAt = 0, failAt
 		_, err := b.directory.KeepDiverged(testPartition, testReplica, 1000)
-		done, sys.failAt = err == nil, 0
+		done, sys.FailAt = err == nil, 0
 		b.kill()
 		b.start()
 		_, err = b.directory.KeepDiverged(testPartition, testReplica, 2000)

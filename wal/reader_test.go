@@ -15,11 +15,12 @@ import (
 	"troupe/partitions/batch"
 	"troupe/partitions/id"
 	"troupe/wal/internal/format"
+	"troupe/wal/internal/fsys/fsystest"
 )
 
 // TestReadersBesideWriter reads at random while the writer appends, rolls, cuts and closes. Run it with -race.
 func TestReadersBesideWriter(t *testing.T) {
-	b := newBench(t, Options{SegmentBytes: 4096, system: &faulty{}})
+	b := newBench(t, Options{SegmentBytes: 4096, system: &fsystest.Faulty{}})
 	l, s := b.open(), newStory()
 	s.commit(t, l, s.empty())
 	var committed atomic.Int64 // offset below which nothing is ever cut
@@ -239,7 +240,7 @@ func TestOldSegmentDamaged(t *testing.T) {
 }
 
 func oldSegment(t *testing.T, spoil func([]byte) []byte, size int) {
-	b := newBench(t, Options{SegmentBytes: 10 * size, system: &faulty{}})
+	b := newBench(t, Options{SegmentBytes: 10 * size, system: &fsystest.Faulty{}})
 	l, s := b.open(), newStory()
 	s.commit(t, l, s.empty())
 	s.commit(t, l, s.batches(60, size)...)

@@ -163,7 +163,7 @@ const minRemovedToCompact = 8
 //
 // The caller guarantees that no unregistered id lower than below will ever have to be created here.
 func (d *Directory) CompactRegister(below id.Replica) error {
-	if !d.level.reached(RegisterFloorLevel) || d.register.err() != nil || !d.background.begin() {
+	if !d.shared.Reached(RegisterFloorLevel) || d.register.err() != nil || !d.background.begin() {
 		return nil
 	}
 	defer d.background.end()

@@ -10,6 +10,7 @@ import (
 	"troupe/partitions/id"
 	"troupe/wal/internal/format"
 	"troupe/wal/internal/fsys"
+	"troupe/wal/internal/fsys/fsystest"
 )
 
 // The replicas from firstRemoved up to endRemoved are created and removed.
@@ -88,11 +89,11 @@ func TestCompactedRegisterKeepsUnfinishedRemovals(t *testing.T) {
 func TestRegisterCompactionInterrupted(t *testing.T) {
 	for failAt, done := 1, false; !done; failAt++ {
 		for _, after := range []bool{false, true} {
-			sys := &faulty{}
+			sys := &fsystest.Faulty{}
 			b := withRemovedReplicas(t, Options{system: sys})
-			sys.count, sys.failAt, sys.after = 0, failAt, after
+			sys.Count, sys.FailAt, sys.After = 0, failAt, after
 			err := b.directory.CompactRegister(endRemoved)
-			done, sys.failAt = err == nil, 0
+			done, sys.FailAt = err == nil, 0
 			created := createEmpty(b, endRemoved) == nil
 			if !created && errors.Is(err, fsys.ErrNotReplaced) {
 				t.Errorf("step %d: the register is unchanged, but accepts no records", failAt)

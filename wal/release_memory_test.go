@@ -8,6 +8,7 @@ import (
 
 	"troupe/partitions"
 	"troupe/simulation/testenv"
+	"troupe/wal/internal/fsys/fsystest"
 )
 
 // A resting log can be read, holds no descriptor for writing, and can be written again.
@@ -89,11 +90,11 @@ func TestRestFrontLeaves(t *testing.T) {
 func TestRestFails(t *testing.T) {
 	for _, after := range []bool{false, true} {
 		for failAt := 1; ; failAt++ {
-			sys := &faulty{after: after}
+			sys := &fsystest.Faulty{After: after}
 			b := newBench(t, Options{system: sys})
 			l, s := b.open(), newStory()
 			s.commit(t, l, s.batches(3, 40_000)...)
-			sys.failAt = sys.count + failAt
+			sys.FailAt = sys.Count + failAt
 			err := l.Rest()
 			if err == nil {
 				next := *s
@@ -104,8 +105,8 @@ func TestRestFails(t *testing.T) {
 					*s = next
 				}
 			}
-			reached := sys.count >= sys.failAt
-			sys.failAt = 0
+			reached := sys.Count >= sys.FailAt
+			sys.FailAt = 0
 			if !reached {
 				must(t, err)
 				if failAt < 4 {
@@ -113,7 +114,7 @@ func TestRestFails(t *testing.T) {
 				}
 				break
 			}
-			wantErr(t, err, errDisk)
+			wantErr(t, err, fsystest.ErrDisk)
 			wantErr(t, l.Append(nil), partitions.ErrPoisoned)
 			_ = l.Close()
 			l = b.open()

@@ -117,24 +117,23 @@ func checkRegistration(r Registration, p id.Partition) error {
 // and the error unwraps to partitions.ErrDamaged. The other errors are ErrNotRegistered,
 // ErrRemoved, ErrOpen, partitions.ErrMisplaced, partitions.ErrNewer, and the operating system's.
 func (d *Directory) Open(p id.Partition, r id.Replica) (partitions.Log, error) {
-	o, err := d.beginOpen(p, r)
+	c, err := d.beginOpen(p, r)
 	if err != nil {
 		return nil, err
 	}
 	if p.Topic == format.CatalogTopic {
-		fsys.Restrict(o.directory)
-		o.journal = nil // the catalog must outlive the loss of the journal
+		fsys.Restrict(c.Path)
+		c.Journal = nil // the catalog must outlive the loss of the journal
 	}
 	var l *Log
 	if err = d.journal.BeforeOpen(r); err == nil {
-		l, err = o.open()
+		l, c.Failure, err = OpenLog(c)
 	}
 	d.mu.Lock()
 	defer d.mu.Unlock()
 	if err == nil {
 		d.opened[r] = true
 		delete(d.failures, r)
-		l.onRelease = func(poison error, durable id.Index) { d.release(r, poison, durable) }
 		return l, nil
 	}
 	delete(d.open, r)
@@ -146,27 +145,27 @@ func (d *Directory) Open(p id.Partition, r id.Replica) (partitions.Log, error) {
 		// writes only what it has read, and a killed broker may have acknowledged entries above the
 		// highest index known durable. The next open repeats the repair, even if the files look
 		// clean.
-		d.failures[r] = o.failure
+		d.failures[r] = c.Failure
 	}
 	return nil, fmt.Errorf("replica %d of %v: %w", r, p, err)
 }
 
 // beginOpen claims a log for opening.
-func (d *Directory) beginOpen(p id.Partition, r id.Replica) (*opening, error) {
+func (d *Directory) beginOpen(p id.Partition, r id.Replica) (Config, error) {
 	d.mu.Lock()
 	defer d.mu.Unlock()
 	if err := d.claim(p, r); err != nil {
-		return nil, err
+		return Config{}, err
 	}
-	o := &opening{
-		sys: d.options.system, directory: d.replica(p, r), owner: r, segmentBytes: d.segmentBytes(r), spare: d.spare, awake: d.awake,
-		level: &d.level, indexCache: &d.indexCache, memory: &d.openMemory, journal: d.journal, pacer: d.pacer,
+	c := Config{
+		System: d.options.system, Path: d.replica(p, r), Owner: r, SegmentBytes: d.segmentBytes(r), Shared: d.shared,
+		Spare: d.spare, Journal: d.journal, Pacer: d.pacer,
+		FirstOpen: !d.opened[r], NamesDurable: d.fresh[r] || d.namesDurable,
+		OnRelease: func(poison error, durable id.Index) { d.release(r, poison, durable) },
 	}
-	o.failure, o.hasFailure = d.failures[r]
-	o.firstOpen = !d.opened[r]
-	o.namesDurable = d.fresh[r] || d.namesDurable
+	c.Failure, c.HasFailure = d.failures[r]
 	delete(d.fresh, r)
-	return o, nil
+	return c, nil
 }
 
 // claim takes exclusive use of a replica's directory.
@@ -194,7 +193,7 @@ func (d *Directory) release(r id.Replica, poison error, durable id.Index) {
 	defer d.mu.Unlock()
 	delete(d.open, r)
 	if poison != nil {
-		d.failures[r] = failure{poisoned: !fsys.IsDiskFullWrite(poison), durable: durable}
+		d.failures[r] = Failure{Poisoned: !fsys.IsDiskFullWrite(poison), Durable: durable}
 	}
 }
 

@@ -37,7 +37,7 @@ func (d *Directory) salvage(p id.Partition, r id.Replica, keep func(string)) (pa
 	if err != nil {
 		return nil, nil, err
 	}
-	i, err := offline.Inspect(offlineLogs{}, Stored{Path: d.replica(p, r), Partition: p, Replica: r, Registered: true})
+	i, err := offline.Inspect(OfflineLogs{}, Stored{Path: d.replica(p, r), Partition: p, Replica: r, Registered: true})
 	if err != nil {
 		return nil, nil, errors.Join(err, original.Close())
 	}
@@ -51,12 +51,11 @@ func (d *Directory) salvage(p id.Partition, r id.Replica, keep func(string)) (pa
 		_ = os.RemoveAll(path)
 		_ = original.Close() // nothing was written to it
 	}
-	log, loss, err := d.openRepairedCopy(i, path)
+	log, loss, err := d.openRepairedCopy(i, path, release)
 	if err != nil {
 		release()
 		return nil, nil, fsys.MarkDiskFull(err)
 	}
-	log.onRelease = func(error, id.Index) { release() }
 	var holes []partitions.Hole
 	for _, h := range loss.Holes {
 		holes = append(holes, partitions.Hole{First: h.From, Last: h.To})
@@ -67,22 +66,22 @@ func (d *Directory) salvage(p id.Partition, r id.Replica, keep func(string)) (pa
 	return log, holes, nil
 }
 
-func (d *Directory) openRepairedCopy(i *Inspection, path string) (*Log, *Loss, error) {
+// openRepairedCopy returns a log that calls release when it is closed.
+func (d *Directory) openRepairedCopy(i *Inspection, path string, release func()) (*Log, *Loss, error) {
 	sys, owner := d.options.system, i.Stored.Replica
 	loss, err := offline.RepairedCopy(sys, i, path)
 	if err != nil {
 		return nil, nil, err
 	}
-	o := &opening{
-		sys: sys, directory: path, owner: owner, segmentBytes: d.options.SegmentBytes,
-		awake: d.awake, level: &d.level, indexCache: &d.indexCache,
-	}
-	log, err := o.open()
+	log, _, err := OpenLog(Config{
+		System: sys, Path: path, Owner: owner, SegmentBytes: d.options.SegmentBytes, Shared: d.shared, IgnoreOpenBytes: true,
+		OnRelease: func(error, id.Index) { release() },
+	})
 	if err != nil {
 		return nil, nil, err
 	}
 	if damage := log.Recovered().Damage; damage != nil {
-		log.onRelease = func(error, id.Index) {}
+		release = func() {} // the caller releases after an error
 		return nil, nil, errors.Join(fmt.Errorf("%s: %w: %s", i.Stored, ErrBeyondRepair, damage.Reason), log.Close())
 	}
 	return log, loss, nil

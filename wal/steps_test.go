@@ -9,6 +9,7 @@ import (
 	"github.com/google/go-cmp/cmp"
 
 	"troupe/partitions"
+	"troupe/wal/internal/fsys/fsystest"
 )
 
 // recorder notes the steps that it lets through, and fails those of one kind.
@@ -21,7 +22,7 @@ type recorder struct {
 func (r *recorder) Do(s Step, do func() error) error {
 	r.taken = append(r.taken, fmt.Sprintf("%v %s %d", s.Kind, strings.TrimPrefix(s.Path, r.replica), len(s.Bytes)))
 	if s.Kind.String() == r.fails {
-		return errors.Join(do(), errDisk) // do, or a descriptor stays open
+		return errors.Join(do(), fsystest.ErrDisk) // do, or a descriptor stays open
 	}
 	return do()
 }
@@ -58,7 +59,7 @@ func TestStepThatFailsPoisons(t *testing.T) {
 		if err == nil {
 			err = l.Sync()
 		}
-		wantErr(t, err, errDisk)
+		wantErr(t, err, fsystest.ErrDisk)
 		wantErr(t, l.Sync(), partitions.ErrPoisoned)
 		r.fails = ""
 		must(t, l.Close())

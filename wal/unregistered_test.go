@@ -10,6 +10,7 @@ import (
 	"troupe/partitions/id"
 	"troupe/wal/internal/format"
 	"troupe/wal/internal/fsys"
+	"troupe/wal/internal/fsys/fsystest"
 )
 
 // stepHook calls its function, if it has one, before each step. An error fails the step.
@@ -33,7 +34,7 @@ func failRegistration(t *testing.T, initial *partitions.Checkpoint) (*bench, *st
 	b := newBench(t, Options{Steps: hook})
 	hook.before = func(s Step) error {
 		if filepath.Base(s.Path) == format.RegisterName {
-			return errDisk
+			return fsystest.ErrDisk
 		}
 		return nil
 	}
@@ -61,12 +62,12 @@ func TestRemoveUnregisteredDeletesAFailedCreation(t *testing.T) {
 		b.restart()
 		hook.before = func(s Step) error {
 			if s.Kind == StepSyncDirectory {
-				return errDisk
+				return fsystest.ErrDisk
 			}
 			return nil
 		}
 		for range 2 {
-			if err := remove(); !errors.Is(err, errDisk) {
+			if err := remove(); !errors.Is(err, fsystest.ErrDisk) {
 				t.Fatalf("while the deletion is not durable: %v", err)
 			}
 		}

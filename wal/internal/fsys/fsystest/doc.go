@@ -1,0 +1,2 @@
+// Package fsystest provides a failing disk for the tests of logs and of data directories.
+package fsystest
