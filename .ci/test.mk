@@ -44,7 +44,7 @@ check-code:
 # or use a journal run. Of the two commands, selected tests cover most of a broker, the commands with goroutines, and the
 # simulator's worker processes.
 CONCURRENT := actors/remote membership $(addprefix cmd/troupe/,backup bench/... broker certificates local terminal)
-RACE_FILES  = $$(grep -lE 'go func|\.Go\(|"sync|NewPool|RealClock|\.Commit\(' $(addsuffix /*_test.go,actors wal actors/internal/* wal/internal/*))
+RACE_FILES  = $$(grep -lE 'go func|\.Go\(|"sync|NewPool|RealClock|\.Commit\(' $(addsuffix /*_test.go,actors wal wal/directory actors/internal/* wal/internal/*))
 RACE_TESTS := KillsUnderLoad Crashes NodeOperations Monitoring SecretRotates CertificatesAreReplacedUnderLoad \
   BackupAndRestoreWithUsers ServeDrains SpansReachTheCollector InstallCluster ProduceConsume ProduceInterrupted \
   GroupLife Transactions QueueCommands QueueWorkSignals
@@ -67,7 +67,7 @@ race-gateway: race-build
 race-others: race-build
 	$(GO_RACE) $(CONCURRENT:%=./%)
 	$(GO_RACE) -run "^($$(sed -nE 's/^func (Test[A-Za-z0-9_]+)\(t .*/\1/p' $(RACE_FILES) | paste -sd '|' -))$$" \
-	  ./actors ./wal ./actors/internal/... ./wal/internal/...
+	  ./actors ./wal ./wal/directory ./actors/internal/... ./wal/internal/...
 	$(GO_RACE) -run '^Test($(subst $(SPACE),|,$(strip $(RACE_TESTS))))$$' ./cmd/troupe
 	$(GO_RACE) -run 'TestJobs|TestWorker' ./cmd/troupe-sim
 

@@ -13,6 +13,7 @@ import (
 	"troupe/partitions/catalog"
 	"troupe/partitions/id"
 	"troupe/wal"
+	"troupe/wal/directory"
 )
 
 // segmentedWorld is a broker on real files, with one segment for each batch of its one partition.
@@ -20,7 +21,7 @@ type segmentedWorld struct {
 	*testWorld
 	path      string
 	level     id.Level
-	directory *wal.Directory
+	directory *directory.Directory
 	p         id.Partition
 	trims     int
 }
@@ -47,7 +48,7 @@ func (w *segmentedWorld) Do(s wal.Step, do func() error) error {
 
 func (w *segmentedWorld) start() {
 	var err error
-	w.directory, err = wal.OpenDirectory(w.path, wal.Options{SegmentBytes: 100, Steps: w, Random: rand.New(rand.NewPCG(1, 2))})
+	w.directory, err = directory.OpenDirectory(w.path, directory.Options{SegmentBytes: 100, Steps: w, Random: rand.New(rand.NewPCG(1, 2))})
 	if err == nil {
 		err = w.boot(func(o *Options) { o.Seams.Disk, o.Level, o.Knows = w.directory, w.level, w.level })
 	}

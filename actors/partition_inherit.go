@@ -44,7 +44,7 @@ func Inherit(disk Disk, at id.Partition, survivor id.Replica, heir partitions.Pl
 }
 
 // InheritDamaged is Inherit for a damaged replica of the catalog. The heir gets the entries that
-// partitions.Salvage keeps. The disk must have a Salvage method, as wal.Directory does.
+// partitions.Salvage keeps. The disk must have a Salvage method, as directory.Directory does.
 func InheritDamaged(disk Disk, at id.Partition, survivor id.Replica, heir partitions.Placed, batches ...[]byte) error {
 	i := inheriting{disk: disk, partition: at, survivor: survivor, heir: heir, batches: batches}
 	i.closeLog = func(log partitions.Log) { _ = log.Close() }

@@ -24,12 +24,13 @@ import (
 	"troupe/partitions/id"
 	"troupe/partitions/replica"
 	"troupe/wal"
+	"troupe/wal/directory"
 )
 
 // walDisk keeps user topics in a real data directory, without fsyncs, and the rest in memory.
 type walDisk struct {
 	*memoryDisk
-	directory *wal.Directory
+	directory *directory.Directory
 	path      string
 	logs      map[id.Replica]partitions.Log // the last one opened
 	// fail is called before each storage step, if set. An error replaces the step.
@@ -112,7 +113,7 @@ func newWALCluster(t *testing.T, n int, limits Limits) *walCluster {
 	for _, b := range c.brokers {
 		d := &walDisk{memoryDisk: b.disk, path: t.TempDir(), logs: map[id.Replica]partitions.Log{}}
 		var err error
-		if d.directory, err = wal.OpenDirectory(d.path, wal.Options{Random: rand.New(rand.NewPCG(1, 1)), Steps: d}); err != nil {
+		if d.directory, err = directory.OpenDirectory(d.path, directory.Options{Random: rand.New(rand.NewPCG(1, 1)), Steps: d}); err != nil {
 			t.Fatal(err)
 		}
 		t.Cleanup(func() {

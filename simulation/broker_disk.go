@@ -5,7 +5,7 @@ import (
 
 	"troupe/partitions/id"
 	"troupe/simulation/internal/disk"
-	"troupe/wal"
+	"troupe/wal/directory"
 )
 
 // newDisk gives the broker an empty disk.
@@ -36,7 +36,7 @@ func (b *Broker) openDisk() error {
 		Random: w.streams.Named(fmt.Sprintf("%s's device %d", b.name, b.starts)),
 		Crash:  func() int { return b.rate(o.DiskCrash) }, Fail: func() int { return b.rate(o.DiskError) },
 		FreeBytes: func() int64 { return b.free },
-		Options: wal.Options{
+		Options: directory.Options{
 			SegmentBytes: o.SegmentBytes, AwakeLogs: awake, IndexCacheBytes: w.indexCacheBytes,
 			JournalBytes: o.Journal.Bytes, JournalRecordBytes: o.Journal.RecordBytes, JournalAge: o.Journal.Age,
 		},

@@ -14,6 +14,7 @@ import (
 	"troupe/partitions/tier"
 	"troupe/simulation/internal/disk"
 	"troupe/wal"
+	"troupe/wal/directory"
 )
 
 // A wrapper that embeds an interface hides every other method, and the broker then silently takes its
@@ -28,8 +29,8 @@ func TestWrappersKeepOptionalInterfaces(t *testing.T) {
 		{inner: &wal.Log{}, wrapper: committingLog{}},
 		{inner: &disk.Twin{}, wrapper: &recordedLog{}},
 		{inner: new(wal.Log).Compacted(), wrapper: recordedStore{}},
-		{inner: &wal.Directory{}, wrapper: &disk.RealDisk{}},
-		{inner: &wal.Directory{}, wrapper: &logRecorder{}},
+		{inner: &directory.Directory{}, wrapper: &disk.RealDisk{}},
+		{inner: &directory.Directory{}, wrapper: &logRecorder{}},
 		{
 			inner: &wal.Log{}, wrapper: replica.WithTier(nil, tier.View{State: tier.State{Name: tier.Name{Term: 1}}}),
 			// It is only read.

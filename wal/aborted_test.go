@@ -17,6 +17,7 @@ import (
 	"troupe/partitions/id"
 	"troupe/partitions/replica"
 	"troupe/wal/internal/format"
+	"troupe/wal/internal/offline"
 )
 
 // TestCommittedReads mixes transactions with restarts, lost files, trims and compaction.
@@ -187,7 +188,7 @@ func TestDamagedAbortedFileIsRebuilt(t *testing.T) {
 		k.put(k.files())
 		o, i := k.inspect()
 		must(t, o.Close())
-		if i.Health() != HealthSpare {
+		if i.Health() != offline.HealthSpare {
 			t.Errorf("%s: inspection found %+v", what, i.Findings)
 		}
 		k.reopen()

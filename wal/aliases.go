@@ -6,7 +6,6 @@ import (
 	"troupe/wal/internal/format"
 	"troupe/wal/internal/fsys"
 	"troupe/wal/internal/journal"
-	"troupe/wal/internal/offline"
 )
 
 // Other packages use these names, which are defined in internal packages. To read the fields and
@@ -168,7 +167,7 @@ var ErrLocked = fsys.ErrLocked
 // user owns it.
 var ErrOwner = fsys.ErrOwner
 
-// Steps intercepts every storage operation of a Directory. The simulator uses it to count steps,
+// Steps intercepts every storage operation of a data directory. The simulator uses it to count steps,
 // fail them, and crash a broker in the middle of one. The files are still real.
 type Steps = fsys.Steps
 
@@ -182,7 +181,7 @@ const (
 	StepWrite         = fsys.StepWrite         // to a file
 	StepSync          = fsys.StepSync          // of a file
 	StepSyncDirectory = fsys.StepSyncDirectory // of the names in a directory
-	StepSyncAll       = fsys.StepSyncAll       // of everything in the data directory; only with Options.SyncAllFrom
+	StepSyncAll       = fsys.StepSyncAll       // of everything in the data directory; only with directory.Options.SyncAllFrom
 	StepRename        = fsys.StepRename        // of a file, or of a replica's directory
 	StepTruncate      = fsys.StepTruncate      // of a file
 	StepOpenTail      = fsys.StepOpenTail      // opens the segments in a directory for appending
@@ -197,64 +196,3 @@ type JournalStats = journal.Stats
 
 // ErrRemoved means that the replica was removed permanently. Its id is never reused.
 var ErrRemoved = format.ErrRemoved
-
-// CompactedFound describes the compacted segments of a replica that was inspected offline.
-type CompactedFound = offline.CompactedFound
-
-// CompactedBatch is an intact batch of a compacted segment or, with a nil Batch, damaged bytes.
-type CompactedBatch = offline.CompactedBatch
-
-// CompactedLoss is what a repair does with the compacted segments of a replica.
-type CompactedLoss = offline.CompactedLoss
-
-// Position is a byte range in a segment.
-type Position = offline.Position
-
-// Stretch is one item of a dump: a frame that verifies or, if Bad is set, corrupt bytes in place of
-// the entries from Index on.
-type Stretch = offline.Stretch
-
-// Health classifies the condition of a log. Higher values are worse.
-type Health = offline.Health
-
-// The Health values.
-const (
-	HealthWhole = offline.HealthWhole
-	HealthTorn  = offline.HealthTorn  // an unacknowledged operation was interrupted; opening truncates or finishes it
-	HealthSpare = offline.HealthSpare // a checkpoint does not verify, but an older one and the entries after it give the same state
-	HealthHole  = offline.HealthHole  // entries or compacted records are missing: partitions.DamageHole
-	HealthNewer = offline.HealthNewer // written by a newer Troupe
-)
-
-// CheckpointFound is one checkpoint file.
-type CheckpointFound = offline.CheckpointFound
-
-// Inspection is the result of inspecting one replica's log offline.
-type Inspection = offline.Inspection
-
-// ErrBeyondRepair means that even accepting the loss would not make the log usable. The wrapping
-// error says why, and what to do.
-var ErrBeyondRepair = offline.ErrBeyondRepair
-
-// ErrHasPeers means that the loss is not accepted, because a running broker can fetch the lost data
-// from other replicas. It is always combined with ErrBeyondRepair.
-var ErrHasPeers = offline.ErrHasPeers
-
-// Hole is a range of lost entries and their offsets.
-type Hole = offline.Hole
-
-// Loss describes what a repair must give up. The package comment explains why no offset is reused.
-type Loss = offline.Loss
-
-// ErrNoData means that a path is neither a data directory nor a replica's directory.
-var ErrNoData = offline.ErrNoData
-
-// Offline is a data directory, or one replica's directory, on which no broker is running. Its logs
-// can be inspected, and repaired unless it was opened with OpenReadOnly.
-type Offline = offline.Offline
-
-// Stored is one replica's directory.
-type Stored = offline.Stored
-
-// Repaired describes what a repair did.
-type Repaired = offline.Repaired

@@ -16,7 +16,7 @@ const benchBatch = 16 << 10
 func realBench(b *testing.B) (*Log, *story) {
 	path := b.TempDir()
 	bench := newBench(b, Options{})
-	d, err := OpenDirectory(path+"/data", bench.options)
+	d, err := openDirectory(path+"/data", bench.options)
 	must(b, err)
 	must(b, d.Create(testPartition, testReplica, newInitial(), partitions.HardState{Term: 1, Commit: 1}))
 	l, err := d.Open(testPartition, testReplica)
@@ -51,7 +51,7 @@ func BenchmarkGroupCommit(b *testing.B) {
 func BenchmarkManyLogs(b *testing.B) {
 	const logs = 500
 	bench := newBench(b, Options{})
-	d, err := OpenDirectory(b.TempDir()+"/data", bench.options)
+	d, err := openDirectory(b.TempDir()+"/data", bench.options)
 	must(b, err)
 	b.Cleanup(func() { must(b, d.Close()) })
 	var all [logs]*Log

@@ -13,6 +13,7 @@ import (
 	"troupe/partitions"
 	"troupe/partitions/compaction"
 	"troupe/partitions/id"
+	"troupe/wal/internal/offline"
 )
 
 // compactionJobs each leave a log with a job that is due, and return its log start.
@@ -59,7 +60,7 @@ func (c *crashChecker) checkCrashes(what string, image diskImage, samples int) {
 			c.put(files)
 			o, i := c.inspect()
 			must(c.t, o.Close())
-			if i.Health() > HealthTorn {
+			if i.Health() > offline.HealthTorn {
 				c.t.Fatalf("%s: %+v", what, i.Findings)
 			}
 			c.checkReopened(what, c.reopen())

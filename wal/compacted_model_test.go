@@ -15,6 +15,7 @@ import (
 	"troupe/partitions/batch"
 	"troupe/partitions/id"
 	"troupe/wal/internal/format"
+	"troupe/wal/internal/offline"
 )
 
 // compactedScene is a log that was compacted twice and trimmed. It has entries on both sides of its
@@ -112,7 +113,7 @@ func TestOpenWithoutBase(t *testing.T) {
 			k.put(with(files, map[string][]byte{base: content}))
 			o, i := k.inspect()
 			must(t, o.Close())
-			if d := k.reopen(); d != nil || i.Health() != HealthSpare {
+			if d := k.reopen(); d != nil || i.Health() != offline.HealthSpare {
 				t.Fatalf("base %q: damage %+v, findings %+v", content, d, i.Findings)
 			}
 			k.check("without a base", 0)
@@ -120,7 +121,7 @@ func TestOpenWithoutBase(t *testing.T) {
 			k.put(with(outdated, map[string][]byte{base: content}))
 			o, i = k.inspect()
 			must(t, o.Close())
-			if d := k.reopen(); d == nil || i.Health() != HealthHole {
+			if d := k.reopen(); d == nil || i.Health() != offline.HealthHole {
 				t.Fatalf("base %q and an older manifest: damage %+v, findings %+v", content, d, i.Findings)
 			}
 		}
@@ -303,7 +304,7 @@ func TestGoldenCompactedReplica(t *testing.T) {
 	s.put(readFiles(t, directory))
 	o, i := s.inspect()
 	must(t, o.Close())
-	if d := s.reopen(); d != nil || i.Health() != HealthWhole {
+	if d := s.reopen(); d != nil || i.Health() != offline.HealthWhole {
 		t.Fatalf("damage %+v, findings %+v", d, i.Findings)
 	}
 	m, found := s.manifest(), s.log.Recovered()

@@ -245,14 +245,14 @@
 // A replica's directory is complete and durable before it gets its final name. It has that name
 // before the replica is registered, and the replica is registered before its id is used. A
 // registered id without a directory therefore means amnesia, unless it is registered as removed.
-// The records of removed ids are eventually replaced by one number (register.go). A directory
-// that was never registered is deleted only on request, and only if it is unused (unregistered.go).
+// The records of removed ids are eventually replaced by one number (directory/register.go). A directory
+// that was never registered is deleted only on request, and only if it is unused (directory/unregistered.go).
 //
 // Records are appended to the register one at a time, each durable before the next, so a bad record
 // that is followed by others is damage. A batch of many records is instead written to a new file,
 // which atomically replaces the old one.
 //
-// Replicas that are created concurrently take each step together (creations.go): one syncfs for
+// Replicas that are created concurrently take each step together (directory/creations.go): one syncfs for
 // their files, one fsync for their names, and one new register file. A crash leaves each replica
 // before or after a step, as if it had been created alone.
 //
@@ -268,7 +268,7 @@
 // # Cluster epochs
 //
 // A new epoch is on disk before any log of that epoch is created, together with a flag that keeps
-// brokers from starting until that log is complete (epoch.go).
+// brokers from starting until that log is complete (directory/epoch.go).
 //
 // A directory adopts an epoch only after its catalog replicas from earlier epochs are removed.
 //
@@ -443,7 +443,8 @@
 //   - journal: the commit journal and its replay.
 //   - offline: inspects and repairs logs that no broker has open.
 //
-// aliases.go has their released names. This package has the Log and the Directory:
+// aliases.go has the names that other packages use of them. Package directory has the data directory, which
+// opens its logs through config.go and shared.go. This package has the Log:
 //
 //   - Writing: log.go appends and syncs, and segment_span.go starts segments by age. commit.go
 //     decides what goes into the journal, deferred.go defers appends, and writeback.go sends them to
@@ -453,7 +454,7 @@
 //     install.go replaces the whole log with a snapshot. summary*.go and expiry.go let retention
 //     delete segments unread.
 //   - Reading: reader.go reads entries and batches, read_buffers.go pools the buffers of fetches,
-//     and scrub.go verifies data that is not otherwise read. scrub_progress.go stores its position.
+//     and scrub.go verifies data that is not otherwise read.
 //   - Lookups: segment_table.go finds a segment by entry, size or time in logarithmic time,
 //     index_file.go stores the bounds of closed segments, and find_time.go uses both. index.go
 //     locates an entry within a segment, and index_cache.go limits the memory for that.
@@ -464,8 +465,4 @@
 //   - Compaction: compacted*.go store and read compacted segments.
 //   - Resources: release_memory.go frees an idle log's memory and files, and awake.go limits how many
 //     logs have open files.
-//   - The data directory: directory*.go and replicas.go manage a broker's logs, and creations.go
-//     batches their creation. register.go stores what must outlive the logs. epoch.go supports
-//     recovery from the loss of the catalog. reservations.go and markers.go keep a copy of a
-//     directory from replacing the original. abandoned.go keeps the logs that a recovery has abandoned.
 package wal

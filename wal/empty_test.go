@@ -14,11 +14,7 @@ import (
 // newEmptyBench is a data directory with one replica that waits for its first snapshot.
 func newEmptyBench(t *testing.T, options Options) *bench {
 	t.Helper()
-	b := newBench(t, options)
-	must(t, b.directory.Remove(testPartition, testReplica))
-	delete(b.directory.register.ids, testReplica)
-	must(t, b.directory.Create(testPartition, testReplica, nil, partitions.HardState{}))
-	return b
+	return newBenchFrom(t, options, nil, partitions.HardState{})
 }
 
 // TestEmpty: a replica that never had a checkpoint opens undamaged, and keeps its term and vote.

@@ -31,10 +31,6 @@ func golden(t *testing.T, name string, b []byte) {
 	}
 }
 
-var goldenLives = []PeerStart{{0x0102030405060708, 0x1112131415161718, 0x2122232425262728}, {0x0102030405060709, 1, 0}}
-
-func TestPeerStartsGolden(t *testing.T) { golden(t, "lives", AppendPeerStarts(nil, goldenLives)) }
-
 // TestSegmentIsTidwalls checks that AppendEntry produces the same bytes as tidwall.
 func TestSegmentIsTidwalls(t *testing.T) {
 	b := newBench(t, Options{})

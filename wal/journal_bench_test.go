@@ -41,7 +41,7 @@ func BenchmarkCommit(b *testing.B) {
 
 func benchmarkCommit(b *testing.B, options Options, logs, size int) {
 	options.Random = rand.New(rand.NewPCG(1, 2))
-	d, err := OpenDirectory(b.TempDir(), options)
+	d, err := openDirectory(b.TempDir(), options)
 	must(b, err)
 	var jobs, commits sync.WaitGroup
 	d.SetFeatureLevel(JournalLevel)
@@ -93,7 +93,7 @@ func processTime(b *testing.B) time.Duration {
 func BenchmarkReplay(b *testing.B) {
 	const logs = 1000
 	path, options := b.TempDir(), Options{Random: rand.New(rand.NewPCG(1, 2))}
-	d, err := OpenDirectory(path, options)
+	d, err := openDirectory(path, options)
 	must(b, err)
 	var jobs sync.WaitGroup
 	each := func(do func(id.Partition, id.Replica) error) {
@@ -126,7 +126,7 @@ func BenchmarkReplay(b *testing.B) {
 		})
 		must(b, d.lock.Close())
 		b.StartTimer()
-		d, err = OpenDirectory(path, options)
+		d, err = openDirectory(path, options)
 		must(b, err)
 	}
 	must(b, d.Close())

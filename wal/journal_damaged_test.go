@@ -57,7 +57,7 @@ func TestKeptJournalDoesNotMarkNewReplicas(t *testing.T) {
 	p, replica := rigReplica(2)
 	must(t, r.directory.Create(p, replica, newInitial(), partitions.HardState{Term: 1, Commit: 1}))
 	r = r.powerLoss()
-	if views, _ := viewOffline(t, r.path); views[0].Health != offline.HealthAmnesia || views[2].Health != HealthWhole {
+	if views, _ := viewOffline(t, r.path); views[0].Health != offline.HealthAmnesia || views[2].Health != offline.HealthWhole {
 		t.Errorf("offline, the old log is %v and the new one %v", views[0].Health, views[2].Health)
 	}
 	r.start()

@@ -88,7 +88,7 @@ func TestErasureSurvivesPowerLossAtEveryStep(t *testing.T) {
 		for _, named := range []bool{true, false} {
 			files := r.cache.powerLoss(random, 50)
 			if !named { // as if the identity file were from a backup
-				identity := r.directory.stored
+				identity := r.directory.stored(t)
 				identity.Journal = JournalState{}
 				files[format.IdentityName] = identity.AppendTo(nil)
 			}

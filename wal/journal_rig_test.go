@@ -165,15 +165,13 @@ func layOutRig(t testing.TB, options Options, files map[string][]byte) *journalR
 // journal's configuration, until the rig is started again.
 func newJournalRig(t testing.TB, n int, options Options, tune ...func(*journal.Config)) *journalRig {
 	r := layOutRig(t, options, nil)
-	r.start()
-	for _, change := range tune {
-		config := r.directory.journalConfig(fsys.WithSteps(r.cache), 0)
-		change(&config)
-		r.directory.journal = journal.New(config)
-		r.directory.UseJournal(r.schedule, func(err error) { r.errors = append(r.errors, err) })
-		_, err := r.directory.Space()
-		must(t, err)
+	r.options.TuneJournal = func(c *journal.Config) {
+		for _, change := range tune {
+			change(c)
+		}
 	}
+	r.start()
+	r.options.TuneJournal = nil
 	for i := range n {
 		p, replica := rigReplica(i)
 		must(t, r.directory.Create(p, replica, newInitial(), partitions.HardState{Term: 1, Commit: 1}))

@@ -347,7 +347,7 @@ func TestJournalWithAnIdentityFromABackup(t *testing.T) {
 		for i := range commits {
 			r.commit(i%2, 100)
 		}
-		identity := r.directory.stored
+		identity := r.directory.stored(t)
 		identity.Journal = journal(identity.Journal)
 		left := r.cache.powerLoss(rand.New(rand.NewPCG(0, 0)), 0)
 		left[format.IdentityName] = identity.AppendTo(nil)

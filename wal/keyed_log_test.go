@@ -22,6 +22,7 @@ import (
 	"troupe/partitions/queues"
 	"troupe/partitions/replica"
 	"troupe/wal/internal/fsys"
+	"troupe/wal/internal/offline"
 )
 
 // keyedRecord is a record of a keyedLog. An empty Value is a tombstone.
@@ -300,7 +301,7 @@ func (k *keyedLog) put(files map[string][]byte) {
 }
 
 // inspect inspects the replica after put. The caller closes the directory.
-func (k *keyedLog) inspect() (*Offline, *Inspection) {
+func (k *keyedLog) inspect() (*offline.Offline, *offline.Inspection) {
 	k.t.Helper()
 	o, err := k.openOffline()
 	must(k.t, err)

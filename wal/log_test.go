@@ -40,12 +40,17 @@ type bench struct {
 
 func newBench(t testing.TB, options Options) *bench {
 	t.Helper()
+	return newBenchFrom(t, options, newInitial(), partitions.HardState{Term: 1, Commit: 1})
+}
+
+func newBenchFrom(t testing.TB, options Options, initial *partitions.Checkpoint, state partitions.HardState) *bench {
+	t.Helper()
 	if options.Random == nil {
 		options.Random = rand.New(rand.NewPCG(1, 2))
 	}
 	b := &bench{t: t, path: filepath.Join(fastDirectory(t), "data"), options: options}
 	b.start()
-	must(t, b.directory.Create(testPartition, testReplica, newInitial(), partitions.HardState{Term: 1, Commit: 1}))
+	must(t, b.directory.Create(testPartition, testReplica, initial, state))
 	t.Cleanup(func() { fsys.Unlock(b.directory.lock) })
 	return b
 }
@@ -76,7 +81,7 @@ func newInitial() *partitions.Checkpoint {
 func (b *bench) start() {
 	b.t.Helper()
 	var err error
-	b.directory, err = OpenDirectory(b.path, b.options)
+	b.directory, err = openDirectory(b.path, b.options)
 	must(b.t, err)
 }
 

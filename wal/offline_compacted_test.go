@@ -20,11 +20,12 @@ import (
 	"troupe/simulation/testenv"
 	"troupe/wal/internal/format"
 	"troupe/wal/internal/fsys/fsystest"
+	"troupe/wal/internal/offline"
 )
 
 // repair damages the scene and accepts the loss. Exactly the records that the loss names must be
 // missing afterwards, and later passes must work and keep the gaps. It returns the lost records.
-func (s *compactedScene) repair(what string, changed map[string][]byte) (*Loss, []keyedRecord) {
+func (s *compactedScene) repair(what string, changed map[string][]byte) (*offline.Loss, []keyedRecord) {
 	t := s.t
 	t.Helper()
 	s.put(with(s.stored, changed))
@@ -52,12 +53,12 @@ func (s *compactedScene) repair(what string, changed map[string][]byte) (*Loss, 
 	return loss, lost
 }
 
-func (s *compactedScene) checkRepaired(what string, loss *Loss) (lost []keyedRecord) {
+func (s *compactedScene) checkRepaired(what string, loss *offline.Loss) (lost []keyedRecord) {
 	t := s.t
 	t.Helper()
 	o, i := s.inspect()
 	must(t, o.Close())
-	if d := s.reopen(); d != nil || i.Health() > HealthSpare || s.manifest().Through != loss.CompactedEnd() {
+	if d := s.reopen(); d != nil || i.Health() > offline.HealthSpare || s.manifest().Through != loss.CompactedEnd() {
 		t.Fatalf("%s: after the repair: damage %+v, findings %+v, manifest %+v", what, d, i.Findings, s.manifest())
 	}
 	s.lead()
@@ -133,8 +134,8 @@ func TestRepairUsesTheLog(t *testing.T) {
 		for _, segment := range m.Segments {
 			gone[segment.Name()] = nil
 		}
-		var entries []Stretch
-		must(t, new(Offline).Frames(Stored{Path: s.replicaPath(), Replica: testReplica}, 0, func(f Stretch) (bool, error) {
+		var entries []offline.Stretch
+		must(t, new(offline.Offline).Frames(offline.Stored{Path: s.replicaPath(), Replica: testReplica}, 0, func(f offline.Stretch) (bool, error) {
 			entries = append(entries, f)
 			return true, nil
 		}))
@@ -252,7 +253,7 @@ func TestRebuildManifestAfterCrash(t *testing.T) {
 			_, err = o.Repair(i, loss)
 		}
 		must(t, o.Close())
-		if errors.Is(err, ErrBeyondRepair) && strings.Contains(err.Error(), "overlap") {
+		if errors.Is(err, offline.ErrBeyondRepair) && strings.Contains(err.Error(), "overlap") {
 			refused++
 			if !strings.Contains(err.Error(), "keep the set of segments that covers all offsets") {
 				t.Fatalf("step %d: wrong advice: %v", n, err)
@@ -296,8 +297,8 @@ func TestRepairCompactedLog(t *testing.T) {
 	s := newCompactedScene(t)
 	s.put(s.stored)
 	o, i := s.inspect()
-	var all []Stretch
-	must(t, o.Frames(i.Stored, 0, func(f Stretch) (bool, error) {
+	var all []offline.Stretch
+	must(t, o.Frames(i.Stored, 0, func(f offline.Stretch) (bool, error) {
 		all = append(all, f)
 		return true, nil
 	}))
@@ -344,8 +345,8 @@ func TestRepairLosesPendingPoint(t *testing.T) {
 	compactionJobs["later pass"](s.keyedLog)
 	s.stored, s.records = s.files(), compactedAs(s.history, s.manifest())
 	through := s.replica.Status().Compaction.Through
-	var last Stretch
-	must(t, new(Offline).Frames(Stored{Path: s.replicaPath(), Replica: testReplica}, 0, func(f Stretch) (bool, error) {
+	var last offline.Stretch
+	must(t, new(offline.Offline).Frames(offline.Stored{Path: s.replicaPath(), Replica: testReplica}, 0, func(f offline.Stretch) (bool, error) {
 		last = f
 		span, _ := format.BatchSpan(&f.Frame.Entry)
 		return span.Next != through, nil
@@ -377,7 +378,7 @@ func TestCompactedRepairInterrupted(t *testing.T) {
 			t.Fatalf("step %d of %v failed without an error", failAt, sys.Trace)
 		}
 		o, i = s.inspect()
-		if !i.Finishable && i.Health() > HealthWhole && !maps.EqualFunc(damaged, s.files(), bytes.Equal) {
+		if !i.Finishable && i.Health() > offline.HealthWhole && !maps.EqualFunc(damaged, s.files(), bytes.Equal) {
 			t.Fatalf("step %d: the damaged files were changed", failAt)
 		}
 		_, err = o.Repair(i, loss)
@@ -400,7 +401,7 @@ func TestCompactedDamageWithPeers(t *testing.T) {
 	}))
 	o, i := s.inspect()
 	_, err := i.Loss()
-	wantErr(t, err, ErrHasPeers)
+	wantErr(t, err, offline.ErrHasPeers)
 	must(t, o.Close())
 }
 
@@ -430,7 +431,7 @@ func FuzzCompactedRepair(f *testing.F) {
 		s.put(with(s.stored, changed))
 		o, i := s.inspect()
 		must(t, o.Close())
-		if i.Health() < HealthHole {
+		if i.Health() < offline.HealthHole {
 			if d := s.reopen(); d != nil {
 				t.Fatalf("%v: opening finds %+v, but the inspection does not", story, d)
 			}
@@ -438,7 +439,7 @@ func FuzzCompactedRepair(f *testing.F) {
 			return
 		}
 		if _, err := i.Loss(); err != nil {
-			wantErr(t, err, ErrBeyondRepair)
+			wantErr(t, err, offline.ErrBeyondRepair)
 			return
 		}
 		s.repair(fmt.Sprint(story), changed)

@@ -14,10 +14,10 @@ import (
 )
 
 // inspected inspects the bench's replica offline.
-func inspected(t *testing.T, b *bench) (*Offline, *Inspection) {
+func inspected(t *testing.T, b *bench) (*offline.Offline, *offline.Inspection) {
 	t.Helper()
 	b.kill()
-	o, err := OpenOffline(b.path, "a test")
+	o, err := Imported.OpenOffline(b.path, "a test")
 	must(t, err)
 	i, err := o.Inspect(o.Replicas[0])
 	must(t, err)
@@ -28,7 +28,7 @@ func inspected(t *testing.T, b *bench) (*Offline, *Inspection) {
 func TestInspectEmpty(t *testing.T) {
 	b := newEmptyBench(t, Options{})
 	o, i := inspected(t, b)
-	if i.Health() != HealthWhole {
+	if i.Health() != offline.HealthWhole {
 		t.Fatalf("%+v", i.Findings)
 	}
 	_, err := o.Repair(i, nil)
@@ -40,7 +40,7 @@ func TestInspectEmpty(t *testing.T) {
 		t.Fatalf("%+v", i.Findings)
 	}
 	_, err = i.Loss()
-	wantErr(t, err, ErrBeyondRepair)
+	wantErr(t, err, offline.ErrBeyondRepair)
 	must(t, o.Close())
 }
 
@@ -62,7 +62,7 @@ func TestInspectInstall(t *testing.T) {
 				must(t, err)
 				s.put(t, files)
 				o, i := inspected(t, s.bench)
-				if i.Health() > HealthTorn {
+				if i.Health() > offline.HealthTorn {
 					t.Fatalf("step %d: %+v", n, i.Findings)
 				}
 				_, err = o.Repair(i, nil)
@@ -87,7 +87,7 @@ func TestInspectInstall(t *testing.T) {
 						s.put(t, spoiled)
 						o, i := inspected(t, s.bench)
 						_, err := i.Loss()
-						wantErr(t, err, ErrBeyondRepair)
+						wantErr(t, err, offline.ErrBeyondRepair)
 						if i.Health() != offline.HealthAmnesia {
 							t.Fatalf("step %d, spoiled: %+v", n, i.Findings)
 						}
@@ -118,24 +118,24 @@ func TestChangedVotersAreNotGivenUp(t *testing.T) {
 		first: corrupt("flip", s.files[first], 60),
 	}
 	o, i := s.inspectWith(files)
-	if _, err := i.Loss(); i.Health() != HealthHole {
+	if _, err := i.Loss(); i.Health() != offline.HealthHole {
 		t.Fatalf("%v, %v", i.Findings, err)
 	} else {
-		wantErr(t, err, ErrBeyondRepair)
+		wantErr(t, err, offline.ErrBeyondRepair)
 	}
 	must(t, o.Close())
 }
 
 // openOffline opens the bench's directory for the offline tools.
-func (b *bench) openOffline() (*Offline, error) {
+func (b *bench) openOffline() (*offline.Offline, error) {
 	if b.offlineSystem == nil {
-		return OpenOffline(b.path, "a test")
+		return Imported.OpenOffline(b.path, "a test")
 	}
 	return offline.Open(b.offlineSystem, OfflineLogs{}, b.path, "a test", false)
 }
 
 // newestCheckpoint returns the index of the newest checkpoint that verifies.
-func newestCheckpoint(i *Inspection) (newest id.Index) {
+func newestCheckpoint(i *offline.Inspection) (newest id.Index) {
 	for _, c := range i.Checkpoints {
 		if c.Checkpoint != nil {
 			newest = max(newest, c.Checkpoint.Index)

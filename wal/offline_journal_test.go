@@ -17,23 +17,23 @@ import (
 
 // offlineView is what the offline tools show of one log.
 type offlineView struct {
-	Health  Health
+	Health  offline.Health
 	State   partitions.HardState
 	Durable uint64
-	Frames  []Stretch
+	Frames  []offline.Stretch
 }
 
 // viewOffline inspects all logs of a directory, and counts the commits that come from its journal.
 func viewOffline(t *testing.T, path string) (views []offlineView, journaled int) {
 	t.Helper()
-	o, err := OpenReadOnly(path)
+	o, err := Imported.OpenReadOnly(path)
 	must(t, err)
 	defer o.Close()
 	for _, s := range o.Replicas {
 		i, err := o.Inspect(s)
 		must(t, err)
 		v := offlineView{Health: i.Health(), State: offline.HardState(i), Durable: uint64(i.Durable)}
-		must(t, o.Frames(s, 0, func(f Stretch) (bool, error) {
+		must(t, o.Frames(s, 0, func(f offline.Stretch) (bool, error) {
 			v.Frames = append(v.Frames, f)
 			return true, nil
 		}))
@@ -45,7 +45,7 @@ func viewOffline(t *testing.T, path string) (views []offlineView, journaled int)
 // repairOffline repairs all logs of a directory without accepting a loss.
 func repairOffline(t *testing.T, path string) (errs []error) {
 	t.Helper()
-	o, err := OpenOffline(path, "test")
+	o, err := Imported.OpenOffline(path, "test")
 	must(t, err)
 	defer o.Close()
 	for _, s := range o.Replicas {

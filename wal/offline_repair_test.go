@@ -60,7 +60,7 @@ func newScene(t testing.TB, checkpoints ...id.Index) *scene {
 }
 
 // inspectWith writes the files, with some replaced, and inspects them.
-func (s *scene) inspectWith(files map[string][]byte) (*Offline, *Inspection) {
+func (s *scene) inspectWith(files map[string][]byte) (*offline.Offline, *offline.Inspection) {
 	s.t.Helper()
 	s.put(files)
 	o, err := s.openOffline()
@@ -72,7 +72,7 @@ func (s *scene) inspectWith(files map[string][]byte) (*Offline, *Inspection) {
 
 // repair accepts the loss, checks the result and the files that were set aside, and returns the
 // loss and the replica's status.
-func (s *scene) repair(o *Offline, i *Inspection) (*Loss, partitions.Status) {
+func (s *scene) repair(o *offline.Offline, i *offline.Inspection) (*offline.Loss, partitions.Status) {
 	s.t.Helper()
 	before := s.read()
 	if _, err := o.Repair(i, nil); !errors.Is(err, partitions.ErrDamaged) {
@@ -91,7 +91,7 @@ func (s *scene) repair(o *Offline, i *Inspection) (*Loss, partitions.Status) {
 	}
 	again, err := o.Inspect(o.Replicas[0])
 	must(s.t, err)
-	if h := again.Health(); h > HealthSpare {
+	if h := again.Health(); h > offline.HealthSpare {
 		s.t.Fatalf("after the repair: %v, %+v", h, again.Findings)
 	}
 	must(s.t, o.Close())
@@ -191,7 +191,7 @@ func TestEveryDamageIsSeenAndRepaired(t *testing.T) {
 						continue
 					}
 					o, i := s.inspectWith(map[string][]byte{name: spoiled})
-					if h := i.Health(); h != HealthHole && h != offline.HealthAmnesia || name == last && what == "cut" && h != offline.HealthAmnesia {
+					if h := i.Health(); h != offline.HealthHole && h != offline.HealthAmnesia || name == last && what == "cut" && h != offline.HealthAmnesia {
 						t.Fatalf("%s at %d of %s: %v", what, at, name, h)
 					}
 					s.repair(o, i)
@@ -373,7 +373,7 @@ func TestBeyondRepair(t *testing.T) {
 	} {
 		o, i := s.inspectWith(files)
 		before := s.read()
-		if l, err := i.Loss(); !errors.Is(err, ErrBeyondRepair) {
+		if l, err := i.Loss(); !errors.Is(err, offline.ErrBeyondRepair) {
 			t.Fatalf("%s: %+v, %v", name, l, err)
 		}
 		if _, err := o.Repair(i, nil); err == nil {
@@ -387,14 +387,14 @@ func TestBeyondRepair(t *testing.T) {
 	o, _ := s.inspectWith(nil)
 	must(t, os.RemoveAll(s.replicaPath()))
 	must(t, o.Close())
-	o, err := OpenOffline(s.path, "a test")
+	o, err := Imported.OpenOffline(s.path, "a test")
 	must(t, err)
 	i, err := o.Inspect(o.Replicas[0])
 	if err != nil || i.Health() != offline.HealthAmnesia {
 		t.Fatalf("%+v, %v", i, err)
 	}
 	_, err = i.Loss()
-	wantErr(t, err, ErrBeyondRepair)
+	wantErr(t, err, offline.ErrBeyondRepair)
 	must(t, o.Close())
 }
 
@@ -404,7 +404,7 @@ func TestTearIsCutAndKept(t *testing.T) {
 	end := s.segments()[len(s.segments())-1]
 	torn := append(bytes.Clone(s.files[end]), "what nobody was told of"...)
 	o, i := s.inspectWith(map[string][]byte{end: torn})
-	if i.Health() != HealthTorn || i.Torn != 23 {
+	if i.Health() != offline.HealthTorn || i.Torn != 23 {
 		t.Fatalf("%+v", i)
 	}
 	done, err := o.Repair(i, nil)
@@ -448,7 +448,7 @@ func TestRepairInterrupted(t *testing.T) {
 			must(t, err)
 			break
 		}
-		if i.Health() != HealthHole {
+		if i.Health() != offline.HealthHole {
 			t.Fatalf("after failure %d: %v", fails, i.Findings)
 		}
 	}
@@ -462,22 +462,22 @@ func TestOfflineIsRefusedWhileABrokerRuns(t *testing.T) {
 	s := newScene(t)
 	s.start()
 	for _, path := range []string{s.path, s.replicaPath()} {
-		_, err := OpenOffline(path, "a test")
+		_, err := Imported.OpenOffline(path, "a test")
 		wantErr(t, err, ErrLocked)
 	}
 	s.kill()
-	_, err := OpenOffline(t.TempDir(), "a test")
-	wantErr(t, err, ErrNoData)
+	_, err := Imported.OpenOffline(t.TempDir(), "a test")
+	wantErr(t, err, offline.ErrNoData)
 	copied := filepath.Join(t.TempDir(), "copy")
 	must(t, os.CopyFS(copied, os.DirFS(s.replicaPath())))
-	o, err := OpenOffline(copied, "a test")
+	o, err := Imported.OpenOffline(copied, "a test")
 	must(t, err)
 	i, err := o.Inspect(o.Replicas[0])
-	if err != nil || i.Health() != HealthWhole || i.Stored.Replica != testReplica || o.Data != "" {
+	if err != nil || i.Health() != offline.HealthWhole || i.Stored.Replica != testReplica || o.Data != "" {
 		t.Fatalf("%+v, %v", i, err)
 	}
 	_, err = o.Repair(i, nil)
-	wantErr(t, err, ErrBeyondRepair)
+	wantErr(t, err, offline.ErrBeyondRepair)
 }
 
 // FuzzRepair corrupts any file in a few places. An accepted repair must give a working log that
@@ -506,11 +506,11 @@ func FuzzRepair(f *testing.F) {
 		}
 		o, i := s.inspectWith(files)
 		defer o.Close()
-		if i.Health() < HealthHole {
+		if i.Health() < offline.HealthHole {
 			return
 		}
 		if _, err := i.Loss(); err != nil {
-			wantErr(t, err, ErrBeyondRepair)
+			wantErr(t, err, offline.ErrBeyondRepair)
 			return
 		}
 		t.Log(story)

@@ -9,6 +9,7 @@ import (
 	"troupe/partitions/id"
 	"troupe/partitions/tier"
 	"troupe/wal/internal/format"
+	"troupe/wal/internal/offline"
 )
 
 // tieredScene is a log that was trimmed after one upload, and has had a second one since.
@@ -87,11 +88,11 @@ func TestLogThatStartsInTheTierIsNotDamaged(t *testing.T) {
 	base := format.BaseName(s.base.Index)
 	for name, c := range map[string]struct {
 		files map[string][]byte
-		want  Health
+		want  offline.Health
 	}{
-		"intact":       {nil, HealthWhole},
-		"corrupt base": {map[string][]byte{base: []byte("corrupt")}, HealthSpare},
-		"missing base": {map[string][]byte{base: nil}, HealthSpare},
+		"intact":       {nil, offline.HealthWhole},
+		"corrupt base": {map[string][]byte{base: []byte("corrupt")}, offline.HealthSpare},
+		"missing base": {map[string][]byte{base: nil}, offline.HealthSpare},
 	} {
 		o, i := s.inspectWith(c.files)
 		must(t, o.Close())

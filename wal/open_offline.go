@@ -6,21 +6,7 @@ import (
 	"troupe/partitions/id"
 	"troupe/wal/internal/format"
 	"troupe/wal/internal/fsys"
-	"troupe/wal/internal/offline"
 )
-
-// OpenOffline locks path and lists its replicas. path is a data directory, or a replica's directory
-// inside or outside one. It returns ErrLocked while a broker is running on it, and ErrNoData if it
-// is neither.
-func OpenOffline(path, holder string) (*Offline, error) {
-	return offline.Open(fsys.Disk{}, OfflineLogs{}, path, holder, false)
-}
-
-// OpenReadOnly is OpenOffline for inspection only. It writes nothing, not even the lock file, so it
-// works on a snapshot or a read-only mount. Several readers may have a directory open at once.
-func OpenReadOnly(path string) (*Offline, error) {
-	return offline.Open(fsys.Disk{}, OfflineLogs{}, path, "", true)
-}
 
 // OfflineLogs lets the offline tools use logs that belong to no open directory.
 type OfflineLogs struct{}

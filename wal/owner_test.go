@@ -10,8 +10,10 @@ import (
 
 	"github.com/google/go-cmp/cmp"
 
+	"troupe/partitions/id"
 	"troupe/simulation/testenv"
 	"troupe/wal/internal/format"
+	"troupe/wal/internal/offline"
 )
 
 // The broker's user and group, for tests that run as root.
@@ -71,7 +73,7 @@ func TestRootLeavesTheOwner(t *testing.T) {
 			t.Errorf("the hard state has the mode %v", info.Mode())
 		}
 		checkOwner(t, b)
-		_, err = b.directory.Adopt(firstEpoch, testPartition)
+		_, err = b.directory.Adopt(id.Epoch(1<<32|7), testPartition)
 		must(t, err)
 		checkOwner(t, b)
 	})
@@ -84,12 +86,12 @@ func TestRootLeavesTheOwner(t *testing.T) {
 			last := s.segments()[len(s.segments())-1]
 			s.put(map[string][]byte{last: spoiled(s.files[last])})
 			chownAll(t, s.bench)
-			o, err := OpenOffline(s.path, "a test")
+			o, err := Imported.OpenOffline(s.path, "a test")
 			must(t, err)
 			i, err := o.Inspect(o.Replicas[0])
 			must(t, err)
-			var l *Loss
-			if i.Health() >= HealthHole {
+			var l *offline.Loss
+			if i.Health() >= offline.HealthHole {
 				l, err = i.Loss()
 				must(t, err)
 			}
@@ -112,7 +114,7 @@ func TestWholeLogIsLeftAlone(t *testing.T) {
 	done, err := o.Repair(i, nil)
 	must(t, err)
 	must(t, o.Close())
-	if d := cmp.Diff(&Repaired{}, done); d != "" {
+	if d := cmp.Diff(&offline.Repaired{}, done); d != "" {
 		t.Errorf("(-want +got):\n%s", d)
 	}
 	for name, info := range stats(t, s.replicaPath()) {

@@ -53,7 +53,7 @@ func TestDiskWithoutInodesIsFreed(t *testing.T) {
 	_ = l.Close()
 	b.restart()
 	exhaust()
-	must(t, b.directory.SetReservations(nil))
+	must(t, Imported.ClearReservations(b.directory))
 	exhaust()
 	l = b.open()
 	s.commit(t, l, s.empty())

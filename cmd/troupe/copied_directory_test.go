@@ -19,7 +19,7 @@ import (
 	"troupe/gateway/protocol"
 	"troupe/partitions/catalog"
 	"troupe/simulation/testenv"
-	"troupe/wal"
+	"troupe/wal/directory"
 )
 
 // snapshot copies a running broker's data directory at one instant, as a volume snapshot does.
@@ -231,8 +231,8 @@ func TestOlderDirectoryInPlace(t *testing.T) {
 		if err != nil {
 			return false, err
 		}
-		met, err := wal.ParsePeerStarts(written)
-		return slices.ContainsFunc(met, func(s wal.PeerStart) bool { return s.Node.String() == restored.Node && s.Incarnation > 1 }), err
+		met, err := directory.ParsePeerStarts(written)
+		return slices.ContainsFunc(met, func(s directory.PeerStart) bool { return s.Node.String() == restored.Node && s.Incarnation > 1 }), err
 	})
 	behind.Kill() // the other two acknowledge the next records
 	writeNumbered(t, keeps.Gateway, 100, 200)

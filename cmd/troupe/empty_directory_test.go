@@ -9,7 +9,7 @@ import (
 	"testing"
 
 	"troupe/cmd/troupe/internal/cli"
-	"troupe/wal"
+	"troupe/wal/directory"
 )
 
 // initFounder runs troupe init if a broker with these arguments needs it.
@@ -19,7 +19,7 @@ func initFounder(t *testing.T, data string, arguments []string) {
 		data = arguments[i+1]
 	}
 	secured := slices.ContainsFunc(arguments, compiled(`^--secret-file|^cluster\.certificate_file=`).MatchString)
-	if initialized, _ := wal.Initialized(data); secured && !initialized && !slices.Contains(arguments, "--join") {
+	if initialized, _ := directory.Initialized(data); secured && !initialized && !slices.Contains(arguments, "--join") {
 		if r := troupe(t, "", "init", data); r.code != cli.ExitOK {
 			t.Errorf("troupe init: %+v", r)
 		}

@@ -19,7 +19,7 @@ import (
 	"troupe/partitions/id"
 	"troupe/partitions/replica"
 	"troupe/simulation/testenv"
-	"troupe/wal"
+	"troupe/wal/directory"
 )
 
 // catalogOf creates the data directory of the first of the given number of catalog voters. Its last
@@ -27,7 +27,7 @@ import (
 func catalogOf(t *testing.T, voters int) (path string) {
 	t.Helper()
 	path = filepath.Join(t.TempDir(), "data")
-	d, err := wal.OpenDirectory(path, wal.Options{Random: rand.New(rand.NewPCG(1, 2))})
+	d, err := directory.OpenDirectory(path, directory.Options{Random: rand.New(rand.NewPCG(1, 2))})
 	if err != nil {
 		t.Fatal(err)
 	}
@@ -70,7 +70,7 @@ func catalogOf(t *testing.T, voters int) (path string) {
 // recovered reads what a directory holds after a recovery.
 func recovered(t *testing.T, path string) *offline.Catalog {
 	t.Helper()
-	d, err := wal.OpenDirectory(path, wal.Options{})
+	d, err := directory.OpenDirectory(path, directory.Options{})
 	if err != nil {
 		t.Fatal(err)
 	}
@@ -87,12 +87,12 @@ func recovered(t *testing.T, path string) *offline.Catalog {
 func TestSuccessionGoesOn(t *testing.T) {
 	testenv.Long(t)
 	var heirs []*catalog.State
-	for interrupted, steps := range map[string]func(*wal.Directory, *offline.Catalog, id.Epoch) error{
+	for interrupted, steps := range map[string]func(*directory.Directory, *offline.Catalog, id.Epoch) error{
 		"not at all": nil,
-		"the epoch has begun": func(d *wal.Directory, _ *offline.Catalog, e id.Epoch) error {
+		"the epoch has begun": func(d *directory.Directory, _ *offline.Catalog, e id.Epoch) error {
 			return d.BeginRecovery(e)
 		},
-		"the heir has begun": func(d *wal.Directory, c *offline.Catalog, e id.Epoch) error {
+		"the heir has begun": func(d *directory.Directory, c *offline.Catalog, e id.Epoch) error {
 			log, err := d.Open(catalog.Partition(), c.Replica)
 			if err != nil {
 				return err
@@ -110,7 +110,7 @@ func TestSuccessionGoesOn(t *testing.T) {
 			birth, state := i.Birth()
 			return d.Create(catalog.Partition(), 7+catalog.InheritedIDs, birth, state)
 		},
-		"the heir is whole": func(d *wal.Directory, c *offline.Catalog, e id.Epoch) error {
+		"the heir is whole": func(d *directory.Directory, c *offline.Catalog, e id.Epoch) error {
 			if err := d.BeginRecovery(e); err != nil {
 				return err
 			}
@@ -122,7 +122,7 @@ func TestSuccessionGoesOn(t *testing.T) {
 		path := catalogOf(t, 3)
 		accepted := []string{"cluster", "recover", "--from", path, "--accept-loss"}
 		if steps != nil {
-			d, err := wal.OpenDirectory(path, wal.Options{})
+			d, err := directory.OpenDirectory(path, directory.Options{})
 			if err != nil {
 				t.Fatal(err)
 			}

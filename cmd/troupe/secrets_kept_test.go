@@ -27,7 +27,7 @@ import (
 	"troupe/partitions/batch"
 	"troupe/partitions/catalog"
 	"troupe/simulation/leaks"
-	"troupe/wal"
+	"troupe/wal/directory"
 )
 
 // This file checks that no password, key or token is ever printed. It records everything that the
@@ -132,7 +132,7 @@ func learnFile(name string) {
 
 // learnKeys records the stored credentials of a stopped broker's users.
 func learnKeys(data string) {
-	l, err := wal.OpenReadOnly(data)
+	l, err := directory.OpenReadOnly(data)
 	if err != nil {
 		return // the test has damaged it, or runs a broker on it again
 	}
@@ -141,7 +141,7 @@ func learnKeys(data string) {
 		if s.Partition != catalog.Partition() {
 			continue
 		}
-		_ = l.Frames(s, 0, func(f wal.Stretch) (bool, error) {
+		_ = l.Frames(s, 0, func(f directory.Stretch) (bool, error) {
 			records, _ := batch.Decode(nil, f.Frame.Entry.Payload, 4<<20)
 			for _, r := range records {
 				if c, err := catalog.Decode(r.Value); err == nil {

@@ -21,7 +21,7 @@ import (
 	"troupe/membership"
 	"troupe/partitions/catalog"
 	"troupe/partitions/id"
-	"troupe/wal"
+	"troupe/wal/directory"
 )
 
 // startStopTimeout bounds starting and stopping a broker, creating its topics and users, and
@@ -51,7 +51,7 @@ type Broker struct {
 	security *security
 	identity id.Node
 
-	directory *wal.Directory
+	directory *directory.Directory
 	node      *actors.Node
 	server    *gateway.Server
 	release   func()     // see actors.RealSeams
@@ -238,7 +238,7 @@ func (b *Broker) start() (err error) {
 			err = errors.Join(err, listener.Close(), kafkaListener.Close(), registryListener.Close())
 		}
 	}()
-	directory, err := wal.OpenDirectory(b.data, b.logOptions())
+	directory, err := directory.OpenDirectory(b.data, b.logOptions())
 	if err != nil {
 		return err
 	}
@@ -303,8 +303,8 @@ func listen(ctx context.Context, addresses ...string) (all []net.Listener, err e
 	return all, nil
 }
 
-func (b *Broker) logOptions() wal.Options {
-	return wal.Options{
+func (b *Broker) logOptions() directory.Options {
+	return directory.Options{
 		Syncs: syncs, Random: rand.New(rand.NewPCG(rand.Uint64(), rand.Uint64())),
 		Measure: b.space, SegmentBytes: b.options.segmentBytes,
 	}

@@ -13,7 +13,7 @@ import (
 	"troupe/partitions/batch"
 	"troupe/partitions/id"
 	"troupe/simulation/oracle"
-	"troupe/wal"
+	"troupe/wal/directory"
 )
 
 // end waits for the cluster to heal, checks that it serves and has all data, and checks the
@@ -203,7 +203,7 @@ type holdings map[int32]map[id.Offset]stored
 
 // holdings verifies a broker's logs, and reads those of the test topic up to ends.
 func (r *run) holdings(b *broker, ends map[int32]id.Offset) (*holdings, error) {
-	o, err := wal.OpenOffline(b.data(), fmt.Sprintf("torture, process %d", os.Getpid()))
+	o, err := directory.OpenOffline(b.data(), fmt.Sprintf("torture, process %d", os.Getpid()))
 	if err != nil {
 		return nil, err
 	}
@@ -214,7 +214,7 @@ func (r *run) holdings(b *broker, ends map[int32]id.Offset) (*holdings, error) {
 		if err != nil {
 			return nil, err
 		}
-		if i.Health() > wal.HealthTorn {
+		if i.Health() > directory.HealthTorn {
 			return nil, fmt.Errorf("%v is %v: %v", s, i.Health(), i.Findings)
 		}
 		if number := s.Partition.Number; s.Partition.Topic == r.chronicle.topic {
@@ -234,9 +234,9 @@ func (r *run) holdings(b *broker, ends map[int32]id.Offset) (*holdings, error) {
 }
 
 // holds reads a replica's batches, up to an offset.
-func holds(o *wal.Offline, i *wal.Inspection, end id.Offset) (map[id.Offset]stored, error) {
+func holds(o *directory.Offline, i *directory.Inspection, end id.Offset) (map[id.Offset]stored, error) {
 	held := map[id.Offset]stored{}
-	err := o.Frames(i.Stored, i.First, func(f wal.Stretch) (bool, error) {
+	err := o.Frames(i.Stored, i.First, func(f directory.Stretch) (bool, error) {
 		e := f.Frame.Entry
 		if f.Bad || e.Type != partitions.EntryBatch {
 			return true, nil

@@ -22,7 +22,7 @@ const (
 )
 
 // Disk stores the scrub's progress and knows its own load. See
-// wal.Directory for the methods.
+// directory.Directory for the methods.
 type Disk interface {
 	LoadScrubProgress() partitions.ScrubProgress
 	SaveScrubProgress(partitions.ScrubProgress) error

@@ -20,6 +20,7 @@ func TestGuardsBite(t *testing.T) {
 		{"another command", commands + "/topic/x.go", "package p\nimport _ \"troupe/" + commands + "/queue\"", wrongImports, "command/queue"},
 		{"foreign door", "gateway/exchange/x.go", "package p\nimport _ \"go.etcd.io/raft/v3\"", wrongImports, "third parties {}"},
 		{"the shared types stay below the core", "partitions/x.go", "package p\nimport _ \"troupe/partitions/replica\"", wrongImports, "partitions ──► troupe/partitions/replica"},
+		{"the log stays below the directory", "wal/x.go", "package p\nimport _ \"troupe/wal/directory\"", wrongImports, "wal ──► troupe/wal/directory"},
 		{"own door", "partitions/replica/x.go", "package p\nimport _ \"go.etcd.io/raft/v3/raftpb\"", wrongImports, ""},
 		{"banned package", "partitions/x.go", "package p\nimport _ \"sync/atomic\"", wrongImports, "sync/atomic"},
 		{"tests may use what layers may not", "partitions/x_test.go", "package p\nimport _ \"os\"", wrongImports, ""},

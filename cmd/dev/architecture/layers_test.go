@@ -31,7 +31,7 @@ const (
 )
 
 var brokerPackages = []string{
-	"partitions", "partitions/replica", "partitions/id", "partitions/batch", "partitions/catalog", "partitions/codec", "partitions/compaction", "partitions/excerpt", "partitions/groups", "partitions/queues", "partitions/schemas", "partitions/transactions", "partitions/sizing", "partitions/sorted", "partitions/tier", "wal", "membership", "actors", "actors/admin",
+	"partitions", "partitions/replica", "partitions/id", "partitions/batch", "partitions/catalog", "partitions/codec", "partitions/compaction", "partitions/excerpt", "partitions/groups", "partitions/queues", "partitions/schemas", "partitions/transactions", "partitions/sizing", "partitions/sorted", "partitions/tier", "wal", "wal/directory", "membership", "actors", "actors/admin",
 	"gateway", "gateway/access", "gateway/exchange", "gateway/kafka", "gateway/protocol", "gateway/client", "gateway/troupetest",
 }
 
@@ -50,7 +50,7 @@ var commandImports = []string{
 	"cmd/troupe/internal/tiercheck", "cmd/troupe/local", "cmd/troupe/login", "gateway/tools/rules",
 	"cmd/troupe/terminal", "gateway/access", "gateway/certfile", "gateway/client", "gateway/protocol",
 	"gateway/schema", "partitions", "partitions/batch", "partitions/catalog", "partitions/groups", "partitions/id",
-	"partitions/queues", "partitions/schemas", "partitions/tier", "partitions/transactions", "wal",
+	"partitions/queues", "partitions/schemas", "partitions/tier", "partitions/transactions", "wal", "wal/directory",
 	"gateway/tools/partitioner", "cmd/troupe/internal/smallfile", "gateway/tools/hint",
 }
 
@@ -108,10 +108,13 @@ var layers = []layer{
 	{folder: "partitions/tier", imports: []string{"partitions/id", "partitions/batch", "partitions/compaction"},
 		banned:    []string{"os", "net", "sync", "math/rand", "crypto/rand"},
 		clockless: true, sequential: true, ordered: true},
-	{folder: "wal", imports: []string{"partitions", "partitions/id", "partitions/batch", "partitions/compaction", "partitions/queues", "partitions/tier", "wal/internal/offline"},
-		tests:     []string{"partitions/replica"},
+	{folder: "wal", imports: []string{"partitions", "partitions/id", "partitions/batch", "partitions/compaction", "partitions/queues", "partitions/tier"},
+		tests:     []string{"partitions/replica", "wal/directory", "wal/internal/offline"},
 		libraries: []string{"github.com/tidwall/wal", "golang.org/x/sys/unix"}, banned: []string{"net", "crypto/rand"},
 		clockless: true, sequential: true},
+	// The data directory lies above the log, which never imports it.
+	{folder: "wal/directory", imports: []string{"wal", "wal/internal/offline", "partitions", "partitions/id"},
+		libraries: []string{"golang.org/x/sys/unix"}, banned: []string{"net", "crypto/rand"}, clockless: true, sequential: true},
 	// A repair replays transactions as a replica does.
 	{folder: "wal/internal/offline",
 		imports: []string{"wal", "partitions", "partitions/replica", "partitions/id", "partitions/batch", "partitions/compaction", "partitions/queues", "partitions/tier"},
@@ -120,7 +123,7 @@ var layers = []layer{
 	{folder: "membership", imports: []string{"partitions/id"}, libraries: []string{"github.com/hashicorp/serf", "github.com/hashicorp/memberlist", "github.com/hashicorp/go-msgpack", "github.com/cespare/xxhash/v2"}},
 	{folder: "actors",
 		imports:   []string{"actors/internal/capacity", "actors/internal/delta", "actors/internal/demotion", "actors/planner", "partitions", "partitions/replica", "partitions/id", "partitions/batch", "partitions/catalog", "partitions/codec", "partitions/compaction", "partitions/excerpt", "partitions/groups", "partitions/queues", "partitions/schemas", "partitions/transactions", "partitions/sizing", "partitions/sorted", "partitions/tier", "membership"},
-		tests:     []string{"actors/admin", "wal"},
+		tests:     []string{"actors/admin", "wal", "wal/directory"},
 		libraries: []string{protoactor, "github.com/orcaman/concurrent-map"}, banned: []string{"os", "net", "math/rand", "crypto/rand"},
 		exempt:    []string{"actors/world.go", "actors/internal/env/clock.go", "actors/internal/env/crew.go", "actors/internal/env/pool.go"},
 		clockless: true, sequential: true},
@@ -231,7 +234,7 @@ var layers = []layer{
 		libraries: []string{"github.com/dustin/go-humanize"}, tests: []string{"gateway/troupetest"}},
 	{folder: "cmd/troupe/broker",
 		imports: []string{"cmd/troupe/certificates", "gateway/charset", "cmd/troupe/config", "gateway/console", "gateway/tools/health", "cmd/troupe/internal/certwatch", "cmd/troupe/internal/objectstore", "gateway/tools/oidc", "gateway/rest", "cmd/troupe/internal/tierstore", "cmd/troupe/metrics", "cmd/troupe/terminal",
-			"actors", "actors/admin", "actors/remote", "gateway", "gateway/access", "gateway/certfile", "gateway/client", "gateway/exchange", "gateway/kafka", "gateway/protocol", "gateway/registry", "membership", "partitions", "partitions/catalog", "partitions/id", "partitions/sizing", "partitions/tier", "partitions/transactions", "wal"},
+			"actors", "actors/admin", "actors/remote", "gateway", "gateway/access", "gateway/certfile", "gateway/client", "gateway/exchange", "gateway/kafka", "gateway/protocol", "gateway/registry", "membership", "partitions", "partitions/catalog", "partitions/id", "partitions/sizing", "partitions/tier", "partitions/transactions", "wal", "wal/directory"},
 		libraries: []string{"github.com/KimMachineGun/automemlimit/memlimit", "go.opentelemetry.io/otel"}},
 	{folder: "cmd/troupe/certificates", imports: []string{"cmd/troupe/internal/certwatch", "actors/remote", "gateway/certfile"}},
 	{folder: "gateway/charset", libraries: []string{"golang.org/x/text"}, banned: []string{"os", "net"}},
@@ -314,7 +317,7 @@ var layers = []layer{
 	{folder: "cmd/troupe/metrics",
 		imports:   []string{"actors", "actors/admin", "gateway", "gateway/exchange", "gateway/kafka", "gateway/protocol", "membership", "partitions", "partitions/catalog", "partitions/groups", "partitions/queues", "partitions/transactions", "partitions/id"},
 		libraries: []string{"github.com/prometheus/client_golang/prometheus", "github.com/prometheus/client_model/go"},
-		tests:     []string{"gateway/troupetest", "partitions/batch", "partitions/replica", "simulation/real", "wal"}},
+		tests:     []string{"gateway/troupetest", "partitions/batch", "partitions/replica", "simulation/real", "wal", "wal/directory"}},
 	{folder: "cmd/troupe/login", imports: []string{"cmd/troupe/internal/smallfile", "partitions", "actors/remote", "gateway/charset", "cmd/troupe/internal/yamltext", "cmd/troupe/terminal", "gateway/certfile", "gateway/client"},
 		libraries: []string{"github.com/spf13/pflag", "go.yaml.in/yaml/v3", "golang.org/x/term"}, banned: []string{"os/exec", "net/http"},
 		exempt: []string{"cmd/troupe/login/token.go"}},

@@ -68,7 +68,7 @@ func advice(r *layer) string {
 		return "time, randomness and work are handed in and out: decide here, act elsewhere"
 	case r.folder == "actors":
 		return "use the seams (" + strings.Join(r.exempt, ", ") + " may)"
-	case r.folder == "wal":
+	case within(r.folder, "wal"):
 		return "goroutines and clocks are the caller's"
 	default:
 		return "draw it from the seed and the virtual clock"

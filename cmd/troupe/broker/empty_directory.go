@@ -3,7 +3,7 @@ package broker
 import (
 	"fmt"
 
-	"troupe/wal"
+	"troupe/wal/directory"
 )
 
 // checkInitialized refuses an empty data directory, which may be a disk that failed to mount: with
@@ -20,7 +20,7 @@ func (b *service) checkInitialized() error {
 		return nil
 	}
 	path := b.config.Data.Directory
-	switch initialized, err := wal.Initialized(path); {
+	switch initialized, err := directory.Initialized(path); {
 	case err != nil:
 		return CannotOpen(path, err)
 	case !initialized:

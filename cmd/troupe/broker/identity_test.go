@@ -9,7 +9,7 @@ import (
 	"troupe/membership"
 	"troupe/partitions/catalog"
 	"troupe/partitions/id"
-	"troupe/wal"
+	"troupe/wal/directory"
 )
 
 func TestProbation(t *testing.T) {
@@ -91,21 +91,21 @@ func TestPeerReservations(t *testing.T) {
 	p := newPeerReservations(nil)
 	p.record(membership.Reservation{Node: 2, Reserved: 2001, Nonce: 50})
 	p.record(membership.Reservation{Node: 2, Reserved: 1001, Nonce: 50}) // a late packet
-	if p.save(func([]wal.PeerStart) error { return errors.New("disk full") }) == nil {
+	if p.save(func([]directory.PeerStart) error { return errors.New("disk full") }) == nil {
 		t.Error("save dropped the error")
 	}
-	var stored []wal.PeerStart
-	if err := p.save(func(all []wal.PeerStart) error { stored = all; return nil }); err != nil {
+	var stored []directory.PeerStart
+	if err := p.save(func(all []directory.PeerStart) error { stored = all; return nil }); err != nil {
 		t.Fatal(err)
 	}
 	for name, test := range map[string]struct {
-		start wal.PeerStart
+		start directory.PeerStart
 		stale bool
 	}{
-		"the running start": {wal.PeerStart{Node: 2, Incarnation: 1, Nonce: 50}, false},
-		"its restart":       {wal.PeerStart{Node: 2, Incarnation: 2002, Nonce: 51}, false},
-		"an earlier copy":   {wal.PeerStart{Node: 2, Incarnation: 2001, Nonce: 51}, true},
-		"another broker":    {wal.PeerStart{Node: 3, Incarnation: 1, Nonce: 51}, false},
+		"the running start": {directory.PeerStart{Node: 2, Incarnation: 1, Nonce: 50}, false},
+		"its restart":       {directory.PeerStart{Node: 2, Incarnation: 2002, Nonce: 51}, false},
+		"an earlier copy":   {directory.PeerStart{Node: 2, Incarnation: 2001, Nonce: 51}, true},
+		"another broker":    {directory.PeerStart{Node: 3, Incarnation: 1, Nonce: 51}, false},
 	} {
 		err := newPeerReservations(stored).check(test.start.Node, test.start.Incarnation, test.start.Nonce)
 		if (err != nil) != test.stale {

@@ -14,7 +14,7 @@ import (
 	"troupe/membership"
 	"troupe/partitions/catalog"
 	"troupe/partitions/id"
-	"troupe/wal"
+	"troupe/wal/directory"
 )
 
 // waitingLogRounds is the number of housekeepingIntervals between log messages while a broker waits
@@ -33,7 +33,7 @@ func (b *service) openAndJoin(ctx context.Context) error {
 	}
 	b.missingNotices = make(chan membership.MissingBroker, 1)
 	for {
-		b.directory, err = wal.OpenDirectory(data, wal.Options{
+		b.directory, err = directory.OpenDirectory(data, directory.Options{
 			Syncs:     b.config.Data.Syncs,
 			NoSyncAll: b.config.Data.DisableSyncfs,
 			Random:    rand.New(rand.NewPCG(rand.Uint64(), rand.Uint64())),

@@ -13,6 +13,7 @@ import (
 	"troupe/cmd/troupe/terminal"
 	"troupe/partitions/id"
 	"troupe/wal"
+	"troupe/wal/directory"
 )
 
 // links sends the node's frames to other brokers and counts them. It implements actors.Peers. The
@@ -131,7 +132,7 @@ func (b *service) knownIncarnations(self wal.Identity) []remote.Identity {
 // means that, if this broker restarts before the peer does, it cannot reject an older copy of the
 // peer's directory.
 func (b *service) recordIncarnation(i remote.Identity) {
-	if err := b.directory.Meet(wal.PeerStart{Node: i.Node, Incarnation: i.Incarnation, Nonce: i.Nonce}); err != nil {
+	if err := b.directory.Meet(directory.PeerStart{Node: i.Node, Incarnation: i.Incarnation, Nonce: i.Nonce}); err != nil {
 		b.log.Warn("cannot record a peer's incarnation number",
 			"broker", i.Node.String(), "start", i.Incarnation, "reason", err)
 	}

@@ -13,7 +13,7 @@ import (
 
 	"troupe/actors"
 	"troupe/cmd/troupe/metrics"
-	"troupe/wal"
+	"troupe/wal/directory"
 )
 
 // listener plays systemd's side of the notify socket.
@@ -148,7 +148,7 @@ func (p *gatedPool) Run(kind actors.Work, job func()) {
 
 // TestWatchdog checks that the watchdog is fed while the disk hangs, but not while the actors do.
 func TestWatchdog(t *testing.T) {
-	directory, err := wal.OpenDirectory(t.TempDir(), wal.Options{Random: rand.New(rand.NewPCG(1, 2))})
+	directory, err := directory.OpenDirectory(t.TempDir(), directory.Options{Random: rand.New(rand.NewPCG(1, 2))})
 	if err != nil {
 		t.Fatal(err)
 	}

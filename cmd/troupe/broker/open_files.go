@@ -9,7 +9,7 @@ import (
 
 	"troupe/cmd/troupe/config"
 	"troupe/gateway"
-	"troupe/wal"
+	"troupe/wal/directory"
 )
 
 // openFiles divides the process's open file limit between clients and logs. A client needs one file
@@ -98,7 +98,7 @@ func (m countingMeter) Disconnected() {
 // reservingListener makes sure that a file descriptor is free before it accepts a client.
 type reservingListener struct {
 	net.Listener
-	directory *wal.Directory
+	directory *directory.Directory
 }
 
 func (l reservingListener) Accept() (net.Conn, error) {

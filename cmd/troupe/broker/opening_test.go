@@ -11,12 +11,12 @@ import (
 
 	"troupe/actors"
 	"troupe/membership"
-	"troupe/wal"
+	"troupe/wal/directory"
 )
 
 // TestTellOpening checks that a broker that is slow to open logs its progress.
 func TestTellOpening(t *testing.T) {
-	directory, err := wal.OpenDirectory(t.TempDir(), wal.Options{Random: rand.New(rand.NewPCG(1, 2))})
+	directory, err := directory.OpenDirectory(t.TempDir(), directory.Options{Random: rand.New(rand.NewPCG(1, 2))})
 	if err != nil {
 		t.Fatal(err)
 	}

@@ -8,7 +8,7 @@ import (
 	"troupe/partitions"
 	"troupe/partitions/catalog"
 	"troupe/partitions/id"
-	"troupe/wal"
+	"troupe/wal/directory"
 )
 
 // newMember keeps a broker that joined on an empty directory unready until its predecessor's
@@ -22,19 +22,19 @@ import (
 //
 // A nil *newMember belongs to an established broker, and never waits.
 type newMember struct {
-	directory *wal.Directory
-	saved     bool // the wal.NewMember marker, which lets the wait survive a restart, is set or could not be set
+	directory *directory.Directory
+	saved     bool // the directory.NewMember marker, which lets the wait survive a restart, is set or could not be set
 	finished  bool // there is no predecessor, and the marker is cleared
 	log       *slog.Logger
 }
 
 // loadNewMember returns nil unless the broker has just joined, or an earlier wait is unfinished.
-func loadNewMember(directory *wal.Directory, justJoined bool, log *slog.Logger) *newMember {
-	_, set, err := directory.Marker(wal.NewMember)
+func loadNewMember(dir *directory.Directory, justJoined bool, log *slog.Logger) *newMember {
+	_, set, err := dir.Marker(directory.NewMember)
 	if !justJoined && !set && err == nil {
 		return nil
 	}
-	return &newMember{directory: directory, saved: set, log: log}
+	return &newMember{directory: dir, saved: set, log: log}
 }
 
 // waits returns why the next broker must not be stopped, or "". decided reports that no broker can
@@ -45,7 +45,7 @@ func (m *newMember) waits(state *catalog.State, view []partitions.NodeView) (why
 	}
 	if !m.saved && state.Level >= catalog.Operations {
 		m.saved = true
-		if err := m.directory.SetMarker(wal.NewMember, "this broker may be replacing a lost broker"); err != nil {
+		if err := m.directory.SetMarker(directory.NewMember, "this broker may be replacing a lost broker"); err != nil {
 			m.log.Warn("cannot mark the data directory as new; if the broker restarts, it may report ready before it "+
 				"has caught up", "error", err)
 		}
@@ -104,7 +104,7 @@ func (m *newMember) finish() {
 		return
 	}
 	m.finished = true
-	if err := m.directory.ClearMarker(wal.NewMember); err != nil {
+	if err := m.directory.ClearMarker(directory.NewMember); err != nil {
 		m.log.Warn("cannot record that this broker has finished joining", "error", err)
 	}
 }

@@ -9,7 +9,7 @@ import (
 	"troupe/partitions"
 	"troupe/partitions/catalog"
 	"troupe/partitions/id"
-	"troupe/wal"
+	"troupe/wal/directory"
 )
 
 // Broker 4 is new in a cluster whose catalog is on brokers 1, 2 and 3.
@@ -48,7 +48,7 @@ func (c *fixedCluster) Cluster() partitions.ClusterView { return partitions.Clus
 
 // The marker must not outlive the predecessor, even if the broker never becomes ready.
 func TestNewMemberFinishesBeforeReady(t *testing.T) {
-	directory, err := wal.OpenDirectory(t.TempDir(), wal.Options{Random: rand.New(rand.NewPCG(1, 2))})
+	directory, err := directory.OpenDirectory(t.TempDir(), directory.Options{Random: rand.New(rand.NewPCG(1, 2))})
 	if err != nil {
 		t.Fatal(err)
 	}

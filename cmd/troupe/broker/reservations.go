@@ -11,7 +11,7 @@ import (
 	"troupe/membership"
 	"troupe/partitions/catalog"
 	"troupe/partitions/id"
-	"troupe/wal"
+	"troupe/wal/directory"
 )
 
 // A broker whose logs have grown reserves more incarnation numbers, on disk first, and announces the
@@ -31,12 +31,12 @@ const (
 // peerReservations holds the newest reservation of each peer. It is safe for concurrent use.
 type peerReservations struct {
 	mu      sync.Mutex
-	byNode  map[id.Node]wal.PeerStart
+	byNode  map[id.Node]directory.PeerStart
 	unsaved bool
 }
 
-func newPeerReservations(stored []wal.PeerStart) *peerReservations {
-	p := &peerReservations{byNode: map[id.Node]wal.PeerStart{}}
+func newPeerReservations(stored []directory.PeerStart) *peerReservations {
+	p := &peerReservations{byNode: map[id.Node]directory.PeerStart{}}
 	for _, r := range stored {
 		p.byNode[r.Node] = r
 	}
@@ -48,7 +48,7 @@ func (p *peerReservations) record(r membership.Reservation) {
 	p.mu.Lock()
 	defer p.mu.Unlock()
 	if r.Reserved > p.byNode[r.Node].Incarnation {
-		p.byNode[r.Node], p.unsaved = wal.PeerStart{Node: r.Node, Incarnation: r.Reserved, Nonce: r.Nonce}, true
+		p.byNode[r.Node], p.unsaved = directory.PeerStart{Node: r.Node, Incarnation: r.Reserved, Nonce: r.Nonce}, true
 	}
 }
 
@@ -65,9 +65,9 @@ func (p *peerReservations) check(node id.Node, incarnation, nonce uint64) error 
 }
 
 // save stores the reservations if they have changed.
-func (p *peerReservations) save(store func([]wal.PeerStart) error) error {
+func (p *peerReservations) save(store func([]directory.PeerStart) error) error {
 	p.mu.Lock()
-	var all []wal.PeerStart
+	var all []directory.PeerStart
 	if p.unsaved {
 		for _, node := range slices.Sorted(maps.Keys(p.byNode)) {
 			all = append(all, p.byNode[node])

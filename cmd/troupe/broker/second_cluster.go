@@ -9,7 +9,7 @@ import (
 	"troupe/actors"
 	"troupe/membership"
 	"troupe/partitions/catalog"
-	"troupe/wal"
+	"troupe/wal/directory"
 )
 
 // A broker without --join that finds an empty data directory starts a cluster. If its disk is merely
@@ -29,10 +29,10 @@ type probation struct {
 	since  time.Time
 }
 
-// String returns the text of the wal.Founded marker.
+// String returns the text of the directory.Founded marker.
 func (p probation) String() string { return p.gossip + " " + p.since.UTC().Format(time.RFC3339) }
 
-// parseProbation reads the wal.Founded marker. Invalid text gives a probation that has ended.
+// parseProbation reads the directory.Founded marker. Invalid text gives a probation that has ended.
 func parseProbation(text string) probation {
 	gossip, since, _ := strings.Cut(text, " ")
 	at, _ := time.Parse(time.RFC3339, since)
@@ -48,10 +48,10 @@ func (p probation) applies(gossip string, brokers int, now time.Time) bool {
 // It restores the fence of an earlier start, unless --new-cluster lifts it.
 func (b *service) loadProbation(node *actors.Node, founding bool) (probation, error) {
 	if b.config.Cluster.New {
-		if err := b.directory.ClearMarker(wal.Founded); err != nil {
+		if err := b.directory.ClearMarker(directory.Founded); err != nil {
 			return probation{}, err
 		}
-		return probation{}, b.directory.ClearMarker(wal.Fenced)
+		return probation{}, b.directory.ClearMarker(directory.Fenced)
 	}
 	// A port that the kernel chose can match a missing broker's only by chance.
 	if founding && b.config.Cluster.Expect <= 1 && !strings.HasSuffix(b.config.Gossip.Address, ":0") {
@@ -59,16 +59,16 @@ func (b *service) loadProbation(node *actors.Node, founding bool) (probation, er
 		if b.firstLevel() < catalog.Operations {
 			return p, nil
 		}
-		return p, b.directory.SetMarker(wal.Founded, p.String())
+		return p, b.directory.SetMarker(directory.Founded, p.String())
 	}
-	reason, fenced, err := b.directory.Marker(wal.Fenced)
+	reason, fenced, err := b.directory.Marker(directory.Fenced)
 	if err != nil {
 		return probation{}, err
 	}
 	if fenced {
 		b.fence(node, reason)
 	}
-	text, _, err := b.directory.Marker(wal.Founded)
+	text, _, err := b.directory.Marker(directory.Founded)
 	return parseProbation(text), err
 }
 
@@ -120,7 +120,7 @@ func (b *service) fenceFor(m membership.MissingBroker) {
 	if b.node.Router().Catalog().Level < catalog.Operations {
 		return
 	}
-	if err := b.directory.SetMarker(wal.Fenced, reason); err != nil {
+	if err := b.directory.SetMarker(directory.Fenced, reason); err != nil {
 		b.log.Error("cannot save this broker's fenced state; if the broker restarts, it will accept writes until the "+
 			"original cluster fences it again", "reason", err)
 	}

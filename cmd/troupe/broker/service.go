@@ -27,6 +27,7 @@ import (
 	"troupe/partitions/id"
 	"troupe/partitions/sizing"
 	"troupe/wal"
+	"troupe/wal/directory"
 )
 
 // service is one broker. Its fields are listed in the order in which they open. They close in
@@ -54,7 +55,7 @@ type service struct {
 	expiry        certwatch.Watch
 	credentials   credentials
 	clients       *clients
-	directory     *wal.Directory
+	directory     *directory.Directory
 	reservations  *peerReservations
 	cluster       *membership.Cluster
 	founders      []membership.Member // the founding brokers, if this one has just bootstrapped the cluster

@@ -6,7 +6,7 @@ import (
 
 	"troupe/membership"
 	"troupe/partitions/catalog"
-	"troupe/wal"
+	"troupe/wal/directory"
 )
 
 // staleCopyError stops a broker whose data directory is not the one that the cluster knows.
@@ -49,7 +49,7 @@ func (b *service) markIfCopy() {
 	}) {
 		return
 	}
-	if err := b.directory.SetMarker(wal.Refused, stale.reason); err != nil {
+	if err := b.directory.SetMarker(directory.Refused, stale.reason); err != nil {
 		b.log.Error("cannot mark the data directory as a copy; do not start a broker on this directory again", "reason",
 			err)
 	}
@@ -57,7 +57,7 @@ func (b *service) markIfCopy() {
 
 // checkNotRefused returns an error if an earlier start marked the directory as a copy.
 func (b *service) checkNotRefused() error {
-	reason, refused, err := b.directory.Marker(wal.Refused)
+	reason, refused, err := b.directory.Marker(directory.Refused)
 	switch {
 	case err != nil:
 		return CannotOpen(b.config.Data.Directory, err)

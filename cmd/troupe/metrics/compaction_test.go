@@ -15,7 +15,7 @@ import (
 	"troupe/partitions/batch"
 	"troupe/partitions/catalog"
 	"troupe/partitions/id"
-	"troupe/wal"
+	"troupe/wal/directory"
 )
 
 func TestCompactionGauges(t *testing.T) {
@@ -36,7 +36,7 @@ func TestCompactionGauges(t *testing.T) {
 // tightDisk reports free space just above the reserve while tight is set: enough for producers, but
 // not for a compaction pass.
 type tightDisk struct {
-	*wal.Directory
+	*directory.Directory
 	tight *atomic.Bool
 }
 
@@ -55,7 +55,7 @@ func TestCompactionPass(t *testing.T) {
 	m := New("test", 3)
 	var tight atomic.Bool
 	tight.Store(true)
-	node := runningOn(t, m, func(d *wal.Directory) actors.Disk { return tightDisk{d, &tight} })
+	node := runningOn(t, m, func(d *directory.Directory) actors.Disk { return tightDisk{d, &tight} })
 	m.Watch(node, membership.Single(membership.Member{Node: 1}))
 	var partition id.Partition
 	done := make(chan error, 1)

@@ -23,7 +23,7 @@ import (
 	"troupe/partitions/batch"
 	"troupe/partitions/catalog"
 	"troupe/partitions/id"
-	"troupe/wal"
+	"troupe/wal/directory"
 )
 
 var update = flag.Bool("update", false, "rewrite METRICS.md's table")
@@ -60,19 +60,19 @@ func scrape(t *testing.T, m *Metrics) (samples map[string]string, comments []str
 // running starts a broker's actors on files, with a meter.
 func running(t *testing.T, m *Metrics) *actors.Node {
 	t.Helper()
-	return runningOn(t, m, func(d *wal.Directory) actors.Disk { return d })
+	return runningOn(t, m, func(d *directory.Directory) actors.Disk { return d })
 }
 
 // runningOn is running with a wrapper around the disk.
-func runningOn(t *testing.T, m *Metrics, wrap func(*wal.Directory) actors.Disk) *actors.Node {
+func runningOn(t *testing.T, m *Metrics, wrap func(*directory.Directory) actors.Disk) *actors.Node {
 	t.Helper()
 	return runningWith(t, m, wrap, nil)
 }
 
 // runningWith is runningOn with an object store.
-func runningWith(t *testing.T, m *Metrics, wrap func(*wal.Directory) actors.Disk, store actors.Store) *actors.Node {
+func runningWith(t *testing.T, m *Metrics, wrap func(*directory.Directory) actors.Disk, store actors.Store) *actors.Node {
 	t.Helper()
-	directory, err := wal.OpenDirectory(t.TempDir(), wal.Options{Random: rand.New(rand.NewPCG(1, 2))})
+	directory, err := directory.OpenDirectory(t.TempDir(), directory.Options{Random: rand.New(rand.NewPCG(1, 2))})
 	if err != nil {
 		t.Fatal(err)
 	}

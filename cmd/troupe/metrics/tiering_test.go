@@ -16,7 +16,7 @@ import (
 	"troupe/partitions/batch"
 	"troupe/partitions/catalog"
 	"troupe/partitions/id"
-	"troupe/wal"
+	"troupe/wal/directory"
 )
 
 // produceTiered creates the tiered topic "events", with three records that have left local retention.
@@ -63,7 +63,7 @@ func TestTieringMetrics(t *testing.T) {
 	t.Parallel()
 	m, store := New("test", 3), new(troupetest.Store)
 	store.Fail(troupetest.StoreAll, errors.New("connection refused"))
-	node := runningWith(t, m, func(d *wal.Directory) actors.Disk { return d }, store)
+	node := runningWith(t, m, func(d *directory.Directory) actors.Disk { return d }, store)
 	m.Watch(node, membership.Single(membership.Member{Node: 1}))
 	create(t, node, "plain", 1)
 	backlog := strconv.Itoa(produceTiered(t, node))

@@ -14,7 +14,7 @@ import (
 	"troupe/partitions"
 	"troupe/partitions/id"
 	"troupe/simulation/internal/engine"
-	"troupe/wal"
+	"troupe/wal/directory"
 )
 
 // The twin is useful only as far as it behaves like wal. Both get the same operations, and must
@@ -25,8 +25,8 @@ func TestTwinConformsToWAL(t *testing.T) {
 		segmentBytes := 1 << engine.Between(random, 11, 14)
 		path := t.TempDir()
 		w := newRig(segmentBytes)
-		open := func() (*wal.Directory, *Disk) {
-			real, err := wal.OpenDirectory(path, wal.Options{SegmentBytes: segmentBytes, Random: rand.New(rand.NewPCG(1, seed))})
+		open := func() (*directory.Directory, *Disk) {
+			real, err := directory.OpenDirectory(path, directory.Options{SegmentBytes: segmentBytes, Random: rand.New(rand.NewPCG(1, seed))})
 			must(t, err)
 			return real, w.boot(t, random, 0, 0)
 		}

@@ -11,6 +11,7 @@ import (
 	"troupe/partitions/id"
 	"troupe/simulation/internal/fault"
 	"troupe/wal"
+	"troupe/wal/directory"
 )
 
 // Logs stores the logs of one broker instance, either in the twin or in wal over real files.
@@ -179,11 +180,11 @@ func (d *Disk) Open(p id.Partition, r id.Replica) (partitions.Log, error) {
 	found, ok := d.register[r]
 	switch {
 	case !ok:
-		return nil, wal.ErrNotRegistered
+		return nil, directory.ErrNotRegistered
 	case found.Removed:
 		return nil, wal.ErrRemoved
 	case d.open[r] != nil:
-		return nil, wal.ErrOpen
+		return nil, directory.ErrOpen
 	}
 	t := d.twin(p, r)
 	alive := !d.device.dead
@@ -225,7 +226,7 @@ func (d *Disk) released(t *Twin) {
 func (d *Disk) Remove(p id.Partition, r id.Replica) error {
 	found, ok := d.register[r]
 	if !ok {
-		return wal.ErrNotRegistered
+		return directory.ErrNotRegistered
 	}
 	if !found.Removed {
 		if err := d.note(wal.Registration{Replica: r, Partition: p, Removed: true}); err != nil {

@@ -6,7 +6,7 @@ import (
 	"troupe/partitions/id"
 	"troupe/simulation/internal/engine"
 	"troupe/simulation/internal/fault"
-	"troupe/wal"
+	"troupe/wal/directory"
 )
 
 // Drive is the storage of one broker. It outlives the broker's instances, each of which opens it once.
@@ -35,7 +35,7 @@ type Instance struct {
 	Crash, Fail func() int
 	FreeBytes   func() int64
 	// Options has the sizes. The twin uses only SegmentBytes.
-	Options wal.Options
+	Options directory.Options
 }
 
 // NewDrive returns an empty drive, for the production wal over real files or else for the twin.

@@ -16,16 +16,17 @@ import (
 	"troupe/simulation/internal/fault"
 	"troupe/simulation/oracle"
 	"troupe/wal"
+	"troupe/wal/directory"
 )
 
 // RealDisk stores the logs of one broker instance in the production wal, over real files. It
 // implements instanceDisk.
 type RealDisk struct {
-	*wal.Directory // nil if it could not be opened
-	checks         *Checks
-	device         *realDevice
-	tracker        *fileTracker
-	poisoned       bool // the register rejects all writes
+	*directory.Directory // nil if it could not be opened
+	checks               *Checks
+	device               *realDevice
+	tracker              *fileTracker
+	poisoned             bool // the register rejects all writes
 	// logs holds the most recently opened log of each replica, even if it is closed. failed holds
 	// those that had an error in this instance.
 	logs   map[id.Replica]*RealLog
@@ -47,7 +48,7 @@ func openRealDisk(i Instance, device *Device, tracker *fileTracker) (*RealDisk, 
 	options.Random, options.Steps, options.SyncAllFrom = i.Streams.Named("node id in "+i.Name), d.device, 1
 	options.Measure, options.Saturated = device.space, func() bool { return engine.Chance(saturation, saturatedPercent) }
 	var err error
-	d.Directory, err = wal.OpenDirectory(path, options)
+	d.Directory, err = directory.OpenDirectory(path, options)
 	if replays && device.dead {
 		d.checks.count(EventJournalCrash)
 	}
@@ -72,7 +73,7 @@ func (d *RealDisk) Abandon(p id.Partition, r id.Replica, now id.Timestamp) (stri
 	return path, d.registering(err)
 }
 
-// CompactRegister is like that of wal.Directory.
+// CompactRegister is like that of directory.Directory.
 func (d *RealDisk) CompactRegister(below id.Replica) error {
 	return d.registering(d.Directory.CompactRegister(below))
 }

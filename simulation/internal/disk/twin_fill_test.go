@@ -11,7 +11,7 @@ import (
 	"troupe/partitions"
 	"troupe/simulation/internal/engine"
 	"troupe/simulation/testenv"
-	"troupe/wal"
+	"troupe/wal/directory"
 )
 
 // corruptSegment damages one segment of a closed log: a bit, a range, its end, or all of it. It
@@ -62,7 +62,7 @@ func TestTwinFillsLikeWAL(t *testing.T) {
 		path := t.TempDir()
 		w := newRig(2048)
 		volume := w.volume
-		real, err := wal.OpenDirectory(path, wal.Options{SegmentBytes: 2048, Random: rand.New(rand.NewPCG(1, seed))})
+		real, err := directory.OpenDirectory(path, directory.Options{SegmentBytes: 2048, Random: rand.New(rand.NewPCG(1, seed))})
 		must(t, err)
 		twin := w.boot(t, random, 0, 0)
 		s := newLogWriter(random)

@@ -20,6 +20,7 @@ import (
 	"troupe/simulation/oracle"
 	"troupe/simulation/testenv"
 	"troupe/wal"
+	"troupe/wal/directory"
 )
 
 var (
@@ -47,7 +48,7 @@ func newRig(segmentBytes int) *rig {
 		}
 		return !w.damaged
 	}
-	w.Instance = Instance{Plan: new(fault.Plan), Trace: engine.NewTrace(nil), Options: wal.Options{SegmentBytes: segmentBytes}}
+	w.Instance = Instance{Plan: new(fault.Plan), Trace: engine.NewTrace(nil), Options: directory.Options{SegmentBytes: segmentBytes}}
 	w.Checks = &Checks{
 		FalseDamage: falseDamage,
 		Damaged:     func(p id.Partition, r id.Replica, why string) { falseDamage(p, r, "the recovery", errors.New(why)) },

@@ -9,7 +9,7 @@ import (
 	"troupe/partitions/id"
 )
 
-// The names in a data directory. [troupe/wal.Directory] draws the whole tree.
+// The names in a data directory. [troupe/wal/directory.Directory] draws the whole tree.
 const (
 	LockName     = "lock"
 	IdentityName = "identity"

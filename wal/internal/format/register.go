@@ -23,7 +23,7 @@ import (
 // acknowledged. Any other invalid record is damage: an id may have been lost.
 //
 // From RegisterFloorLevel on, kind 3 has the floor in its replica field: every lower id without a
-// record counts as removed (wal/register.go). It is written twice, after the records below it, so
+// record counts as removed (wal/directory/register.go). It is written twice, after the records below it, so
 // that damage to it or to them never passes for a torn write.
 const (
 	recordVersion = 1

@@ -229,7 +229,7 @@ func (s *Grouped) CoversPath(path string) bool {
 	return unix.Stat(path, &stat) == nil && uint64(stat.Dev) == s.group.device
 }
 
-// GroupOptions are the fields of the same names in [troupe/wal.Options].
+// GroupOptions are the fields of the same names in [troupe/wal/directory.Options].
 type GroupOptions struct {
 	Syncs, SyncAllFrom int
 	NoSyncAll          bool

@@ -9,7 +9,7 @@ import (
 	tidwall "github.com/tidwall/wal"
 )
 
-// Steps intercepts every storage operation of a Directory. The simulator uses it to count steps,
+// Steps intercepts every storage operation of a data directory. The simulator uses it to count steps,
 // fail them, and crash a broker in the middle of one. The files are still real.
 type Steps interface {
 	// Do performs the step by calling do, or returns an error instead. After an error, the step may
@@ -38,7 +38,7 @@ const (
 	StepWrite         StepKind = iota // to a file
 	StepSync                          // of a file
 	StepSyncDirectory                 // of the names in a directory
-	StepSyncAll                       // of everything in the data directory; only with Options.SyncAllFrom
+	StepSyncAll                       // of everything in the data directory; only with directory.Options.SyncAllFrom
 	StepRename                        // of a file, or of a replica's directory
 	StepRemove                        // of a file
 	StepTruncate                      // of a file

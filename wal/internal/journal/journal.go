@@ -179,7 +179,7 @@ func (j *Journal) RecordBytes() int { return j.config.RecordBytes }
 // SetFree records the free space of the disk.
 func (j *Journal) SetFree(bytes int64) { j.free.Store(bytes) }
 
-// Start lets the journal accept commits: see [troupe/wal.Directory.UseJournal].
+// Start lets the journal accept commits: see [troupe/wal/directory.Directory.UseJournal].
 func (j *Journal) Start(run func(job func()), report func(error)) {
 	j.mu.Lock()
 	defer j.mu.Unlock()

@@ -69,7 +69,7 @@ type Logs interface {
 	InferRequiredEnd(directory string, owner id.Replica, names []string, newest *partitions.Checkpoint) (id.Offset, error)
 }
 
-// Open implements [troupe/wal.OpenOffline] and, if readOnly is set, [troupe/wal.OpenReadOnly].
+// Open implements [troupe/wal/directory.OpenOffline] and, if readOnly is set, [troupe/wal/directory.OpenReadOnly].
 func Open(sys fsys.System, logs Logs, path, holder string, readOnly bool) (*Offline, error) {
 	path, err := filepath.Abs(path)
 	if err != nil {

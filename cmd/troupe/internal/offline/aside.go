@@ -14,6 +14,7 @@ import (
 	"time"
 
 	"troupe/wal"
+	"troupe/wal/directory"
 )
 
 // AsideEntry is a file or directory in a data directory's aside/. No broker reads these, so they can
@@ -43,7 +44,7 @@ func ListAside(data string) ([]AsideEntry, error) {
 	found, err := os.ReadDir(filepath.Join(data, "aside"))
 	if errors.Is(err, os.ErrNotExist) {
 		var initialized bool
-		if initialized, err = wal.Initialized(data); err == nil && !initialized {
+		if initialized, err = directory.Initialized(data); err == nil && !initialized {
 			err = fmt.Errorf("%s is not a broker's data directory; specify the one in its --data", data)
 		}
 	}

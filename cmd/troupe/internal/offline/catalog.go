@@ -13,12 +13,13 @@ import (
 	"troupe/partitions/id"
 	"troupe/partitions/replica"
 	"troupe/wal"
+	"troupe/wal/directory"
 )
 
 // Catalog is the catalog replica in a stopped broker's data directory. The cluster can
 // continue from it after a majority of the catalog's replicas is permanently lost.
 type Catalog struct {
-	directory *wal.Directory
+	directory *directory.Directory
 	Identity  wal.Identity
 	Replica   id.Replica
 	Status    partitions.Status // according to its own log
@@ -30,7 +31,7 @@ type Catalog struct {
 // ReadCatalog reads the newest catalog replica in a directory or, after an interrupted
 // recovery, the replica that the recovery started from. It truncates what a broker would truncate
 // at startup. It returns partitions.ErrNotRecoverable if there is no readable replica.
-func ReadCatalog(d *wal.Directory) (*Catalog, error) {
+func ReadCatalog(d *directory.Directory) (*Catalog, error) {
 	all := d.Replicas(catalog.Partition())
 	for len(all) > 0 {
 		c := &Catalog{directory: d, Identity: d.Identity(), Replica: all[len(all)-1]}

@@ -10,22 +10,22 @@ import (
 	"troupe/partitions"
 	"troupe/partitions/batch"
 	"troupe/partitions/catalog"
-	"troupe/wal"
+	"troupe/wal/directory"
 )
 
 // Open locks the directory of a stopped broker for a command, and lists its contents.
-func Open(verb, directory string) (*wal.Offline, error) {
-	open := func(path string) (*wal.Offline, error) { return wal.OpenOffline(path, HolderOf(verb)) }
+func Open(verb, dir string) (*directory.Offline, error) {
+	open := func(path string) (*directory.Offline, error) { return directory.OpenOffline(path, HolderOf(verb)) }
 	if verb == "log verify" || verb == "log dump" {
-		open = wal.OpenReadOnly
+		open = directory.OpenReadOnly
 	}
-	o, err := open(directory)
+	o, err := open(dir)
 	switch {
 	case errors.Is(err, os.ErrNotExist):
 		return nil, fmt.Errorf(
 			"directory %s does not exist; specify a broker's data directory (--data) or a replica directory in it",
-			directory)
-	case errors.Is(err, wal.ErrNoData):
+			dir)
+	case errors.Is(err, directory.ErrNoData):
 		return nil, fmt.Errorf("%w; specify a broker's data directory (--data) or a replica directory in it", err)
 	}
 	return o, err
@@ -36,7 +36,7 @@ func Open(verb, directory string) (*wal.Offline, error) {
 func HolderOf(verb string) string { return fmt.Sprintf("`troupe %s`, process %d", verb, os.Getpid()) }
 
 // ApplyFrame applies a frame of the catalog's log to its state machine.
-func ApplyFrame(machine *catalog.StateMachine, f wal.Stretch) {
+func ApplyFrame(machine *catalog.StateMachine, f directory.Stretch) {
 	if f.Bad || f.Frame.Entry.Type != partitions.EntryBatch {
 		return
 	}
@@ -46,7 +46,7 @@ func ApplyFrame(machine *catalog.StateMachine, f wal.Stretch) {
 }
 
 // OpenDirectory opens the data directory of a stopped broker. It never creates one.
-func OpenDirectory(verb, path string) (*wal.Directory, error) {
+func OpenDirectory(verb, path string) (*directory.Directory, error) {
 	o, err := Open(verb, path)
 	if err != nil {
 		return nil, err
@@ -58,7 +58,7 @@ func OpenDirectory(verb, path string) (*wal.Directory, error) {
 		return nil, fmt.Errorf(
 			"%s is not the data directory of a cluster member; specify the broker's --data directory", path)
 	}
-	d, err := wal.OpenDirectory(path, wal.Options{Holder: HolderOf(verb), Recovers: true})
+	d, err := directory.OpenDirectory(path, directory.Options{Holder: HolderOf(verb), Recovers: true})
 	if err != nil {
 		return nil, broker.CannotOpen(path, err)
 	}

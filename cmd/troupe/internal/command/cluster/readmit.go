@@ -10,7 +10,7 @@ import (
 	"troupe/cmd/troupe/internal/cli/view"
 	"troupe/cmd/troupe/internal/offline"
 	"troupe/cmd/troupe/terminal"
-	"troupe/wal"
+	"troupe/wal/directory"
 )
 
 // readmitIncarnations exceeds what a broker reserves in 30 years of continuous writes.
@@ -65,7 +65,7 @@ func readmit(s *cli.Session, path string, allBrokers bool) (err error) {
 		return err
 	}
 	defer func() { err = errors.Join(err, d.Close()) }()
-	set, other := wal.Readmitted, wal.Restored
+	set, other := directory.Readmitted, directory.Restored
 	if allBrokers {
 		set, other = other, set
 	}
@@ -81,7 +81,7 @@ func readmit(s *cli.Session, path string, allBrokers bool) (err error) {
 	if _, err := d.Reserve(next - current); err != nil {
 		return err
 	}
-	if err := d.ClearMarker(wal.Refused); err != nil {
+	if err := d.ClearMarker(directory.Refused); err != nil {
 		return err
 	}
 	return view.PrintNode(s, "the cluster will now accept this data directory for broker %v; start the broker",

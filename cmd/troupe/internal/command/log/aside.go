@@ -16,7 +16,7 @@ import (
 	"troupe/cmd/troupe/terminal"
 	"troupe/gateway/tools/display"
 	"troupe/partitions/id"
-	"troupe/wal"
+	"troupe/wal/directory"
 )
 
 func logAsideCommand(s *cli.Session) *cobra.Command {
@@ -174,11 +174,11 @@ func inspectAside(e offline.AsideEntry) asideContents {
 	if e.Log == "" {
 		return c
 	}
-	var i *wal.Inspection
-	o, err := wal.OpenReadOnly(e.Log)
+	var i *directory.Inspection
+	o, err := directory.OpenReadOnly(e.Log)
 	if err == nil {
 		defer o.Close()
-		if err = wal.ErrNoData; len(o.Replicas) == 1 {
+		if err = directory.ErrNoData; len(o.Replicas) == 1 {
 			i, err = o.Inspect(o.Replicas[0])
 		}
 	}

@@ -10,7 +10,7 @@ import (
 	"troupe/cmd/troupe/internal/cli/view"
 	"troupe/gateway/tools/display"
 	"troupe/partitions/id"
-	"troupe/wal"
+	"troupe/wal/directory"
 )
 
 // compactedSummary summarizes the compacted segments of one log.
@@ -23,7 +23,7 @@ type compactedSummary struct {
 	Bytes       int64     `json:"bytes"`
 }
 
-func compactedSummaryOf(c *wal.CompactedFound) *compactedSummary {
+func compactedSummaryOf(c *directory.CompactedFound) *compactedSummary {
 	if c == nil {
 		return nil
 	}
@@ -72,7 +72,7 @@ type lostOffsets struct {
 	Next id.Offset `json:"next_offset"`
 }
 
-func repairedCompactedOf(l *wal.CompactedLoss) *repairedCompacted {
+func repairedCompactedOf(l *directory.CompactedLoss) *repairedCompacted {
 	if l == nil {
 		return nil
 	}
@@ -108,7 +108,7 @@ const compactedLossWarning = "the topic is compacted, so keys may be missing or 
 	"and deleted keys may reappear; write the current values again from their source"
 
 // compacts reports whether the local catalog has compaction turned on for a replica's topic.
-func (l *logs) compacts(s wal.Stored) bool {
+func (l *logs) compacts(s directory.Stored) bool {
 	if l.catalog == nil {
 		return false
 	}

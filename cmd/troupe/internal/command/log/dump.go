@@ -23,6 +23,7 @@ import (
 	"troupe/partitions/queues"
 	"troupe/partitions/tier"
 	"troupe/wal"
+	"troupe/wal/directory"
 )
 
 // dumpFlags holds the flags of log dump.
@@ -125,7 +126,7 @@ const maxDumpedChange = 100
 const typeBad = "DOES NOT VERIFY"
 
 // describeFrame converts a frame or a corrupt range for a dump.
-func describeFrame(f wal.Stretch) dumpedFrame {
+func describeFrame(f directory.Stretch) dumpedFrame {
 	d := dumpedFrame{Index: f.Index, Type: typeBad, Bytes: f.End - f.At, Segment: f.Segment, At: f.At}
 	if f.Bad {
 		return d
@@ -279,9 +280,9 @@ func dumpLogs(s *cli.Session, l *logs, d dumpFlags) error {
 }
 
 // each visits the frames that the flags select.
-func (l *logs) each(stored wal.Stored, d dumpFlags, visit func(dumpedFrame) error) error {
+func (l *logs) each(stored directory.Stored, d dumpFlags, visit func(dumpedFrame) error) error {
 	n := 0
-	return l.Frames(stored, id.Index(d.from), func(f wal.Stretch) (bool, error) {
+	return l.Frames(stored, id.Index(d.from), func(f directory.Stretch) (bool, error) {
 		n++
 		frame := describeFrame(f)
 		if stored.Partition == catalog.Partition() {
@@ -310,7 +311,7 @@ var phaseNotes = map[wal.Phase]string{
 }
 
 // dumpState prints a log's health, hard state and checkpoints.
-func dumpState(s *cli.Session, l *logs, i *wal.Inspection) error {
+func dumpState(s *cli.Session, l *logs, i *directory.Inspection) error {
 	registered := "registered"
 	if !i.Stored.Registered {
 		registered = "not registered"

@@ -11,7 +11,7 @@ import (
 	"troupe/partitions"
 	"troupe/partitions/batch"
 	"troupe/partitions/id"
-	"troupe/wal"
+	"troupe/wal/directory"
 )
 
 // dumpedPoint is a compaction point, in an entry or a checkpoint.
@@ -52,7 +52,7 @@ type dumpedSegment struct {
 	Problem string    `json:"problem,omitempty"`
 }
 
-func dumpedManifestOf(c *wal.CompactedFound) *DumpedManifest {
+func dumpedManifestOf(c *directory.CompactedFound) *DumpedManifest {
 	if c == nil {
 		return nil
 	}
@@ -93,7 +93,7 @@ var errEnoughRows = errors.New("enough rows")
 
 // eachCompacted visits the batches of a log's compacted segments, or their records with --records.
 // They precede all entries, so --from skips them.
-func eachCompacted(i *wal.Inspection, d dumpFlags, visit func(DumpedCompacted) error) error {
+func eachCompacted(i *directory.Inspection, d dumpFlags, visit func(DumpedCompacted) error) error {
 	if d.from > 0 {
 		return nil
 	}
@@ -106,7 +106,7 @@ func eachCompacted(i *wal.Inspection, d dumpFlags, visit func(DumpedCompacted) e
 		}
 		return visit(row)
 	}
-	err := i.CompactedBatches(func(b wal.CompactedBatch) (err error) {
+	err := i.CompactedBatches(func(b directory.CompactedBatch) (err error) {
 		for i.Compacted.Segments[segment].Name != b.Segment {
 			segment++
 		}
@@ -141,7 +141,7 @@ func eachCompacted(i *wal.Inspection, d dumpFlags, visit func(DumpedCompacted) e
 
 // dumpCompacted prints what the checkpoints say about compaction, the manifest, and the content of
 // the compacted segments.
-func dumpCompacted(s *cli.Session, i *wal.Inspection, d dumpFlags) error {
+func dumpCompacted(s *cli.Session, i *directory.Inspection, d dumpFlags) error {
 	separator := "\n"
 	for _, c := range i.Checkpoints {
 		if p := c.Checkpoint; p != nil && (p.Compaction.Through > 0 || p.RequiredEnd > 0) {

@@ -9,6 +9,7 @@ import (
 	"troupe/cmd/troupe/internal/cli"
 	"troupe/partitions/id"
 	"troupe/wal"
+	"troupe/wal/directory"
 )
 
 // dumpedLog is a log in JSON output, without its frames, which are streamed after it.
@@ -90,7 +91,7 @@ func dumpArray[T any](out io.Writer, name string, each func(visit func(T) error)
 	})
 }
 
-func dumpedOf(l *logs, i *wal.Inspection) dumpedLog {
+func dumpedOf(l *logs, i *directory.Inspection) dumpedLog {
 	d := dumpedLog{verifiedLog: l.verified(i), Slots: []dumpedSlot{}, Checkpoints: []dumpedCheckpoint{}}
 	d.Manifest = dumpedManifestOf(i.Compacted)
 	for _, slot := range i.Slots {

@@ -7,7 +7,7 @@ import (
 
 	"troupe/partitions"
 	"troupe/partitions/catalog"
-	"troupe/wal"
+	"troupe/wal/directory"
 )
 
 // The catalog's commands are printed, but the users' keys are not.
@@ -16,7 +16,7 @@ func TestDumpHidesKeys(t *testing.T) {
 	put := catalog.PutCredentials{User: "ann", Credentials: []catalog.Credential{{
 		Mechanism: catalog.ScramSHA256, Salt: []byte("saltsalt"), StoredKey: catalog.Key(key), ServerKey: catalog.Key(key), Iterations: catalog.MinIterations,
 	}}}
-	var f wal.Stretch
+	var f directory.Stretch
 	f.Frame.Entry = partitions.Entry{Type: partitions.EntryBatch, Payload: catalog.Batch(put, 1, catalog.DeleteCredentials{User: "ann"})}
 	dump := strings.Join(commandsIn(f), "\n")
 	want := `PutCredentials {"User":"ann","Credentials":[{"Mechanism":1,"Salt":"c2FsdHNhbHQ=","StoredKey":"(hidden)","ServerKey":"(hidden)","Iterations":4096}]}` +

@@ -18,7 +18,7 @@ import (
 	"troupe/partitions/batch"
 	"troupe/partitions/catalog"
 	"troupe/partitions/id"
-	"troupe/wal"
+	"troupe/wal/directory"
 )
 
 // dumpValues prints the records of one log as `troupe consume --format json` does.
@@ -44,7 +44,7 @@ func dumpValues(s *cli.Session, l *logs) error {
 	if err := errors.Join(v.run(), v.out.Flush()); err != nil {
 		return err
 	}
-	if i.Health() >= wal.HealthHole {
+	if i.Health() >= directory.HealthHole {
 		return fmt.Errorf("%s: %w; only its readable records were printed; see `troupe log verify`",
 			l.title(stored), partitions.ErrDamaged)
 	}
@@ -54,7 +54,7 @@ func dumpValues(s *cli.Session, l *logs) error {
 // valueDump prints the records of a log, except for those of aborted transactions.
 type valueDump struct {
 	logs       *logs
-	inspection *wal.Inspection
+	inspection *directory.Inspection
 	topic      string
 	out        *bufio.Writer
 	records    []batch.Record
@@ -69,7 +69,7 @@ func (v *valueDump) run() error {
 	if c := v.inspection.Compacted; c != nil && c.Manifest != nil {
 		compactedEnd = c.Manifest.Through
 	}
-	err = v.inspection.CompactedBatches(func(b wal.CompactedBatch) error {
+	err = v.inspection.CompactedBatches(func(b directory.CompactedBatch) error {
 		if b.Batch == nil {
 			return nil
 		}
@@ -105,7 +105,7 @@ func (v *valueDump) abortedBatches() (map[id.Offset]bool, error) {
 }
 
 func (v *valueDump) eachBatch(visit func(batch.Header, []byte) error) error {
-	return v.logs.Frames(v.inspection.Stored, 0, func(f wal.Stretch) (bool, error) {
+	return v.logs.Frames(v.inspection.Stored, 0, func(f directory.Stretch) (bool, error) {
 		if f.Bad || f.Frame.Entry.Type != partitions.EntryBatch {
 			return true, nil
 		}
@@ -145,7 +145,7 @@ const commandBytes = 4 << 20
 
 // commandsIn describes the commands in an entry of the catalog's log. The key types marshal stored
 // credentials as "(hidden)".
-func commandsIn(f wal.Stretch) (all []string) {
+func commandsIn(f directory.Stretch) (all []string) {
 	if f.Bad || f.Frame.Entry.Type != partitions.EntryBatch {
 		return nil
 	}

@@ -14,7 +14,7 @@ import (
 	"troupe/cmd/troupe/terminal"
 	"troupe/partitions/catalog"
 	"troupe/partitions/id"
-	"troupe/wal"
+	"troupe/wal/directory"
 )
 
 // Command returns `troupe log`.
@@ -25,7 +25,7 @@ func Command(s *cli.Session) *cobra.Command {
 
 // logs are the logs that a log command operates on.
 type logs struct {
-	*wal.Offline
+	*directory.Offline
 	directory      string         // as the user typed it
 	catalog        *catalog.State // as far as it is readable; nil if there is none
 	catalogDamaged bool           // so parts of the catalog may be missing
@@ -69,7 +69,7 @@ func (l *logs) choose(partition string) error {
 			"invalid value %q for --partition: %q is not a partition number; use TOPIC/N, such as hello/0",
 			partition, partition[slash+1:])
 	}
-	var chosen []wal.Stored
+	var chosen []directory.Stored
 	var known []string
 	for _, s := range l.Replicas {
 		title := l.title(s)
@@ -93,7 +93,7 @@ func (l *logs) choose(partition string) error {
 
 // title returns a partition's name as TOPIC/N. It uses the topic's ID if the catalog does not have
 // its name.
-func (l *logs) title(s wal.Stored) string {
+func (l *logs) title(s directory.Stored) string {
 	name := id.Topic(s.Partition.Topic.String())
 	switch {
 	case s.Partition.Topic == catalog.TopicID:
@@ -120,17 +120,17 @@ func (l *logs) readCatalog() {
 				from = c.Checkpoint.Index
 			}
 		}
-		_ = l.Frames(s, from+1, func(f wal.Stretch) (bool, error) { // an error ends the readable part
+		_ = l.Frames(s, from+1, func(f directory.Stretch) (bool, error) { // an error ends the readable part
 			offline.ApplyFrame(machine, f)
 			return !f.Bad, nil
 		})
-		l.catalog, l.catalogDamaged = machine.State(), i.Health() >= wal.HealthHole
+		l.catalog, l.catalogDamaged = machine.State(), i.Health() >= directory.HealthHole
 	}
 }
 
 // peers returns why a replica may not be the only one of its partition, or "" if the catalog shows
 // that it is.
-func (l *logs) peers(s wal.Stored) string {
+func (l *logs) peers(s directory.Stored) string {
 	if s.Partition == catalog.Partition() {
 		return "" // its own Raft configuration decides
 	}

@@ -9,7 +9,7 @@ import (
 	"troupe/partitions"
 	"troupe/partitions/catalog"
 	"troupe/partitions/id"
-	"troupe/wal"
+	"troupe/wal/directory"
 )
 
 // catalogWith returns a catalog with these topics.
@@ -24,7 +24,7 @@ func catalogWith(topics ...*catalog.Topic) *catalog.State {
 // TestPeersAreAskedFirst checks that a loss is accepted only if an intact catalog shows that there
 // is no other replica.
 func TestPeersAreAskedFirst(t *testing.T) {
-	stored := wal.Stored{Partition: id.Partition{Topic: 16}, Replica: 2}
+	stored := directory.Stored{Partition: id.Partition{Topic: 16}, Replica: 2}
 	own, other := partitions.Placed{Replica: 2, Node: 1}, partitions.Placed{Replica: 3, Node: 2}
 	state := func(a catalog.Assignment) *catalog.State {
 		return catalogWith(&catalog.Topic{ID: 16, Partitions: []catalog.Assignment{a}})
@@ -48,7 +48,7 @@ func TestPeersAreAskedFirst(t *testing.T) {
 // TestNamesAreUnknownWithoutCatalog checks that a directory without a catalog replica names its
 // logs by topic ID.
 func TestNamesAreUnknownWithoutCatalog(t *testing.T) {
-	stored := []wal.Stored{{Partition: id.Partition{Topic: 16, Number: 1}, Replica: 2}, {Partition: id.Partition{Topic: 17}, Replica: 5}}
+	stored := []directory.Stored{{Partition: id.Partition{Topic: 16, Number: 1}, Replica: 2}, {Partition: id.Partition{Topic: 17}, Replica: 5}}
 	knows := catalogWith(&catalog.Topic{ID: 16, Name: "pets"}, &catalog.Topic{ID: 17, Name: "big"})
 	without := "--partition big/0: cannot resolve topic names because DIR has no readable catalog " +
 		"(cluster metadata); use the topic ID from `troupe topic list`; available logs: t16/1, t17/0"
@@ -60,7 +60,7 @@ func TestNamesAreUnknownWithoutCatalog(t *testing.T) {
 		{"big/0", nil, without}, {"t17/0", nil, ""}, {"big/0", knows, ""}, {"t17/0", knows, ""},
 		{"big/3", knows, "--partition big/3: no such log in DIR; available logs: pets/1, big/0"},
 	} {
-		l := &logs{Offline: &wal.Offline{Replicas: stored}, directory: "DIR", catalog: c.catalog}
+		l := &logs{Offline: &directory.Offline{Replicas: stored}, directory: "DIR", catalog: c.catalog}
 		problem := ""
 		if err := l.choose(c.partition); err != nil {
 			problem = err.Error()

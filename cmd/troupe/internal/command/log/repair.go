@@ -17,7 +17,7 @@ import (
 	"troupe/partitions/id"
 	"troupe/partitions/schemas"
 	"troupe/partitions/transactions"
-	"troupe/wal"
+	"troupe/wal/directory"
 )
 
 // repairFlags holds the flags of log repair.
@@ -136,7 +136,7 @@ func repairLogs(s *cli.Session, l *logs, r repairFlags) error {
 		report = append(report, done)
 		switch {
 		case err == nil:
-		case errors.Is(err, partitions.ErrDamaged), errors.Is(err, wal.ErrBeyondRepair), errors.Is(err, wal.ErrHasPeers), errors.Is(err, partitions.ErrNewer):
+		case errors.Is(err, partitions.ErrDamaged), errors.Is(err, directory.ErrBeyondRepair), errors.Is(err, directory.ErrHasPeers), errors.Is(err, partitions.ErrNewer):
 			rejected, count = errors.Join(rejected, err), count+1
 		default:
 			failed = err
@@ -159,18 +159,18 @@ func repairLogs(s *cli.Session, l *logs, r repairFlags) error {
 }
 
 // repair repairs one log, or returns why it cannot. It returns a report in both cases.
-func (l *logs) repair(i *wal.Inspection, r repairFlags) (repairedLog, error) {
+func (l *logs) repair(i *directory.Inspection, r repairFlags) (repairedLog, error) {
 	health := i.Health()
 	report := repairedLog{Partition: l.title(i.Stored), Replica: i.Stored.Replica, Health: health.String(), Lost: []LostRange{}}
 	reject := func(err error) (repairedLog, error) {
 		report.Refusal = err.Error()
 		return report, err
 	}
-	var accepted *wal.Loss
-	if health >= wal.HealthHole && !i.Finishable {
+	var accepted *directory.Loss
+	if health >= directory.HealthHole && !i.Finishable {
 		loss, err := i.Loss()
 		switch {
-		case errors.Is(err, wal.ErrHasPeers):
+		case errors.Is(err, directory.ErrHasPeers):
 			return reject(l.hasPeersError(i.Stored, ""))
 		case err != nil:
 			return reject(err)
@@ -179,7 +179,7 @@ func (l *logs) repair(i *wal.Inspection, r repairFlags) (repairedLog, error) {
 		switch {
 		case i.Stored.Partition == catalog.Partition() && !loss.Folded:
 			return reject(fmt.Errorf("%s: %w: discarding catalog entries could cause topic and replica IDs to be "+
-				"reused; restore the directory from a backup", report.Partition, wal.ErrBeyondRepair))
+				"reused; restore the directory from a backup", report.Partition, directory.ErrBeyondRepair))
 		case l.peers(i.Stored) != "":
 			return reject(l.hasPeersError(i.Stored, " ("+l.peers(i.Stored)+")"))
 		case i.JournalLost && !r.acceptLoss && !r.acceptJournalLoss:
@@ -218,7 +218,7 @@ func (errLogDamaged) Error() string { return "the log is damaged" }
 func (errLogDamaged) Unwrap() error { return partitions.ErrDamaged }
 
 // lossWarning returns the consequences of a loss of records that go beyond those records, or "".
-func (l *logs) lossWarning(i *wal.Inspection, loss *wal.Loss) string {
+func (l *logs) lossWarning(i *directory.Inspection, loss *directory.Loss) string {
 	var warnings []string
 	if loss.Compacted != nil || l.compacts(i.Stored) {
 		warnings = append(warnings, compactedLossWarning)
@@ -230,7 +230,7 @@ func (l *logs) lossWarning(i *wal.Inspection, loss *wal.Loss) string {
 }
 
 // hasPeersError returns the error for a log whose lost entries other replicas may still have.
-func (l *logs) hasPeersError(s wal.Stored, why string) error {
+func (l *logs) hasPeersError(s directory.Stored, why string) error {
 	name, compare, otherwise := l.title(s), "`troupe cluster verify`", "`troupe partition recover --all --accept-loss`"
 	if name != s.Partition.String() { // broker commands need the topic's name
 		compare, otherwise = "`troupe cluster verify "+name+"`", "`troupe partition recover "+name+" --accept-loss`"
@@ -240,10 +240,10 @@ func (l *logs) hasPeersError(s wal.Stored, why string) error {
 	}
 	return fmt.Errorf("%s: %w%s; nothing was changed; start the broker to repair the log from the other replicas, "+
 		"then check it with %s; if the other replicas are damaged or lost too, use %s",
-		name, wal.ErrHasPeers, why, compare, otherwise)
+		name, directory.ErrHasPeers, why, compare, otherwise)
 }
 
-func (p *repairedLog) setLoss(loss *wal.Loss) {
+func (p *repairedLog) setLoss(loss *directory.Loss) {
 	p.Compacted, p.TierEnd = repairedCompactedOf(loss.Compacted), loss.TierEnd
 	for _, h := range loss.Holes {
 		p.Lost = append(p.Lost, LostRange{h.From, h.To, h.Offsets.First, h.Offsets.Next, h.Exact})
@@ -292,7 +292,7 @@ func (p *repairedLog) loss() string {
 }
 
 // dryRunText describes what a repair would do.
-func (l *logs) dryRunText(i *wal.Inspection, p *repairedLog) string {
+func (l *logs) dryRunText(i *directory.Inspection, p *repairedLog) string {
 	switch {
 	case i.Finishable:
 		return "would finish an interrupted repair"
@@ -307,7 +307,7 @@ func (l *logs) dryRunText(i *wal.Inspection, p *repairedLog) string {
 }
 
 // resultText describes what a repair did.
-func (p *repairedLog) resultText(done *wal.Repaired, health wal.Health) string {
+func (p *repairedLog) resultText(done *directory.Repaired, health directory.Health) string {
 	switch {
 	case done.Finished:
 		return "finished an interrupted repair"
@@ -316,7 +316,7 @@ func (p *repairedLog) resultText(done *wal.Repaired, health wal.Health) string {
 	case done.Torn > 0:
 		return fmt.Sprintf("truncated a torn write of %s (never acknowledged); a copy is in %s",
 			display.Plural(done.Torn, "byte"), done.Aside)
-	case health == wal.HealthSpare:
+	case health == directory.HealthSpare:
 		return "no data is missing; the broker does not need the damaged checkpoint to start"
 	}
 	return "intact; nothing to repair"
@@ -345,18 +345,18 @@ func printRepaired(s *cli.Session, report []repairedLog, dryRun, printErrors boo
 }
 
 // transactionWarning returns what a loss of records in a log means for transactions or schemas, or "".
-func (l *logs) transactionWarning(i *wal.Inspection) string {
+func (l *logs) transactionWarning(i *directory.Inspection) string {
 	if i.Stored.Partition.Topic == schemas.TopicID {
 		return view.SchemaLossWarning
 	}
 	if i.Stored.Partition.Topic == transactions.TopicID {
 		return view.CoordinatorLossWarning
 	}
-	used := slices.ContainsFunc(i.Checkpoints, func(f wal.CheckpointFound) bool {
+	used := slices.ContainsFunc(i.Checkpoints, func(f directory.CheckpointFound) bool {
 		return f.Checkpoint != nil && f.Checkpoint.Transactions != nil
 	})
 	// The inspection has read these frames, and the repair reports any error in reading them again.
-	_ = l.Frames(i.Stored, 0, func(f wal.Stretch) (bool, error) {
+	_ = l.Frames(i.Stored, 0, func(f directory.Stretch) (bool, error) {
 		used = used || describeFrame(f).Transaction != nil
 		return !used, nil
 	})

@@ -13,7 +13,7 @@ import (
 	"troupe/cmd/troupe/terminal"
 	"troupe/gateway/tools/display"
 	"troupe/partitions/id"
-	"troupe/wal"
+	"troupe/wal/directory"
 )
 
 func logVerifyCommand(s *cli.Session) *cobra.Command {
@@ -101,7 +101,7 @@ type Finding struct {
 }
 
 // verified converts an inspection for output.
-func (l *logs) verified(i *wal.Inspection) verifiedLog {
+func (l *logs) verified(i *directory.Inspection) verifiedLog {
 	v := verifiedLog{
 		Partition: l.title(i.Stored), Replica: i.Stored.Replica, Directory: i.Stored.Path, Base64: display.CodedText(i.Stored.Path), Registered: i.Stored.Registered,
 		Health: i.Health().String(), First: i.First, Last: i.Last, Entries: i.Frames, Batches: i.Batches, Records: i.Records,
@@ -117,14 +117,14 @@ func (l *logs) verified(i *wal.Inspection) verifiedLog {
 // verifyLogs inspects all selected logs and prints the results.
 func verifyLogs(s *cli.Session, l *logs) error {
 	all := []verifiedLog{}
-	worst, damaged, journalLost := wal.HealthWhole, 0, false
+	worst, damaged, journalLost := directory.HealthWhole, 0, false
 	for _, stored := range l.Replicas {
 		i, err := l.Inspect(stored)
 		if err != nil {
 			return err
 		}
 		worst, journalLost = max(worst, i.Health()), journalLost || i.JournalLost
-		if i.Health() >= wal.HealthSpare {
+		if i.Health() >= directory.HealthSpare {
 			damaged++
 		}
 		all = append(all, l.verified(i))
@@ -134,7 +134,7 @@ func verifyLogs(s *cli.Session, l *logs) error {
 		return err
 	}
 	switch {
-	case worst == wal.HealthNewer:
+	case worst == directory.HealthNewer:
 		return fmt.Errorf("cannot verify logs written by a newer version of Troupe (this is %s); nothing was changed",
 			terminal.Version())
 	case problem != nil:

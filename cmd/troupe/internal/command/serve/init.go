@@ -13,7 +13,7 @@ import (
 	"troupe/cmd/troupe/internal/offline"
 	"troupe/cmd/troupe/terminal"
 	"troupe/partitions/id"
-	"troupe/wal"
+	"troupe/wal/directory"
 )
 
 // InitCommand returns `troupe init`.
@@ -65,13 +65,13 @@ func initDirectory(s *cli.Session, path string) error {
 
 // initialize returns the ID of the new broker, or 0 if the directory is already initialized.
 func initialize(path string) (id.Node, error) {
-	switch initialized, err := wal.Initialized(path); {
+	switch initialized, err := directory.Initialized(path); {
 	case err != nil:
 		return 0, broker.CannotOpen(path, err)
 	case initialized:
 		return 0, nil
 	}
-	d, err := wal.OpenDirectory(path, wal.Options{
+	d, err := directory.OpenDirectory(path, directory.Options{
 		Holder: offline.HolderOf("init"), Random: rand.New(rand.NewPCG(rand.Uint64(), rand.Uint64())),
 	})
 	if err != nil {
