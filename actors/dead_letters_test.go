@@ -164,7 +164,7 @@ func TestNewLeaderWritesDeadLetters(t *testing.T) {
 	old := c.leader(q.p)
 	old.kill()
 	b := c.leader(q.p)
-	c.until("the new leader reports the problem", func() bool { return b.node.router.find(q.p).letterStall.Load() != nil })
+	c.until("the new leader reports the problem", func() bool { return b.node.router.find(q.p).queueState.Stall.Load() != nil })
 	old.startAgain()
 	q.expectLetters(q.useDeadLetters(b), "0=a 1=b")
 	q.expectNoProblem()

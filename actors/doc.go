@@ -37,6 +37,8 @@
 //   - beats: the beats between brokers, which stand in for the heartbeats of sleeping partitions.
 //   - slots: limits how many partitions do something at once.
 //   - scrub: verifies old segments.
+//   - compacting: runs the compaction jobs of a replica.
+//   - queueing: reads for queues, and writes their dead letters.
 //   - catchup: reads for followers that lag.
 //   - bucket: confirms, changes and purges the bucket of tiered storage.
 //   - tiering: uploads, reads and repairs a partition's tiered records, with the cache in downloads.
@@ -124,9 +126,9 @@
 //
 // A request about a queue (queue_request.go) goes to the partition's leader like a produce, and may
 // wait there like a fetch. The replica decides it (partitions/replica/queue.go), and the actor runs the
-// reads that it needs (partition_queues.go). A partition with queues takes up to one turn a second
+// reads that it needs (internal/queueing/runner.go). A partition with queues takes up to one turn a second
 // to notice changes in the catalog; one without takes none. The leader produces dead letters through
-// the router (partition_dead_letters.go), and reports failures (dead_letter_problem.go).
+// the router (internal/queueing/dead_letters.go), and reports failures.
 //
 // # Broker failure
 //
@@ -142,9 +144,9 @@
 //
 // # Compaction
 //
-// In a compacted topic the leader appends compaction points (partition_compaction_leader.go), and
+// In a compacted topic the leader appends compaction points (internal/compacting/leader.go), and
 // every replica computes the compacted segments for them in throttled steps on the pool
-// (partition_compaction.go). A replica that needs a snapshot first copies the leader's compacted
+// (internal/compacting/runner.go). A replica that needs a snapshot first copies the leader's compacted
 // segments (partition_pull.go), and a damaged one copies those of any peer
 // (partition_repair_compacted.go).
 package actors

@@ -31,7 +31,7 @@ func (b brokerHost) SendAfter(d time.Duration, to *actor.PID, m any) func() {
 	return b.sendAfter(d, to, m)
 }
 
-// partitionHost implements env.Partition and tiering.Host.
+// partitionHost implements env.Partition, and the hosts of packages compacting, queueing and tiering.
 type partitionHost struct{ p *partition }
 
 func (h partitionHost) Running() bool                    { return h.p.running() }
@@ -49,8 +49,40 @@ func (h partitionHost) Settings() *partitions.Settings  { return h.p.topicSettin
 func (h partitionHost) RebuildAborted(err error) bool   { return h.p.rebuildAborted(err) }
 func (h partitionHost) CarryOut()                       { h.p.carryOutReplica() }
 
+func (h partitionHost) Serving() bool                   { return h.p.serving() }
+func (h partitionHost) SteppingAside() bool             { return h.p.steppingAside() }
+func (h partitionHost) LeadTerm() uint64                { return h.p.leads.Load() }
+func (h partitionHost) Fail(err error)                  { h.p.fail(err) }
+func (h partitionHost) ClientReadError(err error) error { return h.p.clientReadError(err) }
+
+func (h partitionHost) NeedRetention() {
+	if !h.p.retains.Load() {
+		h.p.retains.Store(true)
+	}
+}
+
+func (h partitionHost) StoreTrim(t *replica.Trim) { h.p.storeTrim(t) }
+
+func (h partitionHost) Compacted(a partitions.CompactAnswer) {
+	if q, ok := h.p.finish(a.Request).(*compactRequest); ok {
+		q.respond(a)
+	}
+}
+
 func (h partitionHost) RunJob(kind Work, name string, work func(env.Job) error, done func(error)) {
 	h.p.runJob(kind, name, work, done)
+}
+
+// spaceHost implements compacting.Disk.
+type spaceHost struct{ s *shared }
+
+func (h spaceHost) Space() (partitions.Space, int64) { return h.s.space.space() }
+func (h spaceHost) Full() bool                       { return h.s.space.err() != nil }
+
+func (h spaceHost) Spent(bytes int64) {
+	if h.s.space.spent(bytes) {
+		h.s.send(h.s.diskMonitor, reserveReached{})
+	}
 }
 
 // These methods make an address a scrub.Replica.

@@ -150,7 +150,6 @@ func NewNode(o Options) (*Node, error) {
 	n.shared.openings = slots.New(n.shared.limits.Openings, o.Seams.Clock, n.shared.send)
 	n.shared.creations = slots.NewWaves(n.shared.limits.Births, o.Seams.Clock, n.shared.send)
 	n.shared.removals = slots.New(n.shared.limits.Removals, o.Seams.Clock, n.shared.send)
-	n.shared.initCompactionSlots()
 	n.shared.diskMonitor = o.System.NewLocalPID(o.Name + "/disk-monitor")
 	n.pid = o.System.NewLocalPID(o.Name)
 	n.shared.catchUp = catchup.NewFlow(brokerHost{n.shared}, n.shared.leaders.leader,
@@ -161,6 +160,7 @@ func NewNode(o Options) (*Node, error) {
 	n.router = &Router{shared: n.shared, routing: n.routing, requests: n.requests, view: n.view, down: n.down, members: o.Members}
 	n.shared.router = n.router
 	n.connectTiers()
+	n.shared.connectServices()
 	return n, nil
 }
 

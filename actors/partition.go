@@ -6,6 +6,7 @@ import (
 
 	"github.com/asynkron/protoactor-go/actor"
 
+	"troupe/actors/internal/env"
 	"troupe/actors/internal/slots"
 	"troupe/actors/internal/tiering"
 	"troupe/partitions"
@@ -215,7 +216,7 @@ func (p *partition) open() {
 	p.phase, p.jobs, p.ticks, p.saving = phaseQueued, jobs{}, 0, 0
 	p.pendingFailure = nil
 	for _, f := range p.features() {
-		f.reset()
+		f.Reset()
 	}
 	p.slots = p.openings
 	if p.spec.create && p.spec.survivor == 0 && !p.seams.Disk.Registered(p.replica) {
@@ -245,7 +246,7 @@ func (p *partition) slotGranted(by *slots.Slots) {
 	case by == p.removals && p.phase == phaseRemoving:
 		p.storage.submit(removeRequest{})
 	default:
-		p.compaction.slotGranted(by)
+		p.compaction.SlotGranted(by)
 	}
 }
 
@@ -264,7 +265,7 @@ func (p *partition) opened(m opened) {
 	}
 	p.phase = phaseSettling
 	for _, f := range p.features() {
-		f.start()
+		f.Start()
 	}
 	p.configureReplica()
 	p.updateDiskFull()
@@ -277,7 +278,7 @@ func (p *partition) opened(m opened) {
 
 // configureReplica passes on the settings and the assignment.
 func (p *partition) configureReplica() {
-	// compactionRunner.startJob adds to retains.
+	// NeedRetention adds to retains.
 	p.retains.Store(p.settings.Retention != partitions.Retention{} || p.settings.Tiering.Used)
 	p.ages.Store(p.settings.Retention.ByAge || p.coordination.coordinator != nil)
 	p.current.replica.Configure(p.settings)
@@ -321,7 +322,7 @@ func (p *partition) fail(err error) {
 	p.failure, p.phase = err, phaseEnding
 	p.jobs.cancel()
 	for _, f := range p.features() {
-		f.stop()
+		f.Stop()
 	}
 	if p.shared.ended != nil {
 		p.shared.ended(p.replica)
@@ -361,7 +362,7 @@ func (p *partition) logClosed(m closed) {
 		p.removals.Request(p.replica, p.self, slots.UrgentNone)
 	case p.leaving():
 		p.end(false)
-	case isPermanent(p.failure):
+	case env.IsPermanent(p.failure):
 		p.phase = phaseStopped
 		p.awaitsRestore.Store(false)
 		p.settle()
@@ -446,9 +447,9 @@ func (p *partition) abandon() {
 	why := fmt.Errorf("%w: the partition's replica on this broker was stopped", partitions.ErrUnavailable)
 	p.slots.Release(p.replica)
 	p.removals.Release(p.replica)
-	p.compaction.releaseSlot()
-	p.tier.stop()
-	p.sleeper.stop()
+	p.compaction.ReleaseSlot()
+	p.tier.Stop()
+	p.sleeper.Stop()
 	if p.phase != phaseGone {
 		p.reportProblem("the replica stopped unexpectedly")
 	}

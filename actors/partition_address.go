@@ -6,6 +6,7 @@ import (
 
 	"github.com/asynkron/protoactor-go/actor"
 
+	"troupe/actors/internal/queueing"
 	"troupe/actors/internal/tiering"
 	"troupe/partitions"
 	"troupe/partitions/id"
@@ -30,7 +31,6 @@ type address struct {
 	retains         atomic.Bool   // the replica needs retain messages: its topic has a retention limit, or is compacted or tiered
 	ages            atomic.Bool   // the topic has a time limit, or the partition has a coordinator, whose state expires
 	unindexed       atomic.Bool   // the log has segments to index in the background
-	hasQueues       atomic.Bool   // the replica needs tendQueues
 	leads           atomic.Uint64 // the term in which the replica leads and serves, or 0
 	alone           atomic.Bool   // the replica has not heard from a leader for silentTicks
 	opens           atomic.Int64  // monotonic time at which it first began to open; 0 once it has opened or reported a problem
@@ -49,9 +49,9 @@ type address struct {
 	oldestProducer  atomic.Int64 // see Replica.OldestProducerTime
 	producers       atomic.Int64 // see Replica.ProducerCount
 	times           timeRange
-	damageState     atomic.Pointer[damageState]   // nil until the replica is quarantined
-	compactionStall atomic.Pointer[string]        // why compaction cannot proceed, or nil
-	letterStall     atomic.Pointer[letterStall]   // nil unless dead letters cannot be written
+	damageState     atomic.Pointer[damageState] // nil until the replica is quarantined
+	compactionStall atomic.Pointer[string]      // why compaction cannot proceed, or nil
+	queueState      queueing.Published
 	tierStall       atomic.Pointer[tiering.Stall] // nil unless the leader has a problem with tiered storage
 
 	deleted       atomic.Bool   // the topic is in catalog.State.Deleted; only the catalog actor writes it

@@ -10,6 +10,7 @@ import (
 	"testing"
 	"time"
 
+	"troupe/actors/internal/compacting"
 	"troupe/actors/internal/env"
 	"troupe/partitions"
 	"troupe/partitions/batch"
@@ -328,7 +329,7 @@ func TestPassWaitsForDiskSpace(t *testing.T) {
 	const total, reserve = 100 << 30, 1 << 30
 	b := c.followers()[0]
 	c.put(0, 500, "value")
-	c.disks[b].space = partitions.Space{Directory: "/data", Total: total, Free: reserve + compactionMargin + 5000}
+	c.disks[b].space = partitions.Space{Directory: "/data", Total: total, Free: reserve + compacting.Margin + 5000}
 	c.pass(2 * time.Second)
 	c.disks[b].spaceErr = errors.New("not measured") // so that only the pass's own writes count
 	c.force(b)
@@ -425,26 +426,6 @@ func TestEpochEndInACompactedPartition(t *testing.T) {
 	c.until("answered", func() bool { return len(got.all) > 0 })
 	if a := got.only(t); a.Err != nil || a.Offset < 50 || a.Offset > 61 {
 		t.Errorf("term %d ends at offset 50, got %+v", term, a)
-	}
-}
-
-func TestCompactionPause(t *testing.T) {
-	s := &shared{limits: Limits{CompactionBytes: 10 << 20}}
-	for _, c := range []struct {
-		written int64 // in one tick
-		want    time.Duration
-	}{{0, 0}, {1, 90 * time.Millisecond}, {128 << 10, 40 * time.Millisecond}, {1 << 30, 0}} {
-		s.compactions.written.Store(c.written)
-		s.compactions.tick()
-		if got := s.compactionPause(1<<20, 10*time.Millisecond); got != c.want {
-			t.Errorf("with %d bytes per tick: %v, want %v", c.written, got, c.want)
-		}
-	}
-	for range 200 {
-		s.compactions.tick()
-	}
-	if got := s.compactionPause(1<<30, 0); got != 0 {
-		t.Errorf("10 s after the last write: %v", got)
 	}
 }
 
@@ -591,7 +572,7 @@ func TestComparisonsPostponeCompactionForALimitedTime(t *testing.T) {
 func TestTrimmingPartitionReleasesItsCompactionSlot(t *testing.T) {
 	c := newCompactingCluster(t)
 	leader, absent := c.leader(c.p), c.followers()[0]
-	slots, pool := leader.node.shared.compactions.small, c.pools[leader]
+	slots, pool := leader.node.shared.compactions.Small, c.pools[leader]
 	absent.kill() // this delays the trim
 	c.put(0, 50, "first")
 	c.compact(leader)

@@ -93,12 +93,12 @@ func (h coordinatorHost[Q, A]) respond(n partitions.Request, resp A) {
 	}
 }
 
-func (c *coordination) reset() {
+func (c *coordination) Reset() {
 	*c = coordination{featureBase: c.featureBase, host: c.host, transactions: c.transactions}
 }
 
-// start creates the partition's coordinator, if its topic has one.
-func (c *coordination) start() {
+// Start creates the partition's coordinator, if its topic has one.
+func (c *coordination) Start() {
 	if topic := coordinatorTopicOf(c.partition.Topic); topic != nil {
 		c.topic, c.coordinator = topic, topic.start(c.host.active().replica.StateMachine(), c.limits)
 	}
@@ -194,8 +194,8 @@ func (c *coordination) resigned(s replica.RaftStatus) error {
 	return &partitions.NotLeaderError{Leader: s.LeaderNode, Term: s.Term}
 }
 
-// step carries out the coordinator's outbox until it stays empty.
-func (c *coordination) step() {
+// Step carries out the coordinator's outbox until it stays empty.
+func (c *coordination) Step() {
 	if c.coordinator == nil || !c.host.running() {
 		return
 	}
@@ -206,18 +206,18 @@ func (c *coordination) step() {
 	c.coordinator.report(c.meter)
 }
 
-func (c *coordination) endTurn() (needsTicks bool) {
+func (c *coordination) EndTurn() (needsTicks bool) {
 	return c.coordinator != nil && !c.coordinator.Idle()
 }
 
-func (c *coordination) describe(s *partitions.Status) {
+func (c *coordination) Describe(s *partitions.Status) {
 	if c.coordinator != nil {
 		c.coordinator.describe(s)
 	}
 }
 
-// tick passes the time to the coordinator, except during an election.
-func (c *coordination) tick() {
+// Tick passes the time to the coordinator, except during an election.
+func (c *coordination) Tick() {
 	if c.coordinator == nil {
 		return
 	}

@@ -50,7 +50,7 @@ func (p *partition) deletionChanged() {
 				p.finish(n).reject(errTopicDeleted)
 			}
 		case *queueRequest:
-			p.queues.endWait(q)
+			p.endQueueWait(q)
 		}
 	}
 }

@@ -27,10 +27,10 @@ type lastCopyHost interface {
 	scrubbed(bytes int64, err error)
 }
 
-func (c *lastCopyCheck) reset() { c.busy = false }
-func (c *lastCopyCheck) start() { c.host.active().replica.RequireVerification() }
+func (c *lastCopyCheck) Reset() { c.busy = false }
+func (c *lastCopyCheck) Start() { c.host.active().replica.RequireVerification() }
 
-func (c *lastCopyCheck) tick() {
+func (c *lastCopyCheck) Tick() {
 	if c.busy || !c.host.running() {
 		return
 	}

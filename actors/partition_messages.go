@@ -53,7 +53,7 @@ func (p *partition) work(message any) {
 		}
 		p.storageReported(message)
 		for _, f := range p.features() {
-			f.handle(message)
+			f.Handle(message)
 		}
 	}
 }
@@ -71,7 +71,7 @@ func (p *partition) tick() {
 	p.current.replica.Tick(p.seams.Clock.Now().Elapsed)
 	p.watchFollowers()
 	for _, f := range p.features() {
-		f.tick()
+		f.Tick()
 	}
 	if p.pendingFailure != nil && !p.handOver() {
 		p.fail(p.pendingFailure)
@@ -135,7 +135,7 @@ func (p *partition) finishTurn() {
 	p.carryOutReplica()
 	p.publishRaftStatus()
 	for _, f := range p.features() {
-		f.step()
+		f.Step()
 	}
 	p.yieldLeadership()
 	p.windDown()
@@ -145,7 +145,7 @@ func (p *partition) finishTurn() {
 	}
 	needsTicks := false
 	for _, f := range p.features() {
-		needsTicks = f.endTurn() || needsTicks
+		needsTicks = f.EndTurn() || needsTicks
 	}
 	p.scheduleTicks(needsTicks)
 	p.publishLimitUsage()
@@ -163,7 +163,7 @@ func (p *partition) finishTurn() {
 
 // carryOutReplica carries out the replica's Outbox.
 func (p *partition) carryOutReplica() {
-	p.queues.serve()
+	p.queues.Serve()
 	out := p.current.replica.Outbox()
 	p.publishBounds()
 	p.postMessages(out.Messages)
@@ -182,7 +182,7 @@ func (p *partition) carryOutReplica() {
 		p.storage.submit(saveRequest{instance: p.instance, checkpoint: out.Checkpoint})
 	}
 	if out.Trim != nil && out.Trim.Compacted() {
-		p.compaction.prepareTrim(out.Trim)
+		p.compaction.PrepareTrim(out.Trim)
 	} else if out.Trim != nil {
 		p.prepareTrim(out.Trim)
 	}
@@ -210,14 +210,14 @@ func (p *partition) carryOutReplica() {
 	for _, r := range out.PointReads {
 		p.backlogs.sender.ReadPoint(r)
 	}
-	p.queues.carryOut(&out)
+	p.queues.CarryOut(&out)
 	for _, s := range out.Searches {
 		p.search(s)
 	}
 	if out.Survey != nil {
 		p.survey(out.Survey)
 	}
-	p.compaction.carryOut(&out)
+	p.compaction.CarryOut(&out)
 	if out.Pull != nil {
 		p.transfer.startPull(*out.Pull)
 	}
@@ -276,7 +276,7 @@ func (p *partition) serveDescribe(q *describeRequest) {
 		s.Parked += p.route.watches.waiting()
 		s.Problem = cmp.Or(p.readProblem(), p.retentionPaused(p.address))
 		for _, f := range p.features() {
-			f.describe(&s)
+			f.Describe(&s)
 		}
 	case p.phase == phaseQuarantined:
 		s = p.current.quarantine.Status(s)
@@ -306,7 +306,7 @@ func (p *partition) completeParked() {
 				p.completeEmpty(q)
 			}
 		case *queueRequest:
-			p.queues.endWait(q)
+			p.endQueueWait(q)
 		}
 	}
 }
@@ -327,7 +327,7 @@ func (p *partition) yieldLeadership() {
 // leadership if another replica can take it, and saves a last checkpoint, so that the next start
 // needs no replay. Then the log closes.
 func (p *partition) windDown() {
-	if !p.leaving() || !p.running() || len(p.waiting) > 0 || p.queues.letters.producing > 0 || p.handOver() {
+	if !p.leaving() || !p.running() || len(p.waiting) > 0 || p.queues.Producing() || p.handOver() {
 		return
 	}
 	if p.exit == exitLeaving {

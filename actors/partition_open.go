@@ -95,7 +95,7 @@ func (p *replicaSpec) start(s *shared, log partitions.Log, o openRequest) (*repl
 		Prove: o.afterFailure, Congested: s.congested, Buffers: s.entryBuffers(), SerialWrites: true, Queues: s.queueConfig,
 		ExtendCheckpoints: func() bool { return s.level() >= catalog.GapCounts }, FollowerReads: s.followerReads,
 		Demoted: s.demoted, MayCheckpoint: s.checkpoints.allow, RoundTrip: s.roundTrip, WriteTime: s.peerWriteTime,
-		Clock: s.clocks.status, ScheduleCacheBytes: s.scheduleCacheBytes,
+		Clock: s.clocks.status, ScheduleCacheBytes: s.queueing.ScheduleCacheBytes,
 		Integrity: func() bool { return s.level() >= catalog.Integrity }, Restored: s.restored(p.address.partition),
 		ExtendMessages: func() bool { return s.level() >= catalog.Maintenance },
 		Readmitted:     !s.readmission.withAll && s.readmission.active.Load(),

@@ -4,6 +4,7 @@ import (
 	"errors"
 	"fmt"
 
+	"troupe/actors/internal/env"
 	"troupe/partitions"
 )
 
@@ -38,7 +39,7 @@ func (p *partition) advice() string {
 	case errors.Is(p.failure, partitions.ErrDiskFull):
 		return "free up disk space, or move replicas with `troupe cluster drain ID`; " +
 			"the partition then resumes automatically"
-	case isPermanent(p.failure):
+	case env.IsPermanent(p.failure):
 		return "the log is closed and its data is intact; report this as a bug and include the broker's log"
 	}
 	return "the partition is reopened automatically; check the disk if this persists"
@@ -46,7 +47,7 @@ func (p *partition) advice() string {
 
 func (p *partition) failureKind() string {
 	switch {
-	case isPermanent(p.failure):
+	case env.IsPermanent(p.failure):
 		return "stopped permanently: "
 	case errors.Is(p.failure, partitions.ErrDiskFull):
 		return "out of disk space: "
@@ -62,7 +63,7 @@ func (p *partition) notServingError() error {
 		return p.leaveReason()
 	case p.failure == nil:
 		return fmt.Errorf("%w: the partition is opening", partitions.ErrNotReady)
-	case isPermanent(p.failure):
+	case env.IsPermanent(p.failure):
 		return fmt.Errorf("%w: %v", partitions.ErrUnavailable, p.failure)
 	}
 	return fmt.Errorf("%w: the partition is restarting after an error: %v", partitions.ErrNotReady, p.failure)

@@ -49,7 +49,7 @@ func (t *segmentTransfer) startPull(want replica.Pull) {
 		t.pull = u
 		t.log.Info("copying compacted segments from the leader",
 			"partition", t.title(t.partition), "broker", want.Node.String(), "offset", int64(want.End))
-		t.compaction.suspend(func() { t.attemptPull(u) })
+		t.compaction.Suspend(func() { t.attemptPull(u) })
 		return
 	}
 	moved := want.Node != u.Node
@@ -151,5 +151,5 @@ func (t *segmentTransfer) endPull() {
 	if strings.HasPrefix(t.readProblem(), pullProblem) {
 		t.host.reportProblem(t.host.checkpointProblem())
 	}
-	t.compaction.resume()
+	t.compaction.Resume()
 }

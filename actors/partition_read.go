@@ -107,7 +107,7 @@ func (p *partition) retain() {
 		agreed := p.clocks.agrees() // first, so that it cannot vouch for a reading from before a correction
 		p.current.replica.Retain(p.seams.Clock.Now(), agreed)
 		p.expire()
-		p.compaction.checkDue()
+		p.compaction.CheckDue()
 		p.tier.runner.CheckDue()
 		now := p.seams.Clock.Now()
 		if pause, known := p.current.replica.RetentionPause(now); known {

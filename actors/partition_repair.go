@@ -50,7 +50,7 @@ type repairHost interface {
 	reopenRepaired()
 }
 
-func (r *logRepair) reset() {
+func (r *logRepair) Reset() {
 	*r = logRepair{featureBase: r.featureBase, host: r.host, transfer: r.transfer}
 }
 
@@ -81,8 +81,8 @@ type (
 	}
 )
 
-// handle handles the messages of a repair.
-func (r *logRepair) handle(message any) {
+// Handle handles the messages of a repair.
+func (r *logRepair) Handle(message any) {
 	_, instance := r.host.ref()
 	switch m := message.(type) {
 	case entriesFetched:

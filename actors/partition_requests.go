@@ -74,12 +74,12 @@ func (p *partition) handle(q request, now partitions.Moment) {
 		case coordinatorRequest:
 			p.coordination.submit(q)
 		case *queueRequest:
-			p.queues.submit(q, now)
+			p.submitQueueRequest(q, now)
 		case *producersRequest:
 			p.scanProducers(q)
 		case *compactRequest:
 			q.passTo(p.current.replica, now)
-			p.compaction.checkDue()
+			p.compaction.CheckDue()
 		case *tierRepairRequest:
 			resp := p.tier.runner.ServeRepair(q.req)
 			p.finish(q.number())
@@ -173,7 +173,7 @@ func (p *partition) giveUp(n partitions.Request) {
 		p.coordination.abandonWait(q)
 		return
 	case *queueRequest:
-		p.queues.endWait(q)
+		p.endQueueWait(q)
 		return
 	}
 	for i, h := range p.held {

@@ -55,13 +55,13 @@ type sleepHost interface {
 // unknownAbsent is a value of sleepRunner.absent that makes the next sleep take samples.
 const unknownAbsent = ^uint64(0)
 
-func (r *sleepRunner) reset() { *r = sleepRunner{featureBase: r.featureBase, host: r.host} }
+func (r *sleepRunner) Reset() { *r = sleepRunner{featureBase: r.featureBase, host: r.host} }
 
-// start wakes a leader that sleeps without this replica.
-func (r *sleepRunner) start() { r.notifyAll() }
+// Start wakes a leader that sleeps without this replica.
+func (r *sleepRunner) Start() { r.notifyAll() }
 
-// stop wakes the replicas that rely on this one.
-func (r *sleepRunner) stop() {
+// Stop wakes the replicas that rely on this one.
+func (r *sleepRunner) Stop() {
 	if r.open || r.sleep.offers.Load() {
 		r.notifyAll()
 	}
@@ -86,7 +86,7 @@ func (r *sleepRunner) post(n replica.SleepNotice) {
 	r.peers.to(n.Node).beats.Post(beats.Notice{Partition: r.partition, Term: n.Term, Round: n.Round})
 }
 
-func (r *sleepRunner) handle(message any) {
+func (r *sleepRunner) Handle(message any) {
 	if _, ok := message.(contactsChanged); ok && r.host.running() {
 		r.host.active().replica.Sleep().CheckContacts(r.seams.Clock.Now().Elapsed)
 	}
@@ -95,13 +95,13 @@ func (r *sleepRunner) handle(message any) {
 // beginTurn brings a sleeping replica up to date before it gets messages or requests.
 func (r *sleepRunner) beginTurn() {
 	if r.open {
-		r.handle(contactsChanged{})
+		r.Handle(contactsChanged{})
 	}
 }
 
-// endTurn publishes the replica's part in the sleep. One that has just begun gets another tick, because
+// EndTurn publishes the replica's part in the sleep. One that has just begun gets another tick, because
 // the linkWatch may have passed it over meanwhile.
-func (r *sleepRunner) endTurn() (needsTicks bool) {
+func (r *sleepRunner) EndTurn() (needsTicks bool) {
 	replica := r.host.active().replica
 	s, raft := replica.Sleep().Status(), replica.RaftStatus()
 	if raft.Applied != r.applied {

@@ -3,6 +3,7 @@ package actors
 import (
 	"sync/atomic"
 
+	"troupe/actors/internal/queueing"
 	"troupe/actors/internal/scrub"
 	"troupe/partitions"
 	"troupe/partitions/replica"
@@ -73,7 +74,7 @@ func (p *partition) scheduleTicks(needsTicks bool) {
 // endReceive lists the partition in the ticker's agenda, so that it sees what the turn has published.
 func (p *partition) endReceive(message any) {
 	switch message.(type) {
-	case tick, wake, retain, tendQueues, contactsChanged, unreachable, dropCache, scrub.Measure:
+	case tick, wake, retain, queueing.Tend, contactsChanged, unreachable, dropCache, scrub.Measure:
 		// The sleepRunner notes if they have applied an entry.
 	default:
 		p.schedule.noteChange()

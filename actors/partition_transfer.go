@@ -5,6 +5,7 @@ import (
 	"fmt"
 	"time"
 
+	"troupe/actors/internal/compacting"
 	"troupe/actors/internal/env"
 	"troupe/actors/internal/scrub"
 	"troupe/partitions"
@@ -21,7 +22,7 @@ import (
 type segmentTransfer struct {
 	featureBase
 	host       transferHost
-	compaction *compactionRunner // suspended during a pull
+	compaction *compacting.Runner // suspended during a pull
 
 	pull     *pull     // nil unless a snapshot waits for compacted segments
 	download *download // nil unless one is running
@@ -37,9 +38,9 @@ type transferHost interface {
 	checkpointProblem() string
 }
 
-func (t *segmentTransfer) reset() { t.pull, t.download = nil, nil }
+func (t *segmentTransfer) Reset() { t.pull, t.download = nil, nil }
 
-func (t *segmentTransfer) stop() {
+func (t *segmentTransfer) Stop() {
 	t.pull = nil
 	t.download.end(env.ErrJobCanceled)
 }

@@ -484,7 +484,7 @@ func TestDeletedQueueLeavesNothing(t *testing.T) {
 		t.Errorf("the waiting request: %v", err)
 	}
 	for _, b := range c.brokers {
-		if states[b.id] != 0 || b.node.router.find(q.p).hasQueues.Load() {
+		if states[b.id] != 0 || b.node.router.find(q.p).queueState.HasQueues.Load() {
 			t.Errorf("broker %d still has the state of %d queues, or tends them", b.id, states[b.id])
 		}
 	}

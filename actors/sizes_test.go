@@ -5,6 +5,7 @@ import (
 	"testing"
 	"time"
 
+	"troupe/actors/internal/compacting"
 	"troupe/partitions/catalog"
 	"troupe/partitions/sizing"
 )
@@ -77,16 +78,17 @@ func TestCompactionsRunConcurrentlyIfTheyFit(t *testing.T) {
 	for _, want := range []int64{count, 2, 1} {
 		each(func() { c.put(0, 100, "value") })
 		// The space is a little short for one more pass.
-		b.disk.space.Free = s.compactionFloor() + (want*concurrentSpaceFactor+3)*c.log(b).Size().Bytes
+		b.disk.space.Free = s.compactions.Floor() + (want*compacting.ConcurrentSpaceFactor+3)*c.log(b).Size().Bytes
 		c.pass(2 * time.Second)
 		c.pools[b].stalled = true
 		each(func() { c.force(b) })
 		c.pass(2 * time.Second)
-		if got := s.compactions.passes.Load(); got != want || len(c.pools[b].held) != int(want) {
-			t.Fatalf("%d passes and %d jobs at once, want %d", got, len(c.pools[b].held), want)
+		if got := len(c.pools[b].held); got != int(want) {
+			t.Fatalf("%d jobs at once, want %d", got, want)
 		}
-		s.compactions.recent.Store(1)
-		if got := s.compactionPause(s.limits.CompactionBytes, 0).Round(time.Millisecond); got.Seconds() != float64(want) {
+		s.compactions.CountAppended(1)
+		s.compactions.Tick()
+		if got := s.compactions.Pause(s.limits.CompactionBytes, 0).Round(time.Millisecond); got.Seconds() != float64(want) {
 			t.Errorf("each of %d passes pauses for %v after a second's worth of I/O", want, got)
 		}
 		c.pools[b].release()

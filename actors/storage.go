@@ -221,7 +221,7 @@ func (s *shared) committed(writes []partitions.Write, took time.Duration) {
 	}
 	s.meter.Synced(took, entries)
 	if batches {
-		s.compactions.written.Add(bytes)
+		s.compactions.CountAppended(bytes)
 	}
 	if s.space.spent(bytes) {
 		s.send(s.diskMonitor, reserveReached{})

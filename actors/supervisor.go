@@ -11,9 +11,11 @@ import (
 	"github.com/asynkron/protoactor-go/actor"
 
 	"troupe/actors/internal/catchup"
+	"troupe/actors/internal/compacting"
 	"troupe/actors/internal/demotion"
 	"troupe/actors/internal/downloads"
 	"troupe/actors/internal/env"
+	"troupe/actors/internal/queueing"
 	"troupe/actors/internal/scrub"
 	"troupe/actors/internal/slots"
 	"troupe/actors/internal/tiering"
@@ -44,7 +46,7 @@ type shared struct {
 	readmission readmissionState
 	abandoned   *abandonedLogs
 	catchUp     *catchup.Flow
-	compactions compactionLimiter
+	compactions *compacting.Services
 	checkpoints checkpointLimiter
 	agenda      agenda
 	router      *Router
@@ -53,8 +55,7 @@ type shared struct {
 	scrubState  scrub.State
 	inflate     inflater
 	excerpts    excerpts
-	schedules   scheduleCaches
-	queueCaches atomic.Int64 // the cached bytes of the partitions that have queues
+	queueing    *queueing.Services
 	ahead       readAhead
 	tiers       *tiering.Services
 	tierCache   *downloads.Cache
@@ -159,13 +160,6 @@ func asError(reason any) error {
 		return fmt.Errorf("%w: %w", errPanicked, err)
 	}
 	return fmt.Errorf("%w: %v", errPanicked, reason)
-}
-
-// isPermanent reports whether a failure must not be retried: a broken invariant, or a log from a
-// newer version or another place.
-func isPermanent(err error) bool {
-	var broken *partitions.InvariantError
-	return errors.As(err, &broken) || errors.Is(err, partitions.ErrNewer) || errors.Is(err, partitions.ErrMisplaced)
 }
 
 // delay returns the back-off before attempt n, counted from 1. It doubles up to RestartDelayMost.

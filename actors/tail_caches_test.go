@@ -51,7 +51,7 @@ func TestQueueCachesAreBoundedBetweenTicks(t *testing.T) {
 		got, _ := q.send(b, acquireRequest(1))
 		c.run() // no time passes
 		q.expect(got.only(t), want)
-		if cached := b.node.shared.queueCaches.Load(); cached >= int64(len(value)) {
+		if cached := b.node.shared.queueing.CachedBytes(); cached >= int64(len(value)) {
 			t.Errorf("%d bytes are cached after the delivery of %s", cached, want)
 		}
 	}

@@ -5,6 +5,7 @@ import (
 
 	"github.com/asynkron/protoactor-go/actor"
 
+	"troupe/actors/internal/queueing"
 	"troupe/actors/internal/tiering"
 	"troupe/partitions"
 	"troupe/partitions/catalog"
@@ -83,8 +84,7 @@ func (t *ticker) tick() {
 	if read, withheld := t.catchUp.Tick(t.roundTrip); read > 0 || withheld > 0 {
 		t.meter.CaughtUp(read, withheld)
 	}
-	t.compactions.tick()
-	t.checkpoints.tick(t.compactions.recent.Load() > 0)
+	t.checkpoints.tick(t.compactions.Tick())
 	t.sinceJournal = (t.sinceJournal + 1) % journalTicks
 	if t.sinceJournal == 0 {
 		t.tickJournal()
@@ -104,7 +104,7 @@ func (t *ticker) tick() {
 	if t.sinceRetained == 0 || t.clocks.verdict.Load() == nil {
 		t.compareClocks()
 	}
-	t.sinceTended = (t.sinceTended + 1) % tendTicks
+	t.sinceTended = (t.sinceTended + 1) % queueing.TendTicks
 	view := t.routing.published.Load()
 	visited := t.tickPartitions(view, t.tickLinks())
 	if t.sinceRetained == 0 {
@@ -202,8 +202,8 @@ func (t *ticker) scanPartitions(view *routingView) {
 func (t *ticker) tendQueues(all []*address) {
 	sleeps := t.sleeps()
 	for _, a := range all {
-		if s := &a.schedule; a.hasQueues.Load() && (!sleeps || s.choreDue(&s.tendedAt, t.last)) {
-			t.send(a.pid, tendQueues{})
+		if s := &a.schedule; a.queueState.HasQueues.Load() && (!sleeps || s.choreDue(&s.tendedAt, t.last)) {
+			t.send(a.pid, queueing.Tend{})
 		}
 	}
 }

@@ -88,7 +88,7 @@ var plantedInCompaction = []bug{
 	},
 	{
 		name:    "a leader compacts by outdated settings",
-		changes: []change{{"actors/partition_compaction_leader.go", "case err == nil && plan.Proposes():", "case false:"}},
+		changes: []change{{"actors/internal/compacting/leader.go", "case err == nil && plan.Proposes():", "case false:"}},
 		found:   []string{"compacted-unasked"}, scenario: "compacted_policy_off",
 	},
 }

@@ -1,6 +1,7 @@
 package env
 
 import (
+	"errors"
 	"fmt"
 	"sync/atomic"
 	"time"
@@ -44,4 +45,11 @@ type Partition interface {
 	Resumer() func(do func())
 	// NoteDamage makes the replica step aside if err reports damage.
 	NoteDamage(err error)
+}
+
+// IsPermanent reports whether a failure must not be retried: a broken invariant, or a log from a
+// newer version or another place.
+func IsPermanent(err error) bool {
+	var broken *partitions.InvariantError
+	return errors.As(err, &broken) || errors.Is(err, partitions.ErrNewer) || errors.Is(err, partitions.ErrMisplaced)
 }

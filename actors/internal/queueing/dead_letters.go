@@ -1,4 +1,4 @@
-package actors
+package queueing
 
 import (
 	"errors"
@@ -59,13 +59,13 @@ func (w *letterWriter) restart() { w.producer, w.sequence, w.unconfirmed = 0, 0,
 // letterJob is one run of a queues.DeadLetters. Its methods run in the partition's actor.
 type letterJob struct {
 	*queues.DeadLetters
-	r *queueRunner
+	r *Runner
 	w *letterWriter
 }
 
 // writeDeadLetters starts a job of the replica's.
-func (r *queueRunner) writeDeadLetters(job *queues.DeadLetters) {
-	w, term := r.letters.byQueue[job.Queue], r.host.active().replica.RaftStatus().Term
+func (r *Runner) writeDeadLetters(job *queues.DeadLetters) {
+	w, term := r.letters.byQueue[job.Queue], r.host.Replica().RaftStatus().Term
 	if w == nil || w.term != term || w.generation != job.Generation {
 		if r.letters.byQueue == nil {
 			r.letters.byQueue = map[queues.ID]*letterWriter{}
@@ -73,12 +73,12 @@ func (r *queueRunner) writeDeadLetters(job *queues.DeadLetters) {
 		w = &letterWriter{term: term, generation: job.Generation}
 		r.letters.byQueue[job.Queue] = w
 	}
-	r.host.resumer()(letterJob{job, r, w}.start) // in a later turn, because it may call the replica
+	r.host.Resumer()(letterJob{job, r, w}.start) // in a later turn, because it may call the replica
 }
 
 func (j letterJob) start() {
 	r, w := j.r, j.w
-	state := r.router.Catalog()
+	state := r.services.Router.Catalog()
 	topic, err := deadLetterTopic(state, j.Config)
 	if err != nil {
 		j.fail(err)
@@ -92,7 +92,7 @@ func (j letterJob) start() {
 	}
 	switch source := state.Topics.At(r.partition.Topic); {
 	case source == nil:
-		j.fail(unknown(r.partition))
+		j.fail(fmt.Errorf("partition %v: %w", r.partition, partitions.ErrUnknownTopic))
 	case w.unconfirmed != nil:
 		j.produce(w.unconfirmed)
 	case w.producer == 0:
@@ -128,8 +128,8 @@ func deadLetterTopic(state *catalog.State, c *queues.Config) (*catalog.Topic, er
 }
 
 func (j letterJob) initProducer() {
-	resume := j.r.host.resumer()
-	j.r.router.InitProducer(func(producer id.Producer, _ int16, err error) {
+	resume := j.r.host.Resumer()
+	j.r.services.Router.InitProducer(func(producer id.Producer, _ int16, err error) {
 		resume(func() {
 			if err != nil {
 				j.fail(err)
@@ -145,8 +145,8 @@ func (j letterJob) initProducer() {
 func (j letterJob) build(source *catalog.Topic, settings partitions.Settings, copies bool) {
 	r, producer, sequence := j.r, j.w.producer, j.w.sequence
 	o := queues.LetterOptions{
-		Topic: source.Name, Partition: r.partition.Number, Lend: r.inflate.lend, Now: r.clocks.forClients().Time,
-		MaxBatchBytes: settings.MaxBatchBytes, RequireKey: settings.RequireKey, Cluster: r.router.Catalog().Cluster,
+		Topic: source.Name, Partition: r.partition.Number, Lend: r.services.Lend, Now: r.services.Router.Now().Time,
+		MaxBatchBytes: settings.MaxBatchBytes, RequireKey: settings.RequireKey, Cluster: r.services.Router.Catalog().Cluster,
 		Copy: copies, OriginalsExpire: source.InheritsExpiry(),
 	}
 	var b letterBatch
@@ -163,9 +163,9 @@ func (j letterJob) build(source *catalog.Topic, settings partitions.Settings, co
 		return err
 	}, Done: func(err error) {
 		switch {
-		case !r.host.running():
+		case !r.host.Running():
 		case err != nil:
-			r.host.noteDamage(err)
+			r.host.NoteDamage(err)
 			j.fail(err)
 		default:
 			j.produce(&b)
@@ -188,13 +188,13 @@ func compressLetters(plain []byte, settings partitions.Settings) []byte {
 }
 
 func (j letterJob) produce(b *letterBatch) {
-	if j.r.leads.Load() != uint64(j.w.term) || j.r.host.leaving() { // the next leader writes the same dead letters
-		j.r.host.active().replica.Queues().DeadLettersDone(j.DeadLetters, 0, "")
+	if j.r.host.LeadTerm() != uint64(j.w.term) || j.r.host.Leaving() { // the next leader writes the same dead letters
+		j.r.host.Replica().Queues().DeadLettersDone(j.DeadLetters, 0, "")
 		return
 	}
 	j.r.letters.producing++
-	resume := j.r.host.resumer()
-	j.r.router.Produce(j.w.target, partitions.Produce{
+	resume := j.r.host.Resumer()
+	j.r.services.Router.Produce(j.w.target, partitions.Produce{
 		Batch: b.bytes, Acks: partitions.AcksQuorum, ExpectEnd: partitions.NoExpectation, Renamed: j.w.renamed,
 	}, func(a partitions.ProduceAnswer) { resume(func() { j.produced(b, a.Err) }) })
 }
@@ -206,7 +206,7 @@ func (j letterJob) produced(b *letterBatch, err error) {
 	case err == nil:
 		w.sequence, w.unconfirmed = batch.NextSequence(w.sequence, b.count), nil
 		j.r.lettersWritten(j.Queue, w)
-		j.r.host.active().replica.Queues().DeadLettersDone(j.DeadLetters, b.through, "")
+		j.r.host.Replica().Queues().DeadLettersDone(j.DeadLetters, b.through, "")
 		return
 	case errors.Is(err, partitions.ErrOutcomeUnknown):
 		w.unconfirmed = b
@@ -230,6 +230,6 @@ func mayRetryBatch(err error) bool {
 
 func (j letterJob) fail(err error) {
 	problem := fmt.Sprintf("cannot write dead letters to topic %q: %v", j.Config.DeadLetterTopic, err)
-	j.w.failed(problem, j.r.seams.Clock.Now().Elapsed)
-	j.r.host.active().replica.Queues().DeadLettersDone(j.DeadLetters, 0, problem)
+	j.w.failed(problem, j.r.services.Broker.Now().Elapsed)
+	j.r.host.Replica().Queues().DeadLettersDone(j.DeadLetters, 0, problem)
 }
