@@ -82,7 +82,7 @@
 //
 // The client library adds a record to its partition's batch (gateway/client/partition_producer.go)
 // and sends the batch to the leader if it knows it, else to any broker. The session
-// (gateway/session.go) validates all records first (gateway/produce.go). The router (router.go)
+// (gateway/native/session.go) validates all records first (gateway/native/produce.go). The router (router.go)
 // queues the batch for the partition's actor, or forwards it to the leader's broker
 // (router_forward.go).
 //

@@ -7,15 +7,18 @@ import (
 	"sync"
 	"time"
 
+	"troupe/gateway/exchange"
 	"troupe/gateway/protocol"
 )
 
 // Absent sends the error from why to every client that connects to l, until ctx ends. It is for a
 // broker that cannot serve yet. The listener stays open for the Server that takes it over. The
-// error should be retriable.
-func Absent(ctx context.Context, l *net.TCPListener, e Encryption, limits Limits, why func() *protocol.Error) {
+// error should be retriable. It is sent as a frame of the native protocol, which p must be.
+func Absent(ctx context.Context, l *net.TCPListener, p exchange.Protocol, e Encryption, limits Limits,
+	why func() *protocol.Error,
+) {
 	limits = limits.WithDefaults()
-	from := port{Encryption: e, protocol: nativeProtocol{limits}, handshakes: newHandshakeSlots()}
+	from := port{Encryption: e, protocol: p, handshakes: newHandshakeSlots()}
 	woken := make(chan struct{})
 	context.AfterFunc(ctx, func() {
 		_ = l.SetDeadline(time.Now())

@@ -12,6 +12,7 @@ import (
 
 	"troupe/gateway/access"
 	"troupe/gateway/exchange"
+	"troupe/gateway/native"
 	"troupe/gateway/protocol"
 )
 
@@ -25,10 +26,10 @@ func TestCertificatesLogIn(t *testing.T) {
 		code     protocol.Code
 		wantText string
 	}{
-		{access.CommonName, nativeProtocol{}, "audit.user=ann", protocol.CodeNotAuthorized, `user "ann"`},
-		{access.DistinguishedName, nativeProtocol{}, `audit.user="CN=ann,O=Example"`, protocol.CodeNotAuthorized, `user "CN=ann,O=Example"`},
+		{access.CommonName, native.Protocol{}, "audit.user=ann", protocol.CodeNotAuthorized, `user "ann"`},
+		{access.DistinguishedName, native.Protocol{}, `audit.user="CN=ann,O=Example"`, protocol.CodeNotAuthorized, `user "CN=ann,O=Example"`},
 		{access.DistinguishedName, silentProtocol{}, `audit.user="CN=ann,O=Example"`, protocol.CodeNotAuthorized, `user "CN=ann,O=Example"`},
-		{access.AlternativeName, nativeProtocol{}, "no subject alternative name", protocol.CodeLoginRequired, "no subject alternative name"},
+		{access.AlternativeName, native.Protocol{}, "no subject alternative name", protocol.CodeLoginRequired, "no subject alternative name"},
 	} {
 		synctest.Test(t, func(t *testing.T) {
 			s := secure(t, newFakeBroker(t), Limits{}, false, c.proto)

@@ -23,7 +23,7 @@ func (r *configRecorder) Begin(c exchange.ConnConfig) exchange.Conversation {
 func TestAwaitEndsWithGrantTimeoutOrDrain(t *testing.T) {
 	synctest.Test(t, func(t *testing.T) {
 		s, _ := serve(t, newFakeBroker(t), Limits{})
-		recorder := &configRecorder{Protocol: s.portOf(Listener{}).protocol}
+		recorder := &configRecorder{Protocol: s.portOf(s.listen(nil)).protocol}
 		client, server := net.Pipe()
 		defer client.Close()
 		c := newConnection(s, server, s.portOf(Listener{Language: recorder}))

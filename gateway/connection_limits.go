@@ -4,6 +4,7 @@ import (
 	"fmt"
 	"time"
 
+	"troupe/gateway/exchange"
 	"troupe/partitions"
 )
 
@@ -63,10 +64,10 @@ func (s *Server) Problems() []string {
 	busiest, fromAddress := s.busiestAddress()
 	switch user, count := s.users.busiest(); {
 	case count > fromAddress:
-		busiest = "user " + quote(user)
+		busiest = "user " + exchange.Quote(user)
 	case count > 0:
-		busiest += " (among users, " + quote(user) + ")"
+		busiest += " (among users, " + exchange.Quote(user) + ")"
 	}
 	return []string{fmt.Sprintf("new clients are refused at the limit of %d connections, and %s has the most; %s",
-		s.limits.Connections, busiest, connectionAdvice)}
+		s.limits.Connections, busiest, exchange.ConnectionAdvice)}
 }

@@ -9,19 +9,28 @@ import (
 	"testing/synctest"
 	"time"
 
+	"troupe/gateway/native"
 	"troupe/gateway/protocol"
 	"troupe/partitions"
-	"troupe/partitions/catalog"
 )
+
+// viewedBroker reports a given view of its cluster.
+type viewedBroker struct {
+	*fakeBroker
+	view partitions.ClusterView
+}
+
+func (b viewedBroker) Cluster() partitions.ClusterView { return b.view }
 
 func TestConnectionLimitIsReported(t *testing.T) {
 	synctest.Test(t, func(t *testing.T) {
-		s, dial := serve(t, newFakeBroker(t), Limits{Connections: 5})
+		b := newFakeBroker(t)
+		s, dial := serve(t, b, Limits{Connections: 5})
 		expect := func(when string, notices, problems int) {
 			t.Helper()
 			synctest.Wait()
 			view := partitions.ClusterView{Nodes: []partitions.NodeView{{Node: 2, NearLimits: s.LimitUsage()}}}
-			got := limitNotices(catalog.NewStateMachine().State(), view, 9, 9)
+			got := native.DescribeCluster(viewedBroker{b, view}).Notices
 			if len(got) != notices || len(s.Problems()) != problems ||
 				notices > 0 && !strings.HasPrefix(got[0], "broker 0000000000000002 has ") {
 				t.Errorf("%s: notices %q, problems %q", when, got, s.Problems())
@@ -50,7 +59,7 @@ func TestSpareConnections(t *testing.T) {
 			for range others {
 				dial().hello()
 			}
-			operators := s.portOf(Listener{Spare: 2})
+			operators := s.portOf(Listener{Language: native.Protocol{}, Spare: 2})
 			for i := range want + 1 {
 				client, server := net.Pipe()
 				t.Cleanup(func() { client.Close() })
@@ -74,7 +83,7 @@ func TestServeUntilClosesOnlyItsOwnClients(t *testing.T) {
 	ctx, cancel := context.WithCancel(t.Context())
 	defer cancel()
 	served := make(chan error)
-	go func() { served <- s.ServeUntil(ctx, Listener{Listener: listener}) }()
+	go func() { served <- s.ServeUntil(ctx, s.listen(listener)) }()
 	conn, err := net.Dial("tcp", listener.Addr().String())
 	if err != nil {
 		t.Fatal(err)

@@ -12,19 +12,19 @@ import (
 	"troupe/partitions/catalog"
 )
 
-// HTTPPort admits the clients of an HTTP listener, whose handler serves them through sessions from Begin.
+// HTTPPort admits the clients of an HTTP listener, whose handler serves them through sessions from native.Begin.
 // They share the server's login rates, quotas, memory, connection limit per user and list of clients.
 type HTTPPort struct {
 	server *Server
 	logins httpport.Logins
 
 	mu        sync.Mutex
-	rotations rotations // of all sessions
+	rotations exchange.Rotations // of all sessions
 }
 
 // NewHTTPPort returns the port for a listener's policy. plain allows requests without TLS.
 func (s *Server) NewHTTPPort(policy *access.Policy, plain bool) *HTTPPort {
-	return &HTTPPort{server: s, rotations: rotations{scale: 32}, logins: httpport.Logins{
+	return &HTTPPort{server: s, rotations: exchange.Rotations{Scale: 32}, logins: httpport.Logins{
 		Broker: s.broker, Policy: policy, Plain: plain, BeginLogin: s.logins.Begin, Service: "REST",
 		Advice: "log in with HTTP Basic authentication, a bearer token or a client certificate",
 	}}
@@ -72,7 +72,7 @@ func (p *HTTPPort) Connect(client *access.Identity, address string) (_ exchange.
 	s, user := p.server, client.User()
 	if limit := s.users.limit(s.broker.Catalog().Security); user != "" && !s.users.add(user, limit) {
 		return exchange.ConnConfig{}, nil, &exchange.LimitError{Limit: "connections_per_user",
-			Sentence: fmt.Sprintf("user %s has reached the limit of %d connections", quote(user), limit)}
+			Sentence: fmt.Sprintf("user %s has reached the limit of %d connections", exchange.Quote(user), limit)}
 	}
 	// A client's HTTP requests do not queue behind its frames, which can wait for memory and would always win.
 	tracked, account := s.clients.NewConn(address), s.shared.Bytes.Account("HTTP "+accountName(user, address))
@@ -91,5 +91,5 @@ func (p *HTTPPort) Connect(client *access.Identity, address string) (_ exchange.
 func (p *HTTPPort) rotation(queue string, topics []*catalog.Topic) *exchange.Rotation {
 	p.mu.Lock()
 	defer p.mu.Unlock()
-	return p.rotations.of(queue, topics)
+	return p.rotations.Of(queue, topics)
 }

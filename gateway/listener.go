@@ -11,7 +11,7 @@ import (
 // Listener is a net.Listener with the protocol and security settings for its clients.
 type Listener struct {
 	net.Listener
-	// Language is the protocol that clients speak. Nil means the native protocol.
+	// Language is the protocol that clients speak. It must not be nil.
 	Language exchange.Protocol
 	// Meters count this listener's traffic, in addition to the server's meter.
 	Meters []Meter
@@ -47,9 +47,6 @@ type port struct {
 func (s *Server) portOf(l Listener) *port {
 	p := &port{Encryption: l.Encryption, protocol: l.Language, policy: l.Policy, meter: s.meter, handshakes: s.handshakes}
 	p.spare = l.Spare
-	if p.protocol == nil {
-		p.protocol = nativeProtocol{s.limits}
-	}
 	if p.policy == nil {
 		p.policy = &access.Policy{Open: true}
 	}

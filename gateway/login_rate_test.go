@@ -5,13 +5,16 @@ import (
 	"fmt"
 	"net"
 	"slices"
+	"strings"
 	"sync"
 	"testing"
 	"testing/synctest"
 	"time"
 
 	"troupe/gateway/access"
+	"troupe/gateway/native"
 	"troupe/gateway/protocol"
+	"troupe/partitions/catalog"
 )
 
 // at is a connection from an address.
@@ -26,7 +29,7 @@ func (a at) RemoteAddr() net.Addr { return &net.TCPAddr{IP: net.ParseIP(a.addres
 func loginServer(t *testing.T) *secured {
 	b := newFakeBroker(t)
 	addUser(t, b)
-	s := secure(t, b, Limits{}, true, nil)
+	s := secure(t, b, Limits{}, true, native.Protocol{})
 	s.from.policy = &access.Policy{}
 	return s
 }
@@ -236,4 +239,44 @@ func TestLoginsThatComeAnotherWay(t *testing.T) {
 			t.Error("a login begins for somebody who has gone")
 		}
 	})
+}
+
+// The response to a failed login is delayed, twice as long each time, and the connection then
+// closes.
+func TestFailedLoginsWait(t *testing.T) {
+	synctest.Test(t, func(t *testing.T) {
+		s, _ := serve(t, newFakeBroker(t), Limits{})
+		port := s.portOf(Listener{Language: native.Protocol{}, Policy: &access.Policy{}})
+		dial := func() *wireClient {
+			client, server := net.Pipe()
+			s.take(server, port)
+			return &wireClient{t: t, conn: client}
+		}
+		for _, want := range []time.Duration{100 * time.Millisecond, 200 * time.Millisecond, 400 * time.Millisecond} {
+			l, begun := dial().hello(), time.Now()
+			l.send(plainLogin("right")) // but the connection is not encrypted
+			if _, a := l.receive(); codeOf(a.err) != protocol.CodeLoginFailed || strings.Contains(a.err.Message, "right") {
+				t.Errorf("told %v", a.err)
+			}
+			if took := time.Since(begun); took < want/2 || took >= want*3/2 {
+				t.Errorf("the failure is told after %v, want %v and up to half as much more or less", took, want)
+			}
+			l.ends()
+		}
+	})
+}
+
+// addUser creates the user ann with the password "right". It may be called again after she was
+// deleted.
+func addUser(t testing.TB, b *fakeBroker) {
+	c := catalog.Credential{Mechanism: catalog.ScramSHA256, Salt: []byte("salt of sixteen."), Iterations: catalog.MinIterations}
+	c.StoredKey, c.ServerKey = access.Keys(c.Mechanism, access.SaltedPassword(c.Mechanism, "right", c.Salt, c.Iterations))
+	b.apply(catalog.Raise{Level: catalog.NewestLevel})
+	if r := b.apply(catalog.PutCredentials{User: "ann", Credentials: []catalog.Credential{c}}); r.Err != nil {
+		t.Fatal(r.Err)
+	}
+}
+
+func plainLogin(password string) *protocol.AuthenticateRequest {
+	return &protocol.AuthenticateRequest{Mechanism: "PLAIN", Data: []byte("\x00ann\x00" + password)}
 }

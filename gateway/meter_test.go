@@ -9,6 +9,7 @@ import (
 
 	"github.com/google/go-cmp/cmp"
 
+	"troupe/gateway/native"
 	"troupe/gateway/protocol"
 )
 
@@ -102,7 +103,7 @@ func TestMetersOfOneListener(t *testing.T) {
 	if err != nil {
 		t.Fatal(err)
 	}
-	go func() { _ = server.ServeIn(nativeProtocol{server.limits}, l, some) }()
+	go func() { _ = server.Serve(Listener{Listener: l, Language: native.Protocol{}, Meters: []Meter{some}}) }()
 	conn, err := net.Dial("tcp", l.Addr().String())
 	if err != nil {
 		t.Fatal(err)

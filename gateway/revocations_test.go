@@ -12,13 +12,14 @@ import (
 	"testing"
 
 	"troupe/gateway/exchange"
+	"troupe/gateway/native"
 	"troupe/gateway/protocol"
 	"troupe/partitions/catalog"
 )
 
 // Brokers do not issue session tickets, but a program that embeds the gateway may.
 func TestRevocationAppliesToOpenAndResumedConnections(t *testing.T) {
-	for name, proto := range map[string]exchange.Protocol{"native": nil, "other protocol": silentProtocol{nativeProtocol{Limits{}.WithDefaults()}}} {
+	for name, proto := range map[string]exchange.Protocol{"native": native.Protocol{}, "other protocol": silentProtocol{native.Protocol{}}} {
 		t.Run(name, func(t *testing.T) {
 			b := newFakeBroker(t)
 			b.apply(catalog.Raise{Level: catalog.NewestLevel})
@@ -44,7 +45,7 @@ func TestRevocationAppliesToOpenAndResumedConnections(t *testing.T) {
 				t.Fatal(err)
 			}
 			go func() {
-				_ = s.ServeAt(Listener{Listener: socket, Language: proto, Encryption: Encryption{TLS: server}})
+				_ = s.Serve(Listener{Listener: socket, Language: proto, Encryption: Encryption{TLS: server}})
 			}()
 			dial := func() (*wireClient, bool) {
 				conn, err := tls.Dial("tcp", socket.Addr().String(), config)
@@ -78,7 +79,7 @@ func TestRevocationAppliesToOpenAndResumedConnections(t *testing.T) {
 			if !didResume {
 				t.Fatal("the session was not resumed")
 			}
-			if proto == nil {
+			if name == "native" {
 				wantRejected(resumed.hello())
 			} else if _, err := resumed.conn.Read(make([]byte, 1)); err == nil || !strings.Contains(err.Error(), "bad certificate") {
 				t.Errorf("handshake with a revoked certificate: %v", err)

@@ -5,6 +5,7 @@ import (
 	"slices"
 	"time"
 
+	"troupe/gateway/exchange"
 	"troupe/gateway/protocol"
 )
 
@@ -18,17 +19,17 @@ type sending struct {
 	direct *directWriter // if nil, every write may block
 
 	// Guarded by connection.mu:
-	replies []Reply // not yet taken for sending; never more than requests
-	busy    bool    // a goroutine sends, or will
+	replies []exchange.Reply // not yet taken for sending; never more than requests
+	busy    bool             // a goroutine sends, or will
 
 	// writeBy is the socket's write deadline, or zero. Only the writing goroutine touches it.
 	writeBy time.Time
 
-	batch []Reply // being sent; only the sending goroutine touches it
+	batch []exchange.Reply // being sent; only the sending goroutine touches it
 }
 
 // queue takes a reply from the session. It never blocks: there is at most one reply for each request that was read.
-func (c *connection) queue(r Reply) {
+func (c *connection) queue(r exchange.Reply) {
 	r.Ready = time.Now()
 	if r.Wait > 0 {
 		r.Wait = jitter(r.Wait)
@@ -48,11 +49,11 @@ func (c *connection) queue(r Reply) {
 }
 
 // isBrief reports whether a reply can be sent without waiting.
-func (c *connection) isBrief(r *Reply) bool {
+func (c *connection) isBrief(r *exchange.Reply) bool {
 	return r.Brief && r.Wait == 0 && c.direct != nil && c.secure == nil
 }
 
-func (c *connection) areBrief(replies []Reply) bool {
+func (c *connection) areBrief(replies []exchange.Reply) bool {
 	for i := range replies {
 		if !c.isBrief(&replies[i]) {
 			return false
@@ -89,7 +90,7 @@ func (c *connection) sendBrief() (more bool) {
 }
 
 // encode joins the frames of brief replies.
-func (c *connection) encode(replies []Reply) (all []byte) {
+func (c *connection) encode(replies []exchange.Reply) (all []byte) {
 	now := time.Now()
 	for i := range replies {
 		frame, errors := replies[i].Encode()
@@ -147,7 +148,7 @@ const writeBytes = 1 << 20
 
 // send writes the first replies, in one system call if possible, and returns how many it has
 // handled. If the connection is broken, it drops all of them.
-func (c *connection) send(replies []Reply) (n int) {
+func (c *connection) send(replies []exchange.Reply) (n int) {
 	if c.isBroken() {
 		for i := range replies {
 			c.meterReply(&replies[i], time.Now(), 0, nil)
@@ -196,7 +197,7 @@ func (c *connection) markBroken(err error) {
 }
 
 // meterReply reports a completed request to the meter and to its trace.
-func (c *connection) meterReply(r *Reply, now time.Time, bytes int, errors []protocol.Code) {
+func (c *connection) meterReply(r *exchange.Reply, now time.Time, bytes int, errors []protocol.Code) {
 	if r.Trace != nil {
 		r.Trace.Errors = errors
 	}
@@ -204,7 +205,7 @@ func (c *connection) meterReply(r *Reply, now time.Time, bytes int, errors []pro
 }
 
 // release frees what requests have held, once their replies are written or dropped.
-func (c *connection) release(replies []Reply) {
+func (c *connection) release(replies []exchange.Reply) {
 	c.logSlow(replies)
 	c.emitSpans(replies)
 	bytes := 0

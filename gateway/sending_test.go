@@ -40,7 +40,7 @@ func socketPair(t *testing.T) (client, server net.Conn) {
 func dialSocket(t *testing.T, s *Server) *wireClient {
 	t.Helper()
 	client, server := socketPair(t)
-	s.Take(server)
+	s.take(server, s.portOf(s.listen(nil)))
 	return &wireClient{t: t, conn: client}
 }
 

@@ -22,7 +22,7 @@ var ErrServerClosed = errors.New("gateway: server closed")
 // Server accepts client connections. Each has one goroutine that reads. See sending.go for how
 // replies are written.
 type Server struct {
-	broker Broker
+	broker exchange.Broker
 	limits Limits
 	shared *exchange.Shared
 	quotas *quota.Limiter
@@ -54,7 +54,7 @@ type Server struct {
 
 // NewServer returns a server for a broker. It does nothing until Serve. Zero limits take their
 // defaults.
-func NewServer(broker Broker, limits Limits, log *slog.Logger) *Server {
+func NewServer(broker exchange.Broker, limits Limits, log *slog.Logger) *Server {
 	limits = limits.WithDefaults()
 	s := &Server{
 		broker: broker, limits: limits, shared: exchange.NewShared(limits, limits.Decompressions), log: log, meter: unmetered{},
@@ -76,6 +76,9 @@ func (s *Server) Memory() *exchange.Budget { return s.shared.Bytes }
 // Tell sets the meter for the clients of all listeners. It may be called once, before Serve.
 func (s *Server) Tell(m Meter) { s.meter = m }
 
+// SetNotices sets a source of further notices, which must not block. It may be called once, before Serve.
+func (s *Server) SetNotices(source func() []string) { s.shared.Notices = source }
+
 // ShareLogins makes the server share its login rate limits with others, such as the console. It
 // must be called before Serve.
 func (s *Server) ShareLogins(l *LoginRates) { s.logins = l }
@@ -85,19 +88,10 @@ func (s *Server) ShareLogins(l *LoginRates) { s.logins = l }
 const acceptPause = 50 * time.Millisecond
 
 // Serve accepts connections until Close, and then returns ErrServerClosed. If the listener fails or is closed by its owner, it returns that error. It
-// closes the listener.
-func (s *Server) Serve(l net.Listener) error { return s.ServeAt(Listener{Listener: l}) }
+// closes the listener. Limits and budgets are shared by the clients of all listeners.
+func (s *Server) Serve(l Listener) error { return s.ServeUntil(context.Background(), l) }
 
-// ServeIn is Serve for clients that speak another protocol. Limits and budgets are shared by the
-// clients of all listeners. more are meters for this listener alone.
-func (s *Server) ServeIn(p exchange.Protocol, l net.Listener, more ...Meter) error {
-	return s.ServeAt(Listener{Listener: l, Language: p, Meters: more})
-}
-
-// ServeAt is Serve for a listener with its own settings.
-func (s *Server) ServeAt(l Listener) error { return s.ServeUntil(context.Background(), l) }
-
-// ServeUntil is like ServeAt. When ctx ends, it closes the listener and its connections at once, as if the
+// ServeUntil is like Serve. When ctx ends, it closes the listener and its connections at once, as if the
 // broker had stopped, and returns ctx's error.
 func (s *Server) ServeUntil(ctx context.Context, l Listener) error {
 	if !s.add(l.Listener) {
@@ -140,10 +134,8 @@ func (s *Server) abortClients(from *port) {
 	}
 }
 
-// Take serves an open connection in the background. It closes it at once if the server is closed,
+// take serves an open connection in the background. It closes it at once if the server is closed,
 // and rejects it if there are too many connections, in total or from its address.
-func (s *Server) Take(conn net.Conn) { s.take(conn, s.portOf(Listener{})) }
-
 func (s *Server) take(conn net.Conn, from *port) {
 	s.mu.Lock()
 	defer s.mu.Unlock()

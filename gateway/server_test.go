@@ -12,6 +12,8 @@ import (
 	"testing/synctest"
 	"time"
 
+	"troupe/gateway/exchange"
+	"troupe/gateway/native"
 	"troupe/gateway/protocol"
 )
 
@@ -77,7 +79,7 @@ func (l *wireClient) ends() {
 }
 
 // serve starts a server, and returns a function that connects a client over a pipe.
-func serve(t testing.TB, b Broker, limits Limits) (*Server, func() *wireClient) {
+func serve(t testing.TB, b exchange.Broker, limits Limits) (*Server, func() *wireClient) {
 	s := NewServer(b, limits, slog.New(slog.DiscardHandler))
 	t.Cleanup(func() {
 		ctx, cancel := context.WithCancel(context.Background())
@@ -87,9 +89,14 @@ func serve(t testing.TB, b Broker, limits Limits) (*Server, func() *wireClient) 
 	return s, func() *wireClient {
 		client, server := net.Pipe()
 		t.Cleanup(func() { client.Close() })
-		s.Take(server)
+		s.take(server, s.portOf(s.listen(nil)))
 		return &wireClient{t: t, conn: client}
 	}
+}
+
+// listen returns the settings of a plaintext listener for the native protocol.
+func (s *Server) listen(l net.Listener) Listener {
+	return Listener{Listener: l, Language: native.Protocol{Limits: s.limits}}
 }
 
 func TestServerOverTCP(t *testing.T) {
@@ -99,7 +106,7 @@ func TestServerOverTCP(t *testing.T) {
 		t.Fatal(err)
 	}
 	served := make(chan error)
-	go func() { served <- s.Serve(listener) }()
+	go func() { served <- s.Serve(s.listen(listener)) }()
 	conn, err := net.Dial("tcp", listener.Addr().String())
 	if err != nil {
 		t.Fatal(err)
@@ -131,7 +138,7 @@ func TestServerOverTCP(t *testing.T) {
 	if err := <-served; !errors.Is(err, ErrServerClosed) {
 		t.Errorf("Serve returned %v", err)
 	}
-	if err := s.Serve(listener); !errors.Is(err, ErrServerClosed) {
+	if err := s.Serve(s.listen(listener)); !errors.Is(err, ErrServerClosed) {
 		t.Errorf("serving again returned %v", err)
 	}
 }
@@ -180,8 +187,9 @@ func TestGarbageEndsItsOwnConnection(t *testing.T) {
 func TestInflightRequestsHoldBackTheSocket(t *testing.T) {
 	synctest.Test(t, func(t *testing.T) {
 		r := produceTo("a", 0, batchOf(t, "v", 1, testStart))
+		const resultBytes = 1 << 10 // what a session reserves for one partition's result
 		size := protocol.EncodeRequest(correlation(9, r.API()), r).Len()
-		for _, limits := range []Limits{{InflightRequests: 2}, {InflightBytes: (size + partBytes) * 3 / 2}} {
+		for _, limits := range []Limits{{InflightRequests: 2}, {InflightBytes: (size + resultBytes) * 3 / 2}} {
 			b := newFakeBroker(t, topic("a", 1))
 			_, dial := serve(t, b, limits)
 			l := dial().hello()
@@ -315,7 +323,7 @@ func TestASlowGreetingIsLetGo(t *testing.T) {
 		client, server := net.Pipe()
 		defer client.Close()
 		noted := &deadlines{Conn: server}
-		s.Take(noted)
+		s.take(noted, s.portOf(s.listen(nil)))
 		go func() {
 			greeting := wire(protocol.EncodeRequest(correlation(1, protocol.APIHello), &protocol.HelloRequest{Client: "slow"}))
 			for _, b := range greeting[:len(greeting)-1] {
@@ -409,7 +417,7 @@ func TestTheLastReplyIsNotOvertakenByAReset(t *testing.T) {
 	if err != nil {
 		t.Fatal(err)
 	}
-	go func() { _ = s.Serve(listener) }()
+	go func() { _ = s.Serve(s.listen(listener)) }()
 	for range 20 {
 		conn, err := net.Dial("tcp", listener.Addr().String())
 		if err != nil {
@@ -459,13 +467,6 @@ func TestConnectionsAreBounded(t *testing.T) {
 			dial().hello()
 		}
 	})
-}
-
-// seen returns the calls so far.
-func (b *fakeBroker) seen() []string {
-	b.mu.Lock()
-	defer b.mu.Unlock()
-	return append([]string(nil), b.calls...)
 }
 
 // awaitNoConnections waits until the server holds no connection.

@@ -27,7 +27,7 @@ const slowEvery = time.Second
 func (s *Server) TellSlow(after time.Duration) { s.slow.threshold = after }
 
 // logSlow logs those of the written or dropped replies that were slow.
-func (c *connection) logSlow(replies []Reply) {
+func (c *connection) logSlow(replies []exchange.Reply) {
 	slow := &c.server.slow
 	if slow.threshold <= 0 {
 		return
@@ -40,7 +40,7 @@ func (c *connection) logSlow(replies []Reply) {
 	}
 }
 
-func (c *connection) describeSlow(r *Reply, now time.Time) {
+func (c *connection) describeSlow(r *exchange.Reply, now time.Time) {
 	slow, d := &c.server.slow, r.Request.Describe()
 	took := now.Sub(r.Arrived)
 	if took-d.MayWait-r.Wait <= slow.threshold {
@@ -71,7 +71,7 @@ func (c *connection) describeSlow(r *Reply, now time.Time) {
 // taken returns when a partition received the request, or zero if that is unknown. It compares two
 // clocks, and a busy machine may pause between reading them, so the result is clamped to the
 // request's lifetime.
-func (c *connection) taken(r *Reply, d exchange.Description) time.Time {
+func (c *connection) taken(r *exchange.Reply, d exchange.Description) time.Time {
 	if d.Taken == 0 {
 		return time.Time{}
 	}

@@ -9,15 +9,17 @@ import (
 	"testing/synctest"
 	"time"
 
+	"troupe/gateway/native"
 	"troupe/gateway/protocol"
+	"troupe/partitions/id"
 )
 
 // newBacklog returns a broker whose topic "a" has 8 MiB of records in batches of 64 KiB.
 func newBacklog(t *testing.T) *fakeBroker {
 	b := newFakeBroker(t, topic("a", 1), topic("b", 1))
-	producer, value := newSessionClient(t, b, Limits{}), strings.Repeat("v", 64<<10)
+	a, value := id.Partition{Topic: b.Catalog().Topic("a").ID}, strings.Repeat("v", 64<<10)
 	for range 128 {
-		producer.produced("a", 0, batchOf(t, value, 1, testStart))
+		b.log(a).append(batchOf(t, value, 1, testStart))
 	}
 	return b
 }
@@ -48,7 +50,7 @@ func withAndWithoutTLS(t *testing.T, test func(t *testing.T, s *Server, dial fun
 	for _, transport := range []string{"plain", "TLS"} {
 		t.Run(transport, func(t *testing.T) {
 			synctest.Test(t, func(t *testing.T) {
-				s := secure(t, newBacklog(t), Limits{InflightBytesInAll: 40 << 20}, true, nil)
+				s := secure(t, newBacklog(t), Limits{InflightBytesInAll: 40 << 20}, true, native.Protocol{})
 				test(t, s.Server, func() *wireClient {
 					if transport == "TLS" {
 						return s.dial().hello()

@@ -7,7 +7,6 @@ import (
 	"testing/synctest"
 	"time"
 
-	"troupe/gateway/exchange"
 	"troupe/gateway/protocol"
 	"troupe/partitions"
 	"troupe/partitions/id"
@@ -73,5 +72,3 @@ func TestSlowRequestsAreTold(t *testing.T) {
 		}
 	})
 }
-
-var _ exchange.Describer = (*response)(nil)

@@ -9,22 +9,41 @@ import (
 	"testing"
 	"time"
 
+	"troupe/gateway/exchange"
 	"troupe/gateway/protocol"
+	"troupe/partitions"
 	"troupe/partitions/batch"
+	"troupe/partitions/id"
 )
 
+// instantBroker completes everything at once and stores nothing, so that a benchmark measures only
+// the gateway.
+type instantBroker struct {
+	*fakeBroker
+	batches [][]byte
+}
+
+func (b *instantBroker) Produce(_ id.Partition, _ partitions.Produce, done func(partitions.ProduceAnswer)) {
+	done(partitions.ProduceAnswer{AppendTime: -1})
+}
+
+func (b *instantBroker) Fetch(_ id.Partition, _ partitions.Fetch, done func(partitions.FetchAnswer)) func() {
+	done(partitions.FetchAnswer{Batches: b.batches, HighWatermark: 100})
+	return func() {}
+}
+
 // benchmarkConnection sends pipelined requests over a socket.
-func benchmarkConnection(b *testing.B, broker Broker, secured bool, m protocol.Message, bytes int) {
+func benchmarkConnection(b *testing.B, broker exchange.Broker, secured bool, m protocol.Message, bytes int) {
 	s, _ := serve(b, broker, Limits{})
 	socket, err := net.Listen("tcp", "127.0.0.1:0")
 	if err != nil {
 		b.Fatal(err)
 	}
-	at := Listener{Listener: socket}
+	at := s.listen(socket)
 	if secured {
 		at.TLS = serverTLS(b)
 	}
-	go func() { _ = s.ServeAt(at) }()
+	go func() { _ = s.Serve(at) }()
 	conn, err := net.Dial("tcp", socket.Addr().String())
 	if err != nil {
 		b.Fatal(err)

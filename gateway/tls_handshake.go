@@ -13,6 +13,7 @@ import (
 	"time"
 
 	"troupe/gateway/access"
+	"troupe/gateway/exchange"
 	"troupe/gateway/protocol"
 	"troupe/partitions/sizing"
 )
@@ -105,7 +106,7 @@ func (c *connection) rejectPlaintext() {
 	})
 	if last := c.port.protocol.NeedsTLS(); last != nil {
 		c.countRequest(0)
-		c.queue(Reply{Encode: func() (protocol.Frame, []protocol.Code) { return last, nil }})
+		c.queue(exchange.Reply{Encode: func() (protocol.Frame, []protocol.Code) { return last, nil }})
 	}
 }
 

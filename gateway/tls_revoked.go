@@ -12,7 +12,7 @@ import (
 // listener rejects the certificate. The native protocol returns an error with the reason instead.
 func (c *connection) tlsConfig() *tls.Config {
 	base := c.port.TLS
-	if _, native := c.port.protocol.(nativeProtocol); native {
+	if c.port.protocol.ExplainsRevocation() {
 		return base
 	}
 	config := base.Clone()

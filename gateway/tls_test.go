@@ -19,6 +19,7 @@ import (
 	"time"
 
 	"troupe/gateway/exchange"
+	"troupe/gateway/native"
 	"troupe/gateway/protocol"
 )
 
@@ -53,10 +54,11 @@ func clientTLS(server *tls.Config) *tls.Config {
 }
 
 // silentProtocol has no frames for rejected connections, like Kafka's protocol.
-type silentProtocol struct{ nativeProtocol }
+type silentProtocol struct{ native.Protocol }
 
 func (silentProtocol) TurnedAway(*exchange.LimitError) protocol.Frame { return nil }
 func (silentProtocol) NeedsTLS() protocol.Frame                       { return nil }
+func (silentProtocol) ExplainsRevocation() bool                       { return false }
 
 // secured is a server with a TLS listener.
 type secured struct {
@@ -67,7 +69,7 @@ type secured struct {
 	log    bytes.Buffer // read it only while the server is idle
 }
 
-func secure(t testing.TB, b Broker, limits Limits, plain bool, proto exchange.Protocol) *secured {
+func secure(t testing.TB, b exchange.Broker, limits Limits, plain bool, proto exchange.Protocol) *secured {
 	s := &secured{t: t}
 	s.Server, _ = serve(t, b, limits)
 	s.Server.log = slog.New(slog.NewTextHandler(&s.log, nil))
@@ -107,7 +109,9 @@ func TestServerOverTLS(t *testing.T) {
 		t.Fatal(err)
 	}
 	config := serverTLS(t)
-	go func() { _ = s.ServeAt(Listener{Listener: socket, Encryption: Encryption{TLS: config}}) }()
+	go func() {
+		_ = s.Serve(Listener{Language: native.Protocol{}, Listener: socket, Encryption: Encryption{TLS: config}})
+	}()
 	conn, err := tls.Dial("tcp", socket.Addr().String(), clientTLS(config))
 	if err != nil {
 		t.Fatal(err)
@@ -151,8 +155,8 @@ func TestTheFirstByteTells(t *testing.T) {
 		code  protocol.Code // the last response to a plaintext client; 0 if there is none
 		bytes bool          // a plaintext client receives any bytes
 	}{
-		{"both are taken", true, nativeProtocol{}, 0, true},
-		{"only TLS", false, nativeProtocol{}, protocol.CodeTLSRequired, true},
+		{"both are taken", true, native.Protocol{}, 0, true},
+		{"only TLS", false, native.Protocol{}, protocol.CodeTLSRequired, true},
 		{"only TLS, to a client that would not understand", false, silentProtocol{}, 0, false},
 	} {
 		t.Run(c.name, func(t *testing.T) {
@@ -186,7 +190,7 @@ func TestTheFirstByteTells(t *testing.T) {
 // Stalled handshakes delay no other client, and time out.
 func TestStalledHandshakes(t *testing.T) {
 	synctest.Test(t, func(t *testing.T) {
-		s := secure(t, newFakeBroker(t), Limits{HandshakeTime: time.Second}, false, nil)
+		s := secure(t, newFakeBroker(t), Limits{HandshakeTime: time.Second}, false, native.Protocol{})
 		var stalled []*wireClient
 		for range 3 * cap(s.handshakes) {
 			l := s.plain()
@@ -215,7 +219,7 @@ func TestStalledHandshakes(t *testing.T) {
 func TestClientsThatOnlyLookAtTLS(t *testing.T) {
 	synctest.Test(t, func(t *testing.T) {
 		for _, plain := range []bool{true, false} {
-			s := secure(t, newFakeBroker(t), Limits{}, plain, nil)
+			s := secure(t, newFakeBroker(t), Limits{}, plain, native.Protocol{})
 			mute, l := s.plain(), s.plain()
 			synctest.Wait() // until the server reads from both
 			mute.conn.Close()
@@ -235,7 +239,7 @@ func TestClientsThatOnlyLookAtTLS(t *testing.T) {
 func TestCloseDrainsTLS(t *testing.T) {
 	synctest.Test(t, func(t *testing.T) {
 		b := newFakeBroker(t, topic("a", 1))
-		s := secure(t, b, Limits{}, false, nil)
+		s := secure(t, b, Limits{}, false, native.Protocol{})
 		l, shaking := s.dial().hello(), s.plain()
 		if _, err := shaking.conn.Write([]byte{tlsFirstByte, 3, 1}); err != nil {
 			t.Fatal(err)
@@ -260,7 +264,7 @@ func TestCloseDrainsTLS(t *testing.T) {
 // A rejected client receives the reason, with or without TLS.
 func TestTurnedAwayOverTLS(t *testing.T) {
 	synctest.Test(t, func(t *testing.T) {
-		s := secure(t, newFakeBroker(t), Limits{Connections: 1, ConnectionsPerAddress: 1}, true, nil)
+		s := secure(t, newFakeBroker(t), Limits{Connections: 1, ConnectionsPerAddress: 1}, true, native.Protocol{})
 		served := s.dial().hello()
 		for _, dial := range []func() *wireClient{s.dial, s.plain} {
 			l := dial()
@@ -284,7 +288,7 @@ func (remoteConn) RemoteAddr() net.Addr { return &net.TCPAddr{IP: net.IPv4(10, 0
 // If TLS is optional, a plaintext client is served, and logged if it is on another machine.
 func TestPlainClientsFromElsewhereAreToldOf(t *testing.T) {
 	synctest.Test(t, func(t *testing.T) {
-		s := secure(t, newFakeBroker(t), Limits{}, true, nil)
+		s := secure(t, newFakeBroker(t), Limits{}, true, native.Protocol{})
 		s.plain().hello()
 		synctest.Wait()
 		if s.log.Len() > 0 {

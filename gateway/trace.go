@@ -3,6 +3,7 @@ package gateway
 import (
 	"time"
 
+	"troupe/gateway/exchange"
 	"troupe/gateway/protocol"
 )
 
@@ -31,7 +32,7 @@ type Span struct {
 func (s *Server) TellSpans(t Tracer) { s.tracer = t }
 
 // emitSpans passes the spans of written or dropped replies to the tracer.
-func (c *connection) emitSpans(replies []Reply) {
+func (c *connection) emitSpans(replies []exchange.Reply) {
 	for i := range replies {
 		if r := &replies[i]; r.Trace != nil && c.server.tracer != nil {
 			c.server.tracer.Trace(c.span(r, time.Now()))
@@ -39,7 +40,7 @@ func (c *connection) emitSpans(replies []Reply) {
 	}
 }
 
-func (c *connection) span(r *Reply, now time.Time) Span {
+func (c *connection) span(r *exchange.Reply, now time.Time) Span {
 	d := r.Request.Describe()
 	s := Span{
 		Context: r.Trace.TraceContext, API: r.API, About: d.About, Client: c.conn.RemoteAddr().String(), User: c.client.User(), Errors: r.Trace.Errors,

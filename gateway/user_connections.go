@@ -95,7 +95,7 @@ func (u *userConnections) problems(security *catalog.Security) []string {
 		return nil
 	}
 	return []string{fmt.Sprintf("new clients of user %s are refused at the limit of %d connections per user; %s",
-		quote(u.refused), limit, userConnectionAdvice)}
+		exchange.Quote(u.refused), limit, exchange.UserConnectionAdvice)}
 }
 
 // countUser counts the connection for the user that has just logged in, if any. At that user's limit,
@@ -114,12 +114,12 @@ func (c *connection) countUser() error {
 		return nil
 	}
 	err := &exchange.LimitError{Limit: "connections_per_user",
-		Sentence: fmt.Sprintf("user %s has reached the limit of %d connections", quote(user), limit)}
+		Sentence: fmt.Sprintf("user %s has reached the limit of %d connections", exchange.Quote(user), limit)}
 	s.mu.Lock()
 	s.noteRejection(c, err.Limit, limit, "user", user)
 	s.mu.Unlock()
 	if last := c.port.protocol.TurnedAway(err); last != nil {
-		c.queue(Reply{Arrived: c.countRequest(0), Encode: func() (protocol.Frame, []protocol.Code) {
+		c.queue(exchange.Reply{Arrived: c.countRequest(0), Encode: func() (protocol.Frame, []protocol.Code) {
 			return last, []protocol.Code{protocol.CodeThrottled}
 		}})
 	}

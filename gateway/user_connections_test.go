@@ -6,6 +6,8 @@ import (
 	"testing/synctest"
 
 	"troupe/gateway/access"
+	"troupe/gateway/exchange"
+	"troupe/gateway/native"
 	"troupe/gateway/protocol"
 	"troupe/partitions/catalog"
 )
@@ -24,11 +26,13 @@ func TestConnectionsPerUser(t *testing.T) {
 			b := newFakeBroker(t)
 			addUser(t, b)
 			for _, principal := range c.principals {
-				rule := permission{catalog.OperationRead, catalog.ResourceTopic}.rule()
-				rule.Principal = principal
+				rule := catalog.Rule{
+					Resource: catalog.ResourceTopic, Pattern: catalog.PatternLiteral, Name: "orders", Principal: principal,
+					Host: "*", Operation: catalog.OperationRead, Permission: catalog.PermissionAllow,
+				}
 				b.apply(catalog.PutRules{Rules: []catalog.Rule{rule}})
 			}
-			s := secure(t, b, Limits{Connections: 10}, true, nil)
+			s := secure(t, b, Limits{Connections: 10}, true, native.Protocol{})
 			s.from.policy = &access.Policy{}
 			s.LimitUserConnections(c.configured)
 			logIn := func(user string) *wireClient {
@@ -58,7 +62,7 @@ func TestConnectionsPerUser(t *testing.T) {
 				l.ends()
 			}
 			synctest.Wait()
-			if got := s.Problems(); len(got) != 1 || !strings.Contains(got[0], quote("ann")) {
+			if got := s.Problems(); len(got) != 1 || !strings.Contains(got[0], exchange.Quote("ann")) {
 				t.Errorf("%s: problems %q do not name the user", name, got)
 			}
 			if c.want < 10 {

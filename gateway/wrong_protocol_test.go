@@ -18,7 +18,7 @@ func TestForeignProtocolsAreNamed(t *testing.T) {
 		s := NewServer(newFakeBroker(t), Limits{}, slog.New(slog.NewTextHandler(&log, nil)))
 		come := func(first string) {
 			client, server := net.Pipe()
-			s.Take(server)
+			s.take(server, s.portOf(s.listen(nil)))
 			go func() { _, _ = client.Write([]byte(first)) }()
 			(&wireClient{t: t, conn: client}).receive()
 			client.Close()

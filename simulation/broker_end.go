@@ -3,7 +3,6 @@ package simulation
 import (
 	"errors"
 
-	"troupe/gateway"
 	"troupe/gateway/access"
 	"troupe/gateway/exchange"
 	"troupe/gateway/protocol"
@@ -39,7 +38,7 @@ func (e *brokerEnd) receive(payload []byte) {
 	}
 }
 
-func (e *brokerEnd) send(r gateway.Reply) {
+func (e *brokerEnd) send(r exchange.Reply) {
 	if frame := r.Frame(); frame.Len() > 0 {
 		payload := frame.Payload()
 		e.client.emitted(payload)

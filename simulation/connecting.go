@@ -8,6 +8,7 @@ import (
 	"troupe/gateway/access"
 	"troupe/gateway/exchange"
 	"troupe/gateway/kafka"
+	"troupe/gateway/native"
 	"troupe/partitions/catalog"
 	"troupe/simulation/internal/engine"
 )
@@ -30,8 +31,8 @@ type session interface {
 
 // Connect returns a wire from a client to the broker's gateway.
 func (b *Broker) Connect(client *Client) *Wire {
-	return b.accept(client, client.name, client.instance, true, func(send func(gateway.Reply), _ func(error)) session {
-		return gateway.NewSession(readRecorder{b.router(), b}, gateway.Limits{}, send)
+	return b.accept(client, client.name, client.instance, true, func(send func(exchange.Reply), _ func(error)) session {
+		return native.NewSession(readRecorder{b.router(), b}, gateway.Limits{}, send)
 	})
 }
 
@@ -42,7 +43,7 @@ func (c *Cluster) connectKafka(at catalog.Listener, caller caller, name string, 
 		i = 0 // no such host; the connection will be refused
 	}
 	b := c.brokers[i]
-	return b, b.accept(caller, name, instance, at.Port != 0 && b.listener() == at, func(send func(gateway.Reply), hangUp func(error)) session {
+	return b, b.accept(caller, name, instance, at.Port != 0 && b.listener() == at, func(send func(exchange.Reply), hangUp func(error)) session {
 		limits := gateway.Limits{}.WithDefaults()
 		config := exchange.ConnConfig{
 			Broker: readRecorder{b.router(), b}, Limits: limits, Shared: exchange.NewShared(limits, 1), Identity: access.Anybody(), Send: send, Run: func(f func()) { f() },
@@ -69,7 +70,7 @@ func (s kafkaSession) Receive(payload []byte) (reserved int, err error) {
 // accept returns a wire to the broker. The wire is soon cut if nothing listens at the address or
 // the broker is not ready: like the production program, it listens only once its node is ready.
 func (b *Broker) accept(client caller, name string, instance *engine.Life, listens bool,
-	begin func(send func(gateway.Reply), hangUp func(error)) session) *Wire {
+	begin func(send func(exchange.Reply), hangUp func(error)) session) *Wire {
 	wire := &Wire{scheduler: b.world.scheduler, random: b.random, instance: &engine.Life{}, host: b.instance, client: instance, hungUp: client.hungUp, torn: func() {}}
 	wire.down.arrives = client.received
 	if !listens || !b.Up() {

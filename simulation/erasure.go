@@ -41,7 +41,7 @@ func (w *World) reportStart(p id.Partition, start id.Offset, term id.Term) {
 	}
 }
 
-// DeleteRecords implements gateway.Broker.
+// DeleteRecords implements exchange.Broker.
 func (r readRecorder) DeleteRecords(p id.Partition, d partitions.DeleteRecords, done func(partitions.DeleteAnswer)) {
 	r.Router.DeleteRecords(p, d, func(a partitions.DeleteAnswer) {
 		if a.Err == nil {

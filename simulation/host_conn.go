@@ -3,7 +3,7 @@ package simulation
 import (
 	"time"
 
-	"troupe/gateway"
+	"troupe/gateway/exchange"
 	"troupe/gateway/protocol"
 	"troupe/simulation/internal/hosting"
 )
@@ -137,8 +137,8 @@ func (c *hostedConn) connect() {
 		return
 	}
 	h := c.host
-	c.wire = c.broker.accept(c, c.machine.Name, h.scope, true, func(send func(gateway.Reply), hangUp func(error)) session {
-		return h.gateway.begin(c, func(r gateway.Reply) {
+	c.wire = c.broker.accept(c, c.machine.Name, h.scope, true, func(send func(exchange.Reply), hangUp func(error)) session {
+		return h.gateway.begin(c, func(r exchange.Reply) {
 			send(c.watched(r))
 			c.answered()
 		}, hangUp)
@@ -148,7 +148,7 @@ func (c *hostedConn) connect() {
 }
 
 // watched returns a reply that reports its errors to the handler.
-func (c *hostedConn) watched(r gateway.Reply) gateway.Reply {
+func (c *hostedConn) watched(r exchange.Reply) exchange.Reply {
 	encode, api := r.Encode, r.API
 	r.Encode = func() (protocol.Frame, []protocol.Code) {
 		frame, codes := encode()

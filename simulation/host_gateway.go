@@ -5,10 +5,10 @@ import (
 	"slices"
 	"time"
 
-	"troupe/gateway"
 	"troupe/gateway/access"
 	"troupe/gateway/exchange"
 	"troupe/gateway/kafka"
+	"troupe/gateway/native"
 	"troupe/partitions"
 	"troupe/partitions/catalog"
 	"troupe/partitions/groups"
@@ -43,7 +43,7 @@ func newHostedGateway() hostedGateway {
 }
 
 // begin returns the production session for a connection, configured as a broker is by default.
-func (g hostedGateway) begin(c *hostedConn, send func(gateway.Reply), hangUp func(error)) session {
+func (g hostedGateway) begin(c *hostedConn, send func(exchange.Reply), hangUp func(error)) session {
 	b := c.broker
 	router := memberWatcher{readRecorder{b.router(), b}, func(m groupMember) {
 		if known := g.members[c.machine]; m.id != "" && !slices.Contains(known, m) {
@@ -56,7 +56,7 @@ func (g hostedGateway) begin(c *hostedConn, send func(gateway.Reply), hangUp fun
 		Send: send, HangUp: hangUp, Run: func(f func()) { f() },
 	}
 	if c.protocol == hosting.Native {
-		return gateway.Begin(config)
+		return native.Begin(config)
 	}
 	s := kafkaSession{kafka.NewSession(config, kafka.Protocol{
 		Numbers: mappedPorts{kafka.Advertised{Here: b.listener()}, c.machine.Ports}, CreatesTopics: true,

@@ -14,7 +14,7 @@ var plantedInMirrors = []bug{
 		name: "only the gateway's catalog fences a copy",
 		changes: []change{
 			{"partitions/replica/restore.go", "case r.options.Settings.Writers == partitions.ClientsOnly:", "case false:"},
-			{"gateway/mirror.go", "case !t.Restore.Mirroring():", "case false:"},
+			{"gateway/native/mirror.go", "case !t.Restore.Mirroring():", "case false:"},
 		},
 		found: []string{"mirror-overwritten"}, workloads: "mirrors", nodes: "3", length: "10s",
 		faults: "lost-frame,slow-frame,clog", seed: 30,

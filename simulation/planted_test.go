@@ -105,7 +105,7 @@ var planted = []bug{
 	},
 	{
 		name:    "the native port ignores a token's expiry",
-		changes: []change{{"gateway/authenticate.go", "!s.identity.HasCredential() || row != nil && row.beforeLogin", "true"}},
+		changes: []change{{"gateway/native/authenticate.go", "!s.identity.HasCredential() || row != nil && row.beforeLogin", "true"}},
 		found:   []string{"token-outlived"},
 		nodes:   "1", length: "2s", faults: "none",
 	},

@@ -84,7 +84,7 @@ var plantedInTransactions = []bug{
 			{"gateway/kafka/transaction_codes.go", "		case !errors.Is(err, row.sentinel):\n",
 				"		case errors.Is(err, partitions.ErrOutcomeUnknown):\n			return codeInvalidTransactionState\n" +
 					"		case !errors.Is(err, row.sentinel):\n"},
-			{"gateway/transactions.go", "		case transactions.Reads(q):\n", "\t\tcase s.clientError(\"\", err).Code == protocol.CodeOutcomeUnknown:\n\t\t\tc.reject(protocol.NewError(protocol.CodeTransactionState, \"aborted\"))\n\t\tcase transactions.Reads(q):\n"},
+			{"gateway/native/transactions.go", "		case transactions.Reads(q):\n", "\t\tcase s.clientError(\"\", err).Code == protocol.CodeOutcomeUnknown:\n\t\t\tc.reject(protocol.NewError(protocol.CodeTransactionState, \"aborted\"))\n\t\tcase transactions.Reads(q):\n"},
 		},
 		found: []string{"transaction-outcome"}, workloads: "transactions", nodes: "3", faults: "lost-link,cut-leader,cut-alone,crash",
 		seed: 4,

@@ -17,13 +17,13 @@ type router struct {
 func (b *Broker) router() router { return router{b.node.Router(), admin.New(b.node.Router())} }
 
 // readRecorder wraps a broker's router, and checks every read result at the moment the router
-// returns it to a session. It implements gateway.Broker.
+// returns it to a session. It implements exchange.Broker.
 type readRecorder struct {
 	router
 	broker *Broker
 }
 
-// Fetch implements gateway.Broker.
+// Fetch implements exchange.Broker.
 func (r readRecorder) Fetch(p id.Partition, f partitions.Fetch, done func(partitions.FetchAnswer)) (giveUp func()) {
 	w := r.broker.world
 	check, invoked, step := w.compaction.fetching(p, f.Offset), w.scheduler.Now(), w.trace.Steps()
@@ -41,7 +41,7 @@ func (r readRecorder) Fetch(p id.Partition, f partitions.Fetch, done func(partit
 	})
 }
 
-// ListOffsets implements gateway.Broker.
+// ListOffsets implements exchange.Broker.
 func (r readRecorder) ListOffsets(p id.Partition, l partitions.ListOffsets, done func(partitions.OffsetAnswer)) {
 	r.Router.ListOffsets(p, l, func(a partitions.OffsetAnswer) {
 		r.broker.world.tiering.searched(p, &a)

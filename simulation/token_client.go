@@ -11,6 +11,7 @@ import (
 	"troupe/gateway/access"
 	"troupe/gateway/exchange"
 	"troupe/gateway/kafka"
+	"troupe/gateway/native"
 	"troupe/gateway/protocol"
 	"troupe/partitions/catalog"
 	"troupe/partitions/id"
@@ -66,7 +67,7 @@ func (c *tokenClient) connect() {
 	router := c.broker.router()
 	now := func() time.Time { return time.UnixMilli(int64(router.Now().Time)) }
 	policy, limits := &access.Policy{Tokens: &access.Tokens{Keys: c.issuer, Now: now}}, gateway.Limits{}.WithDefaults()
-	c.wire = c.broker.accept(c, c.name, c.instance, true, func(send func(gateway.Reply), hangUp func(error)) session {
+	c.wire = c.broker.accept(c, c.name, c.instance, true, func(send func(exchange.Reply), hangUp func(error)) session {
 		return c.protocol.begin(exchange.ConnConfig{
 			Broker: router, Limits: limits, Shared: exchange.NewShared(limits, 1), Send: send, HangUp: hangUp,
 			Identity: policy.Begin(access.Peer{Encrypted: true}), Run: func(f func()) { f() },
@@ -147,7 +148,7 @@ type nativeTokens struct{}
 // String implements tokenProtocol.
 func (nativeTokens) String() string { return "native" }
 
-func (nativeTokens) begin(c exchange.ConnConfig) session { return gateway.Begin(c) }
+func (nativeTokens) begin(c exchange.ConnConfig) session { return native.Begin(c) }
 
 func (nativeTokens) handshake() []byte {
 	return protocol.EncodeRequest(1, &protocol.HelloRequest{}).Payload()

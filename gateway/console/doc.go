@@ -4,7 +4,7 @@
 // users and ACLs.
 //
 // The console is a client of the broker that it runs in. Each page sends its requests through a
-// gateway.Session, so it gets the same permissions and errors as any other client. Pages are
+// native.Session, so it gets the same permissions and errors as any other client. Pages are
 // rendered by html/template and work without JavaScript; the script only refreshes them. Data from
 // the cluster is never treated as markup or code: there is no template.HTML, and filters only
 // compare.

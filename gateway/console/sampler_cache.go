@@ -116,7 +116,7 @@ func (b *sampledBroker) ListOffsets(p id.Partition, q partitions.ListOffsets, do
 }
 
 // Describe implements exchange.Broker. The status of an unchanged partition has only what
-// gateway.MeasureLag reads.
+// native.MeasureLag reads.
 func (b *sampledBroker) Describe(p id.Partition, done func(partitions.Status)) {
 	bounds, found := b.bounds[p]
 	if !found {

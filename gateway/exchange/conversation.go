@@ -19,6 +19,9 @@ type Protocol interface {
 	TurnedAway(*LimitError) protocol.Frame
 	// NeedsTLS returns the frame, or nil, for a client that sends plaintext to a TLS listener.
 	NeedsTLS() protocol.Frame
+	// ExplainsRevocation reports whether a conversation can tell its client that its certificate is
+	// revoked. Otherwise the TLS handshake rejects the certificate.
+	ExplainsRevocation() bool
 }
 
 // ConnConfig is what a Conversation needs from its connection and server.

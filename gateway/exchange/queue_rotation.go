@@ -4,6 +4,7 @@ import (
 	"sync"
 	"time"
 
+	"troupe/partitions/catalog"
 	"troupe/partitions/id"
 )
 
@@ -72,4 +73,41 @@ func (r *Rotation) served(part int, now time.Duration) {
 	if r.turns >= turnRequests || now-r.since >= turnTime {
 		r.first, r.turns = part+1, 0
 	}
+}
+
+// These bound the selections of a queue and topics that a connection remembers, and their partitions.
+const (
+	maxRotations          = 64
+	maxRotationPartitions = 20_000
+)
+
+// Rotations holds the state that a connection's requests for the same queue and topics share.
+type Rotations struct {
+	byKey      map[rotationKey]*Rotation
+	partitions int // of all of them
+	Scale      int // multiplies the bounds, if it is not 0
+}
+
+// rotationKey has a hash of the topics' IDs. A collision affects only speed and fairness.
+type rotationKey struct {
+	queue  string
+	topics uint64
+}
+
+// Of returns the state for requests to a queue and its topics. It is not safe for concurrent use.
+func (r *Rotations) Of(queue string, topics []*catalog.Topic) *Rotation {
+	const prime = 1099511628211 // FNV's
+	key, partitions := rotationKey{queue: queue}, 0
+	for _, t := range topics {
+		key.topics = (key.topics ^ uint64(t.ID)) * prime
+		partitions += len(t.Partitions)
+	}
+	if r.byKey[key] == nil {
+		scale := max(r.Scale, 1)
+		if r.byKey == nil || len(r.byKey) >= scale*maxRotations || r.partitions+partitions > scale*maxRotationPartitions {
+			r.byKey, r.partitions = map[rotationKey]*Rotation{}, 0
+		}
+		r.byKey[key], r.partitions = new(Rotation), r.partitions+partitions
+	}
+	return r.byKey[key]
 }

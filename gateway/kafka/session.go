@@ -35,6 +35,9 @@ func (Protocol) TurnedAway(*exchange.LimitError) protocol.Frame { return nil }
 // and run out of memory.
 func (Protocol) NeedsTLS() protocol.Frame { return nil }
 
+// ExplainsRevocation returns false, because Kafka has no error for a revoked certificate.
+func (Protocol) ExplainsRevocation() bool { return false }
+
 // Session handles the requests of one Kafka client.
 type Session struct {
 	cfg           exchange.ConnConfig

@@ -10,6 +10,7 @@ import (
 	"troupe/gateway/access"
 	"troupe/gateway/client"
 	"troupe/gateway/kafka"
+	"troupe/gateway/native"
 	"troupe/partitions"
 	"troupe/partitions/catalog"
 	"troupe/partitions/id"
@@ -35,8 +36,8 @@ func ServeAudited(t *testing.T, b *Broker) *AuditServer {
 		Audit: access.NewAudit(slog.New(slog.NewJSONHandler(&s.log, nil))),
 	}
 	server := gateway.NewServer(&repairableBroker{clientBroker: b.inside}, gateway.Limits{}, b.options.log)
-	go server.ServeAt(gateway.Listener{Listener: all[0], Policy: policy})
-	go server.ServeAt(gateway.Listener{
+	go server.Serve(gateway.Listener{Listener: all[0], Language: native.Protocol{}, Policy: policy})
+	go server.Serve(gateway.Listener{
 		Listener: all[1], Policy: policy, Language: kafka.Protocol{Numbers: b.advertise(all[1]), CreatesTopics: true},
 	})
 	t.Cleanup(func() {

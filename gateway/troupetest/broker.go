@@ -17,6 +17,7 @@ import (
 	"troupe/gateway"
 	"troupe/gateway/client"
 	"troupe/gateway/kafka"
+	"troupe/gateway/native"
 	"troupe/gateway/registry"
 	"troupe/membership"
 	"troupe/partitions/catalog"
@@ -315,11 +316,12 @@ func (b *Broker) serve(listener, kafkaListener net.Listener, advertised kafka.Ad
 	b.inside = clientBroker{b.node.Router(), admin.New(b.node.Router()), registry.New(b.node.Router(), nil, b.options.log)}
 	b.server = gateway.NewServer(b.inside, b.options.limits, b.options.log)
 	b.served = make(chan error, 2)
-	go func() { b.served <- b.server.ServeAt(b.security.guard(listener, nil)) }()
+	nativeProtocol := native.Protocol{Limits: b.options.limits}
+	go func() { b.served <- b.server.Serve(b.security.guard(listener, nativeProtocol)) }()
 	sessions := kafka.NewFetchSessions(b.options.limits, rand.Uint64)
 	kafkaProtocol := kafka.Protocol{Numbers: advertised, CreatesTopics: true, FetchSessions: sessions}
 	kafkaProtocol.ShareSessions = kafka.NewShareSessions(b.options.limits, rand.Uint64)
-	go func() { b.served <- b.server.ServeAt(b.security.guard(kafkaListener, kafkaProtocol)) }()
+	go func() { b.served <- b.server.Serve(b.security.guard(kafkaListener, kafkaProtocol)) }()
 }
 
 // advertise returns how the broker presents the cluster to the Kafka clients of a listener.

@@ -62,7 +62,7 @@ func (b *Broker) guard(t *testing.T, log *slog.Logger) (string, *tls.Config, fun
 		t.Fatal(err)
 	}
 	server, port := gateway.NewServer(b.inside, gateway.Limits{}, log), l.Addr().(*net.TCPAddr).Port
-	go server.ServeAt(gateway.Listener{
+	go server.Serve(gateway.Listener{
 		Listener: l, Language: kafka.Protocol{Numbers: kafka.OneAddress{Host: "127.0.0.1", Port: int32(port)}},
 		Policy:     &access.Policy{Audit: access.NewAudit(log)},
 		Encryption: gateway.Encryption{TLS: &tls.Config{Certificates: certified.TLS.Certificates}},

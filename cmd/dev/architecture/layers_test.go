@@ -32,7 +32,7 @@ const (
 
 var brokerPackages = []string{
 	"partitions", "partitions/replica", "partitions/id", "partitions/batch", "partitions/catalog", "partitions/codec", "partitions/compaction", "partitions/excerpt", "partitions/groups", "partitions/queues", "partitions/schemas", "partitions/transactions", "partitions/sizing", "partitions/sorted", "partitions/tier", "wal", "wal/directory", "membership", "actors", "actors/admin",
-	"gateway", "gateway/access", "gateway/exchange", "gateway/kafka", "gateway/protocol", "gateway/client", "gateway/troupetest",
+	"gateway", "gateway/access", "gateway/exchange", "gateway/kafka", "gateway/native", "gateway/protocol", "gateway/client", "gateway/troupetest",
 }
 
 // commands has one package for each group of troupe's commands.
@@ -145,8 +145,16 @@ var layers = []layer{
 	// it to actors.
 	{folder: "actors/remote", imports: []string{"partitions/id"},
 		libraries: []string{protoactor, "google.golang.org/grpc", "google.golang.org/protobuf"}},
-	{folder: "gateway", libraries: []string{"github.com/twmb/franz-go/pkg/kmsg", "golang.org/x/sys/unix"},
-		imports: []string{"gateway/aclrule", "partitions", "partitions/id", "partitions/batch", "partitions/catalog", "partitions/groups", "partitions/queues", "partitions/sizing", "partitions/transactions", "gateway/access", "gateway/protocol", "gateway/exchange", "gateway/internal/degraded", "gateway/internal/activity", "gateway/internal/httpport", "gateway/internal/quota"}},
+	// The server receives its protocols. Only its tests, which need one to talk to it, import the native one.
+	{folder: "gateway", libraries: []string{"golang.org/x/sys/unix"},
+		imports: []string{"partitions", "partitions/catalog", "partitions/sizing", "gateway/access", "gateway/protocol", "gateway/exchange", "gateway/internal/activity", "gateway/internal/handover", "gateway/internal/httpport", "gateway/internal/quota"},
+		tests:   []string{"gateway/native", "partitions/batch", "partitions/id"}},
+	{folder: "gateway/native", libraries: []string{"github.com/twmb/franz-go/pkg/kmsg"},
+		imports: []string{"gateway/aclrule", "partitions", "partitions/id", "partitions/batch", "partitions/catalog", "partitions/groups", "partitions/queues", "partitions/transactions", "gateway/access", "gateway/protocol", "gateway/exchange", "gateway/internal/degraded", "gateway/internal/activity", "gateway/internal/fanout", "gateway/internal/handover", "gateway/internal/quota"},
+		banned:  []string{"os"}, clockless: true},
+	{folder: "gateway/internal/fanout", imports: []string{"gateway/exchange"}},
+	{folder: "gateway/internal/handover",
+		imports: []string{"gateway/exchange", "gateway/internal/activity", "gateway/internal/fanout", "gateway/protocol", "partitions", "partitions/catalog", "partitions/groups", "partitions/id"}},
 	{folder: "gateway/internal/httpport", imports: []string{"gateway/access", "partitions", "partitions/catalog"}, banned: []string{"os"}},
 	{folder: "gateway/internal/degraded", imports: []string{"partitions", "partitions/id", "partitions/catalog"},
 		banned: []string{"os", "net"}, clockless: true, sequential: true},
@@ -234,7 +242,7 @@ var layers = []layer{
 		libraries: []string{"github.com/dustin/go-humanize"}, tests: []string{"gateway/troupetest"}},
 	{folder: "cmd/troupe/broker",
 		imports: []string{"cmd/troupe/certificates", "gateway/charset", "cmd/troupe/config", "gateway/console", "gateway/tools/health", "cmd/troupe/internal/certwatch", "cmd/troupe/internal/objectstore", "gateway/tools/oidc", "gateway/rest", "cmd/troupe/internal/tierstore", "cmd/troupe/metrics", "cmd/troupe/terminal",
-			"actors", "actors/admin", "actors/remote", "gateway", "gateway/access", "gateway/certfile", "gateway/client", "gateway/exchange", "gateway/kafka", "gateway/protocol", "gateway/registry", "membership", "partitions", "partitions/catalog", "partitions/id", "partitions/sizing", "partitions/tier", "partitions/transactions", "wal", "wal/directory"},
+			"actors", "actors/admin", "actors/remote", "gateway", "gateway/access", "gateway/certfile", "gateway/client", "gateway/exchange", "gateway/kafka", "gateway/native", "gateway/protocol", "gateway/registry", "membership", "partitions", "partitions/catalog", "partitions/id", "partitions/sizing", "partitions/tier", "partitions/transactions", "wal", "wal/directory"},
 		libraries: []string{"github.com/KimMachineGun/automemlimit/memlimit", "go.opentelemetry.io/otel"}},
 	{folder: "cmd/troupe/certificates", imports: []string{"cmd/troupe/internal/certwatch", "actors/remote", "gateway/certfile"}},
 	{folder: "gateway/charset", libraries: []string{"golang.org/x/text"}, banned: []string{"os", "net"}},
@@ -243,7 +251,7 @@ var layers = []layer{
 	{folder: "gateway/tools/hostcheck"},
 	{folder: "gateway/tools/origin", imports: []string{"partitions/id"},
 		tests: []string{"gateway/troupetest", "github.com/twmb/franz-go"}},
-	{folder: "gateway/tools/inprocess", imports: []string{"gateway", "gateway/exchange", "gateway/protocol"}},
+	{folder: "gateway/tools/inprocess", imports: []string{"gateway", "gateway/exchange", "gateway/native", "gateway/protocol"}},
 	{folder: "gateway/rest",
 		imports: []string{"gateway/tools/task", "gateway/tools/hostcheck", "gateway/tools/inprocess", "gateway/tools/position",
 			"gateway/tools/recordjson", "gateway/tools/schemaclient", "gateway", "gateway/access", "gateway/charset",
@@ -315,7 +323,7 @@ var layers = []layer{
 		tests:     []string{"gateway/troupetest"}, banned: []string{"os"}},
 	{folder: "cmd/troupe/local", imports: []string{"cmd/troupe/config", "cmd/troupe/terminal", "gateway/client", "gateway/protocol"}},
 	{folder: "cmd/troupe/metrics",
-		imports:   []string{"actors", "actors/admin", "gateway", "gateway/exchange", "gateway/kafka", "gateway/protocol", "membership", "partitions", "partitions/catalog", "partitions/groups", "partitions/queues", "partitions/transactions", "partitions/id"},
+		imports:   []string{"actors", "actors/admin", "gateway", "gateway/exchange", "gateway/kafka", "gateway/native", "gateway/protocol", "membership", "partitions", "partitions/catalog", "partitions/groups", "partitions/queues", "partitions/transactions", "partitions/id"},
 		libraries: []string{"github.com/prometheus/client_golang/prometheus", "github.com/prometheus/client_model/go"},
 		tests:     []string{"gateway/troupetest", "partitions/batch", "partitions/replica", "simulation/real", "wal", "wal/directory"}},
 	{folder: "cmd/troupe/login", imports: []string{"cmd/troupe/internal/smallfile", "partitions", "actors/remote", "gateway/charset", "cmd/troupe/internal/yamltext", "cmd/troupe/terminal", "gateway/certfile", "gateway/client"},

@@ -18,10 +18,10 @@ import (
 	"troupe/cmd/troupe/config"
 	"troupe/cmd/troupe/metrics"
 	"troupe/cmd/troupe/terminal"
-	"troupe/gateway"
 	"troupe/gateway/access"
 	"troupe/gateway/console"
 	"troupe/gateway/exchange"
+	"troupe/gateway/native"
 	"troupe/gateway/registry"
 	"troupe/gateway/tools/health"
 	"troupe/membership"
@@ -208,7 +208,7 @@ func (s *httpServer) alive(w http.ResponseWriter, _ *http.Request) {
 // information.
 func (s *httpServer) cluster(w http.ResponseWriter, client *access.Identity) {
 	router := s.node.Load().Router()
-	h, status := health.Assess(gateway.HideNames(gateway.DescribeCluster(router), client, router.Catalog())), http.StatusOK
+	h, status := health.Assess(native.HideNames(native.DescribeCluster(router), client, router.Catalog())), http.StatusOK
 	if !h.Healthy {
 		status = http.StatusServiceUnavailable
 	}

@@ -15,6 +15,7 @@ import (
 
 	"troupe/actors"
 	"troupe/gateway"
+	"troupe/gateway/native"
 	"troupe/gateway/protocol"
 	"troupe/membership"
 	"troupe/partitions/id"
@@ -134,7 +135,8 @@ func (b *service) rejectClients(ctx context.Context, why func() string) (end fun
 	ctx, cancel := context.WithCancel(ctx)
 	var rejecting sync.WaitGroup
 	rejecting.Go(func() {
-		gateway.Absent(ctx, listener, b.encryption(b.config.Gateway.Address), b.config.Gateway.Limits, func() *protocol.Error {
+		limits, encryption := b.config.Gateway.Limits, b.encryption(b.config.Gateway.Address)
+		gateway.Absent(ctx, listener, native.Protocol{Limits: limits}, encryption, limits, func() *protocol.Error {
 			return protocol.NewError(protocol.CodeNotReady, "%s", why())
 		})
 	})

@@ -8,7 +8,7 @@ import (
 	"strings"
 
 	"troupe/actors"
-	"troupe/gateway"
+	"troupe/gateway/native"
 	"troupe/gateway/tools/health"
 	"troupe/partitions"
 	"troupe/partitions/catalog"
@@ -75,7 +75,7 @@ func degradedReason(router *actors.Router) string {
 	if why := absenceReason(router.Catalog(), view); why != "" {
 		return why
 	}
-	if h := health.Assess(gateway.DescribeCluster(router)); h.UnderReplicated+h.Leaderless > 0 {
+	if h := health.Assess(native.DescribeCluster(router)); h.UnderReplicated+h.Leaderless > 0 {
 		return "some partitions are under-replicated or offline" + doNotStop
 	}
 	for _, n := range view.Nodes {
@@ -130,7 +130,7 @@ func (s *httpServer) ready(w http.ResponseWriter, req *http.Request) {
 		} else {
 			r.Reasons, r.Problems = withoutPartitions(r.Reasons), append(r.Problems, publicProblems(node)...)
 		}
-		down := health.Assess(gateway.DescribeCluster(node.Router())).Cause()
+		down := health.Assess(native.DescribeCluster(node.Router())).Cause()
 		if down != "" && !slices.ContainsFunc(r.Problems, func(p string) bool { return strings.HasPrefix(p, down) }) {
 			r.Problems = append([]string{down + ": run `troupe cluster status` for details"}, r.Problems...)
 		}

@@ -21,6 +21,7 @@ import (
 	"troupe/cmd/troupe/terminal"
 	"troupe/gateway"
 	"troupe/gateway/console"
+	"troupe/gateway/native"
 	"troupe/gateway/registry"
 	"troupe/membership"
 	"troupe/partitions/catalog"
@@ -250,9 +251,9 @@ func (b *service) run(ctx context.Context) error {
 	served := make(chan error, 3+len(b.kafka))
 	b.connections.server.Store(b.server)
 	b.node.WatchLimits(b.server.LimitUsage)
-	native := b.gatewayListener(b.listener, b.config.Gateway.Address)
-	native.Spare = operatorConnections
-	go func() { served <- b.server.ServeAt(native) }()
+	at := b.gatewayListener(b.listener, b.config.Gateway.Address)
+	at.Language, at.Spare = native.Protocol{Limits: b.config.Gateway.Limits}, operatorConnections
+	go func() { served <- b.server.Serve(at) }()
 	b.serveKafka(served)
 	registryAddress, restAddress := b.serveRegistry(ctx, served), b.serveREST(served)
 	defer b.reportCatchUp(ctx)()

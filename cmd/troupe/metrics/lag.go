@@ -7,7 +7,7 @@ import (
 	"github.com/prometheus/client_golang/prometheus"
 
 	"troupe/actors"
-	"troupe/gateway"
+	"troupe/gateway/native"
 	"troupe/gateway/protocol"
 	"troupe/partitions/groups"
 	"troupe/partitions/id"
@@ -65,9 +65,9 @@ func (c *lagCollector) Collect(to chan<- prometheus.Metric) {
 	if node == nil {
 		return
 	}
-	router, measured := brokerOf(node), make(chan *gateway.LagReport, 1)
-	query := gateway.LagQuery{Coordinator: router.Brokers().Self, Timeout: observeTimeout}
-	gateway.MeasureLag(router, query, func(r *gateway.LagReport) { measured <- r })
+	router, measured := brokerOf(node), make(chan *native.LagReport, 1)
+	query := native.LagQuery{Coordinator: router.Brokers().Self, Timeout: observeTimeout}
+	native.MeasureLag(router, query, func(r *native.LagReport) { measured <- r })
 	report := <-measured
 
 	send := func(d *prometheus.Desc, v int64, labels ...string) {

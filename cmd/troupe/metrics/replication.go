@@ -4,7 +4,7 @@ import (
 	"github.com/prometheus/client_golang/prometheus"
 
 	"troupe/actors"
-	"troupe/gateway"
+	"troupe/gateway/native"
 )
 
 var (
@@ -37,7 +37,7 @@ func (c *replicationCollector) Collect(to chan<- prometheus.Metric) {
 	if node == nil {
 		return
 	}
-	cluster := gateway.DescribeCluster(node.Router())
+	cluster := native.DescribeCluster(node.Router())
 	collectDemotion(to, cluster, node.Router().Catalog())
 	offline := cluster.Leaderless
 	if cluster.CatalogLeader == 0 && !cluster.CatalogCutOff {

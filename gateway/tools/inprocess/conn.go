@@ -8,6 +8,7 @@ import (
 
 	"troupe/gateway"
 	"troupe/gateway/exchange"
+	"troupe/gateway/native"
 	"troupe/gateway/protocol"
 )
 
@@ -16,7 +17,7 @@ type Conn struct {
 	// Meter counts the requests, if it is not nil.
 	Meter gateway.Meter
 
-	session *gateway.Session
+	session *native.Session
 	last    uint64              // the last correlation ID
 	replies chan exchange.Reply // capacity 1, as there is one request at a time
 	newHold func() *exchange.Hold
@@ -35,7 +36,7 @@ func Open(ctx context.Context, t exchange.ConnConfig, hello *protocol.HelloReque
 		c.newHold = t.Account.Hold
 	}
 	t.Send, t.Run = c.deliver, func(f func()) { go f() }
-	c.session = gateway.Begin(t)
+	c.session = native.Begin(t)
 	if err := c.Request(ctx, hello, new(protocol.HelloResponse)); err != nil {
 		c.Close()
 		return nil, err
@@ -122,7 +123,7 @@ func (c *Conn) roundTrip(ctx context.Context, hold *exchange.Hold, req, resp pro
 		c.held = r.Hold
 		frame, codes := r.Encode()
 		answered.Bytes, answered.Errors = frame.Len(), codes
-		if share && handOver(gateway.MessageOf(r), resp) {
+		if share && handOver(native.MessageOf(r), resp) {
 			return nil
 		}
 		return decode(frame, resp)
