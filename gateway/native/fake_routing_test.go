@@ -10,6 +10,7 @@ import (
 	"troupe/partitions/catalog"
 	"troupe/partitions/groups"
 	"troupe/partitions/id"
+	"troupe/partitions/queues"
 	"troupe/partitions/transactions"
 )
 
@@ -20,6 +21,16 @@ func (b *fakeBroker) Brokers() partitions.ClusterView                 { return b
 func (b *fakeBroker) ServeClientReports(func([]byte) ([]byte, error)) {}
 func (b *fakeBroker) CheckDrainRoom(_ id.Node, done func(error))      { done(nil) }
 func (b *fakeBroker) HasRoomToKeep(*catalog.Topic) bool               { return true }
+
+func (b *fakeBroker) AbandonPurges(done func([]string, error)) { done(nil, nil) }
+
+func (b *fakeBroker) ChangeQueues(c catalog.QueueCommand, done func(error)) { b.conclude(c, done) }
+
+// Queue responds as if no partition had a leader.
+func (b *fakeBroker) Queue(_ id.Partition, _ queues.Request, done func(queues.Answer)) (giveUp func()) {
+	done(queues.Answer{Err: partitions.ErrNotReady})
+	return func() {}
+}
 
 func (b *fakeBroker) ClientReport(_ id.Node, _ []byte, done func([]byte, error)) {
 	done(nil, partitions.ErrNotReady)

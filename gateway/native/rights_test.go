@@ -240,6 +240,9 @@ func TestEveryRequestTakesItsRights(t *testing.T) {
 				codes = row.errors(a.message)
 			}
 			got := !slices.Contains(codes, protocol.CodeNotAuthorized)
+			if v.API == protocol.APITakeOverBucket { // the ACL admits it to a second check, which only the operator passes
+				got = strings.Contains(a.err.Message, "requires the cluster secret")
+			}
 			if l, ok := a.message.(*protocol.ListGroupsResponse); ok {
 				got = len(l.Groups) > 0
 			}
