@@ -299,5 +299,7 @@ func (l *fakeLog) read(f partitions.Fetch) (a partitions.FetchAnswer) {
 }
 
 func (b *fakeBroker) Describe(p id.Partition, done func(partitions.Status)) {
-	b.complete(func() { done(partitions.Status{Partition: p, Node: testNode, Role: partitions.RoleLeader, Ready: true}) })
+	b.complete(func() {
+		done(partitions.Status{Partition: p, Node: testNode, Role: partitions.RoleLeader, Ready: true})
+	})
 }
