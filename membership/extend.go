@@ -6,7 +6,7 @@ import "troupe/partitions/id"
 // leader.
 type Load struct{ Replicas, Leaders int }
 
-// Extend places new partitions with the aims of Place, and leaves existing ones where they are. It
+// Extend places new partitions with the aims of Plan, and leaves existing ones where they are. It
 // needs only each site's load, so its cost does not grow with the number of existing partitions.
 //
 // To add to a topic, include its existing partitions, marked as Busy. held must count them too.

@@ -35,31 +35,6 @@ type Assignment struct {
 	WriteRate int64 // in bytes per second
 }
 
-// Place computes where replicas belong. It is a pure function: the same sites and partitions, in
-// any order, give the same assignments, ordered by partition. Placing the result again changes
-// nothing, unless the moves have freed space that further moves needed.
-//
-// The replicas of a partition are on different sites. There are as many as wanted, or as there are
-// sites with room. A replica leaves a draining site only for another site. If there is none it
-// stays, last in the list. A replica on a node that is not a site counts as lost.
-//
-// Its aims are, in this order:
-//  1. Pins hold, and a partition is spread over racks as evenly as their number and sizes permit.
-//  2. No disk is nearly full (free_space.go).
-//  3. Each topic's replicas and preferred leaders are spread evenly.
-//  4. The sites' totals of both differ by at most one or two, plus 5%.
-//  5. Preferred leaders spread the write traffic (traffic.go).
-//
-// Every change serves one aim and harms none before it, so placement comes to rest. Changes of
-// leaders never cause a replica to move. See balance.cost for which replica moves.
-func Place(sites []Site, partitions []Assignment) []Assignment {
-	l := newLayout(sites, partitions)
-	l.complete()
-	l.moveReplicas()
-	l.moveLeaders()
-	return l.assignments()
-}
-
 // Aim is the reason for a change. Lower ones take precedence.
 type Aim int
 
@@ -80,7 +55,7 @@ type Change struct {
 	Aim       Aim
 }
 
-// Changes are the next steps towards the result of Place. Each list is in the order of planning.
+// Changes are the next steps towards an even placement. Each list is in the order of planning.
 type Changes struct {
 	// Required serves AimReplicas, and copies nothing for another aim. Its partitions are in no other list.
 	Required []Change
@@ -102,9 +77,24 @@ type Scope struct {
 	Limit int
 }
 
-// Plan is like Place, but returns the changes with their reasons, in stages that can be carried out
-// separately. Leaders may need to change again once replicas have moved. A partition that lacks
-// the room for all further replicas grows only to an odd number.
+// Plan computes where replicas belong, and returns the changes with their reasons, in stages that can be
+// carried out separately. It is a pure function: the same sites and partitions, in any order, give the same
+// changes. Leaders may need to change again once replicas have moved, and moves may free the space for further
+// ones. A partition that lacks the room for all further replicas grows only to an odd number.
+//
+// The replicas of a partition are on different sites. There are as many as wanted, or as there are
+// sites with room. A replica leaves a draining site only for another site. If there is none it
+// stays, last in the list. A replica on a node that is not a site counts as lost.
+//
+// Its aims are, in this order:
+//  1. Pins hold, and a partition is spread over racks as evenly as their number and sizes permit.
+//  2. No disk is nearly full (free_space.go).
+//  3. Each topic's replicas and preferred leaders are spread evenly.
+//  4. The sites' totals of both differ by at most one or two, plus 5%.
+//  5. Preferred leaders spread the write traffic (traffic.go).
+//
+// Every change serves one aim and harms none before it, so placement comes to rest. Changes of
+// leaders never cause a replica to move. See balance.cost for which replica moves.
 func Plan(sites []Site, partitions []Assignment, scope Scope) Changes {
 	l := newLayout(sites, partitions)
 	l.scope, l.oddGrowth = scope, true

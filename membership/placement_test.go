@@ -372,3 +372,12 @@ func BenchmarkPlace(b *testing.B) {
 		})
 	}
 }
+
+// Place makes all the changes of Plan at once, and returns the assignments, ordered by partition.
+func Place(sites []Site, partitions []Assignment) []Assignment {
+	l := newLayout(sites, partitions)
+	l.complete()
+	l.moveReplicas()
+	l.moveLeaders()
+	return l.assignments()
+}

@@ -23,18 +23,6 @@ type TransactionState struct {
 	Open []TransactionProgress
 }
 
-// Withheld returns the stable offset and the readable end as of the checkpoint.
-func (c *Checkpoint) Withheld() Withheld {
-	switch t := c.Transactions; {
-	case t == nil:
-		return Withheld{}
-	case len(t.Open) > 0:
-		return Withhold(c.LogStart, t.Open[0].Readable, t.Open[0].First, c.NextOffset)
-	default:
-		return Withhold(c.LogStart, t.Readable, c.NextOffset, c.NextOffset)
-	}
-}
-
 func encodeTransactions(c *Checkpoint, dst []byte) []byte {
 	if c.Transactions == nil {
 		return dst

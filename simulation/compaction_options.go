@@ -26,9 +26,6 @@ const (
 	CompactionNever  CompactionMode = "never"
 )
 
-// ParseCompactionMode parses "auto", "always" or "never".
-func ParseCompactionMode(text string) (CompactionMode, error) { return parseMode[CompactionMode](text) }
-
 var compactionEntry = &Workload{
 	name: "compaction", subject: "compacted topics", oneIn: 5, stream: "compaction", realFiles: true,
 	fields: func(c *Config, r *Report) (_, _ *string) { return (*string)(&c.Compaction), (*string)(&r.Compaction) },

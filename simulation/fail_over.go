@@ -61,12 +61,8 @@ const (
 	studySlack   = time.Second // batches created this long before a graceful stop also count
 )
 
-// StudyFailOver runs one seed of the study. As with Run, a process can run only one at a time.
-func StudyFailOver(seed uint64, nodes int, ending Ending) *FailOver {
-	return RecordFailOver(seed, nodes, ending, nil)
-}
-
-// RecordFailOver is StudyFailOver with a recorder for the run's events, which may be nil.
+// RecordFailOver runs one seed of the study. recorder, which may be nil, gets the run's events. As with Run,
+// a process can run only one at a time.
 func RecordFailOver(seed uint64, nodes int, ending Ending, recorder *timeline.Recorder) *FailOver {
 	w := newWorld(Config{Seed: seed, Nodes: max(nodes, 3), Recorder: recorder, calm: true})
 	defer w.takeRandomness()()

@@ -23,7 +23,7 @@ func TestWritesResume(t *testing.T) {
 		t.Run(ending.String(), func(t *testing.T) {
 			var delays []time.Duration
 			for seed := range seeds {
-				r := StudyFailOver(seed, 3, ending)
+				r := RecordFailOver(seed, 3, ending, nil)
 				if r.Violation != nil {
 					t.Fatalf("seed %d: %v", seed, r.Violation)
 				}

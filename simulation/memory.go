@@ -12,14 +12,9 @@ import (
 // currentRoot is the directory of the real files of the run in progress, or nil.
 var currentRoot atomic.Pointer[string]
 
-// WatchMemory calls exceeded once, on a separate goroutine, when the process exceeds MaxRunBytes. It
-// neither reads nor changes the run. After stop returns, exceeded is not called.
-func WatchMemory(exceeded func()) (stop func()) {
-	peak := MeasureMemory(exceeded)
-	return func() { peak() }
-}
-
-// MeasureMemory is like WatchMemory, but stop returns the highest number of bytes in use.
+// MeasureMemory calls exceeded once, on a separate goroutine, when the process exceeds MaxRunBytes. It
+// neither reads nor changes the run. stop returns the highest number of bytes in use, and exceeded is not
+// called afterwards.
 func MeasureMemory(exceeded func()) (stop func() (peak int64)) {
 	const (
 		interval   = 50 * time.Millisecond // a runaway run grows by about 20 MiB in this time

@@ -20,9 +20,6 @@ const (
 	MirrorsNever  MirrorMode = "never"
 )
 
-// ParseMirrorMode parses "auto", "always" or "never".
-func ParseMirrorMode(text string) (MirrorMode, error) { return parseMode[MirrorMode](text) }
-
 var mirrorEntry = &Workload{
 	name: "mirrors", subject: "mirrored topics", oneIn: 5, stream: "mirrors",
 	fields: func(c *Config, r *Report) (_, _ *string) { return (*string)(&c.Mirrors), (*string)(&r.Mirrors) },

@@ -22,9 +22,6 @@ const (
 	QueuesNever  QueueMode = "never"
 )
 
-// ParseQueueMode parses "auto", "always" or "never".
-func ParseQueueMode(text string) (QueueMode, error) { return parseMode[QueueMode](text) }
-
 var queueEntry = &Workload{
 	name: "queues", subject: "work queues", oneIn: 4, stream: "queues",
 	fields: func(c *Config, r *Report) (_, _ *string) { return (*string)(&c.Queues), (*string)(&r.Queues) },

@@ -83,7 +83,7 @@ const childSeed = "TROUPE_SIMULATION_SEED"
 const childDisk = "TROUPE_SIMULATION_REAL_DISK"
 
 func TestMain(m *testing.M) {
-	WatchMemory(func() { panic(OutOfMemory()) })
+	MeasureMemory(func() { panic(OutOfMemory()) })
 	if s := os.Getenv(childSeed); s != "" {
 		seed, err := strconv.ParseUint(s, 10, 64)
 		if err != nil {

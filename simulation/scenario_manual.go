@@ -37,18 +37,6 @@ func syntax() []syntaxSection {
 	}
 }
 
-// ScenarioUsage lists the syntax of a scenario, starting with the settings, the verbs and the
-// conditions.
-func ScenarioUsage() []string {
-	var all []string
-	for _, s := range syntax() {
-		for _, e := range s.entries {
-			all = append(all, e[0])
-		}
-	}
-	return all
-}
-
 // ScenarioManual returns a reference of the scenario language, with the meaning of each line.
 func ScenarioManual() string {
 	var b strings.Builder

@@ -26,9 +26,6 @@ const (
 	SchemasNever  SchemaMode = "never"
 )
 
-// ParseSchemaMode parses "auto", "always" or "never".
-func ParseSchemaMode(text string) (SchemaMode, error) { return parseMode[SchemaMode](text) }
-
 var schemaEntry = &Workload{
 	name: "schemas", subject: "the schema registry", oneIn: 5, stream: "schema registry",
 	fields: func(c *Config, r *Report) (_, _ *string) { return (*string)(&c.Schemas), (*string)(&r.Schemas) },

@@ -20,9 +20,6 @@ const (
 	TieringNever  TieringMode = "never"
 )
 
-// ParseTieringMode parses "auto", "always" or "never".
-func ParseTieringMode(text string) (TieringMode, error) { return parseMode[TieringMode](text) }
-
 var tieringEntry = &Workload{
 	name: "tiering", subject: "tiered topics", oneIn: 4, stream: "tiered storage",
 	fields: func(c *Config, r *Report) (_, _ *string) { return (*string)(&c.Tiering), (*string)(&r.Tiering) },

@@ -18,11 +18,6 @@ const (
 	TransactionsNever  TransactionMode = "never"
 )
 
-// ParseTransactionMode parses "auto", "always" or "never".
-func ParseTransactionMode(text string) (TransactionMode, error) {
-	return parseMode[TransactionMode](text)
-}
-
 var transactionEntry = &Workload{
 	name: "transactions", subject: "transactional clients", oneIn: 4, stream: "transactions",
 	fields: func(c *Config, r *Report) (_, _ *string) {

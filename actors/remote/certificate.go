@@ -12,7 +12,6 @@ import (
 	"fmt"
 	"math/big"
 	"net/url"
-	"os"
 	"strconv"
 	"strings"
 	"time"
@@ -32,23 +31,6 @@ type Certificates struct {
 	// Roots must sign only brokers' certificates: the holder of any certificate that they sign is
 	// accepted as a broker.
 	Roots *x509.CertPool
-}
-
-// ReadCertificates reads PEM files. Its errors unwrap to ErrCertificates.
-func ReadCertificates(certificate, key, authorities string) (Certificates, error) {
-	own, err := tls.LoadX509KeyPair(certificate, key)
-	if err != nil {
-		return Certificates{}, fmt.Errorf("certificate %s with key %s: %w: %w", certificate, key, ErrCertificates, err)
-	}
-	text, err := os.ReadFile(authorities)
-	if err != nil {
-		return Certificates{}, fmt.Errorf("cannot read CA certificates: %w: %w", ErrCertificates, err)
-	}
-	roots := x509.NewCertPool()
-	if !roots.AppendCertsFromPEM(text) {
-		return Certificates{}, fmt.Errorf("CA file %s contains no certificate: %w", authorities, ErrCertificates)
-	}
-	return Certificates{Own: own, Roots: roots}, nil
 }
 
 // The validity of a minted certificate. It starts in the past, for brokers whose clock is behind.

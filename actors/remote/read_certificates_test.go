@@ -1,9 +1,11 @@
 package remote
 
 import (
+	"crypto/tls"
 	"crypto/x509"
 	"encoding/pem"
 	"errors"
+	"fmt"
 	"net"
 	"os"
 	"path/filepath"
@@ -29,4 +31,21 @@ func TestReadCertificates(t *testing.T) {
 	if _, err := ReadCertificates(file, file, os.DevNull); !errors.Is(err, ErrCertificates) {
 		t.Errorf("an empty CA file: %v", err)
 	}
+}
+
+// ReadCertificates reads PEM files. Its errors unwrap to ErrCertificates.
+func ReadCertificates(certificate, key, authorities string) (Certificates, error) {
+	own, err := tls.LoadX509KeyPair(certificate, key)
+	if err != nil {
+		return Certificates{}, fmt.Errorf("certificate %s with key %s: %w: %w", certificate, key, ErrCertificates, err)
+	}
+	text, err := os.ReadFile(authorities)
+	if err != nil {
+		return Certificates{}, fmt.Errorf("cannot read CA certificates: %w: %w", ErrCertificates, err)
+	}
+	roots := x509.NewCertPool()
+	if !roots.AppendCertsFromPEM(text) {
+		return Certificates{}, fmt.Errorf("CA file %s contains no certificate: %w", authorities, ErrCertificates)
+	}
+	return Certificates{Own: own, Roots: roots}, nil
 }

@@ -246,7 +246,7 @@ func TestWorkerEndsWithItsParent(t *testing.T) {
 func TestMemoryHasABound(t *testing.T) {
 	testenv.Long(t)
 	met := make(chan struct{})
-	defer simulation.WatchMemory(func() { close(met) })()
+	defer simulation.MeasureMemory(func() { close(met) })()
 	heap := make([]byte, simulation.MaxRunBytes+1) // never touched, so it uses only address space
 	<-met
 	runtime.KeepAlive(heap)

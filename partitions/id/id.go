@@ -107,9 +107,6 @@ func ParseNode(s string) (Node, error) {
 // NewNode returns a random node ID.
 func NewNode(r *rand.Rand) Node { return Node(nonZero(r)) }
 
-// NewCluster returns a random cluster ID.
-func NewCluster(r *rand.Rand) Cluster { return Cluster(nonZero(r)) }
-
 func nonZero(r *rand.Rand) uint64 {
 	for {
 		if v := r.Uint64(); v != 0 {

@@ -1,10 +1,5 @@
 package queues
 
-// Usage is UsageBy without settings: it treats no queue as internal.
-func (t Table) Usage() (stateBytes, unfinished int64) {
-	return t.UsageBy(func(ID) (*Config, bool) { return nil, false })
-}
-
 // UsageBy returns what all queues count toward MaxStateBytes, and the most that one queue counts
 // toward MaxUnfinished.
 func (t Table) UsageBy(lookup Lookup) (stateBytes, unfinished int64) {

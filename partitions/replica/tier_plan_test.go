@@ -129,3 +129,6 @@ func TestSoleVoterPlansBeforeItsElectionIsWritten(t *testing.T) {
 		t.Errorf("the plan returns %v, and leaves a backlog: %t", err, tiering.MayHaveBacklog())
 	}
 }
+
+// NextName is NextNameFor below feature level 16.
+func (t *Tiering) NextName() (name tier.Name, ok bool) { return t.NextNameFor(0) }

@@ -59,9 +59,6 @@ func tierStatus(s tier.State) partitions.TierStatus {
 	return partitions.TierStatus{End: s.End, Bytes: s.Bytes, Segments: s.Segments, Manifest: s.Name}
 }
 
-// NextName is NextNameFor below feature level 16.
-func (t *Tiering) NextName() (name tier.Name, ok bool) { return t.NextNameFor(0) }
-
 // NextNameFor returns a name for an upload that no replica has used or will use. owner is that of the
 // bucket. ok is false if the replica does not lead, or must first make its term durable.
 func (t *Tiering) NextNameFor(owner uint64) (name tier.Name, ok bool) {

@@ -71,7 +71,7 @@ func (s *script) gap(offsets id.Offset) {
 func (s *script) want(readable, stable id.Offset, ranges ...partitions.AbortedRange) {
 	s.t.Helper()
 	w := s.withheld()
-	if w.ReadableEnd(s.next) != readable || s.stable() != stable || !cmp.Equal(s.ranges, ranges) || s.checkpoint().Withheld() != w {
+	if w.ReadableEnd(s.next) != readable || s.stable() != stable || !cmp.Equal(s.ranges, ranges) || withheldAt(s.checkpoint()) != w {
 		s.t.Fatalf("readable end %d, stable offset %d, aborted %v; want %d, %d, %v",
 			w.ReadableEnd(s.next), s.stable(), s.ranges, readable, stable, ranges)
 	}
@@ -192,5 +192,17 @@ func TestReadableEnd(t *testing.T) {
 			}
 			last = got
 		}
+	}
+}
+
+// withheldAt returns the stable offset and the readable end as of a checkpoint.
+func withheldAt(c *partitions.Checkpoint) partitions.Withheld {
+	switch t := c.Transactions; {
+	case t == nil:
+		return partitions.Withheld{}
+	case len(t.Open) > 0:
+		return partitions.Withhold(c.LogStart, t.Open[0].Readable, t.Open[0].First, c.NextOffset)
+	default:
+		return partitions.Withhold(c.LogStart, t.Readable, c.NextOffset, c.NextOffset)
 	}
 }

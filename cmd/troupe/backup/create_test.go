@@ -299,3 +299,8 @@ func TestFileChecksumsCoverWellFormedChanges(t *testing.T) {
 		t.Errorf("edited only these kinds of file: %v", edited)
 	}
 }
+
+// HasNewerRecords is HasNewerRecordsContext without cancellation.
+func (d *Directory) HasNewerRecords(m *Manifest) bool {
+	return d.HasNewerRecordsContext(context.Background(), m)
+}

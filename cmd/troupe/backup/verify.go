@@ -89,11 +89,6 @@ func (d *Directory) verify(ctx context.Context, topics []Topic, o Observer,
 	return errors.Join(append(damage[:min(len(damage), maxReported)], err)...)
 }
 
-// HasNewerRecords is HasNewerRecordsContext without cancellation.
-func (d *Directory) HasNewerRecords(m *Manifest) bool {
-	return d.HasNewerRecordsContext(context.Background(), m)
-}
-
 // HasNewerRecordsContext reports whether the directory holds records beyond a backup's end offsets. For
 // the newest backup this means that a later one is running, was interrupted or has lost its manifest.
 func (d *Directory) HasNewerRecordsContext(ctx context.Context, m *Manifest) bool {

@@ -218,18 +218,6 @@ func (f *Faults) Add(other Faults) {
 	}
 }
 
-// Missing lists the kinds that never happened. Kinds that need several brokers are included only if
-// several is set.
-func (f Faults) Missing(several bool) []Kind {
-	var missing []Kind
-	for i, n := range f {
-		if n == 0 && (several || !Kind(i).Several()) {
-			missing = append(missing, Kind(i))
-		}
-	}
-	return missing
-}
-
 // String lists every kind with its count.
 func (f Faults) String() string {
 	var b strings.Builder

@@ -29,15 +29,6 @@ type tlsClient struct {
 	verifyChain, verifyHost bool
 }
 
-// TLS returns the configuration in the settings whose names start with prefix + "ssl.".
-func (c *Config) TLS(prefix string) (*tls.Config, error) {
-	t, err := loadTLS(c.settings.withPrefix(prefix))
-	if err != nil {
-		return nil, fmt.Errorf("%s%w", prefix, err)
-	}
-	return t.config(), nil
-}
-
 // loadTLS reads the ssl.* settings. Its errors start with the name of a setting.
 func loadTLS(s settings) (t *tlsClient, err error) {
 	algorithm, set := s.values["ssl.endpoint.identification.algorithm"]

@@ -1,10 +1,5 @@
 package config
 
-import "troupe/gateway"
-
-// GivenLimits returns the gateway's limits as they were set, with zeros in place of defaults.
-func (e *Effective) GivenLimits() gateway.Limits { return e.given().Gateway.Limits }
-
 // given returns the settings with zeros in place of defaults.
 func (e *Effective) given() Config {
 	var given Config
