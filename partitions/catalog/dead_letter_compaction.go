@@ -7,15 +7,17 @@ import (
 	"troupe/partitions/id"
 )
 
-// checkLettersCompacted rejects turning on compaction for a queue's dead-letter topic. A copy follows its source.
+// checkLettersCompacted rejects a change after which a queue writes its dead letters to a compacted topic.
+// A copy follows its source.
 func (s *State) checkLettersCompacted(t, after *Topic) error {
-	if s.Level < SafeDefaults || t.Compacted() || !after.Compacted() || !after.AcceptsDeadLetters() || t.Restore.Phase == RestoreLoading {
+	compactsLetters := func(t *Topic) bool { return t.Compacted() && t.AcceptsDeadLetters() }
+	if s.Level < SafeDefaults || compactsLetters(t) || !compactsLetters(after) || t.Restore.Phase == RestoreLoading {
 		return nil
 	}
 	for name := range s.Queues.Keys() {
 		if s.GroupSettings.At(name)[QueueDeadLetterTopic] == string(t.Name) {
 			return fmt.Errorf("topic %q has the dead letters of a queue, and compaction would delete them; give that queue "+
-				"another dead-letter topic, or set %s=false too: %w", t.Name, DeadLettersEnable, ErrInvalidSetting)
+				"another dead-letter topic, or set %s=false: %w", t.Name, DeadLettersEnable, ErrInvalidSetting)
 		}
 	}
 	return nil

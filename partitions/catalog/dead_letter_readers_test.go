@@ -105,6 +105,7 @@ func TestDeadLettersAreNotCompacted(t *testing.T) {
 	s.want(open("q", 16), nil)
 	s.want(AlterTopic{Topic: 17, Set: pairs(CleanupPolicy + "=compact")}, ErrInvalidSetting)
 	s.want(AlterTopic{Topic: 17, Set: pairs(CleanupPolicy + "=compact " + DeadLettersEnable + "=false")}, nil)
+	s.want(AlterTopic{Topic: 17, Set: pairs(DeadLettersEnable + "=true")}, ErrInvalidSetting)
 	choose := AlterSettings{Scope: ScopeGroup, Name: "other", Set: pairs(QueueDeadLetterTopic + "=b")}
 	if err := choose.CheckLettersCompacted(s.machine.State()); !errors.Is(err, ErrInvalidSetting) {
 		t.Errorf("choosing a compacted topic: %v", err)
