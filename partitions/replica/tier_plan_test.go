@@ -42,7 +42,7 @@ func (g *backlogGroup) add(records int) int64 {
 
 // commit commits the upload of the records below an offset.
 func (g *backlogGroup) commit(end id.Offset) {
-	name, _ := g.NextName()
+	name, _ := g.NextNameFor(0)
 	m := tier.Manifest{Name: name, End: end, Segments: make([]tier.Segment, g.segments)}
 	m.Segments[0].Next = end
 	_, state := m.Encode()
@@ -129,6 +129,3 @@ func TestSoleVoterPlansBeforeItsElectionIsWritten(t *testing.T) {
 		t.Errorf("the plan returns %v, and leaves a backlog: %t", err, tiering.MayHaveBacklog())
 	}
 }
-
-// NextName is NextNameFor below feature level 16.
-func (t *Tiering) NextName() (name tier.Name, ok bool) { return t.NextNameFor(0) }

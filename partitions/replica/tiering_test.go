@@ -52,7 +52,7 @@ func (g *tieredGroup) pack(leader id.Replica) *tier.Manifest {
 			g.t.Fatal(err)
 		}
 	}
-	name, ok := tiering.NextName()
+	name, ok := tiering.NextNameFor(0)
 	if !ok {
 		g.t.Fatal("the leader has no name for an upload")
 	}
