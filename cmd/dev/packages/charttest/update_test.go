@@ -27,7 +27,7 @@ func releasedChart(t *testing.T) string {
 		testenv.Missing(t, "%v", err)
 	}
 	check(t, err)
-	return filepath.Join(source, "cmd/dev/packages/helm")
+	return filepath.Join(source, "cmd/packages/helm") // where that release has it
 }
 
 // TestUpgradeFromLastRelease starts with that release's chart and image, and upgrades under load.

@@ -1,1 +1,1 @@
-../../../troupe/metrics/alerts.yml
+../../../../troupe/metrics/alerts.yml
