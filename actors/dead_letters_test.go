@@ -110,9 +110,9 @@ func TestDeadLettersWaitForTheirTopic(t *testing.T) {
 	c.alter(dead.Topic, catalog.DeadLettersEnable, "true")
 	q.expectProblem("max.message.bytes is 100")
 
-	c.alter(dead.Topic, catalog.DeadLettersEnable, "false") // or compaction is refused
+	q.set(catalog.QueueDeadLetterTopic, "other") // or compaction is refused
 	c.alter(dead.Topic, "cleanup.policy", "compact")
-	c.alter(dead.Topic, catalog.DeadLettersEnable, "true")
+	q.set(catalog.QueueDeadLetterTopic, "dead") // as the restore of an earlier release's queue may
 	c.alter(dead.Topic, "max.message.bytes", "1000")
 	q.expectProblem("has no key")
 
