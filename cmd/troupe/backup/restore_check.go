@@ -51,20 +51,17 @@ func (r *restoration) check(ctx context.Context, users []User, acls []protocol.R
 }
 
 // checkCatalog has a broker validate the catalog changes without applying them, and sets r.limits.
-// If the broker cannot do that, it falls back to checkCapacity.
+// If they exceed one request, it falls back to checkCapacity.
 func (r *restoration) checkCatalog(ctx context.Context, req *protocol.CheckRestoreRequest) error {
-	fallBack := func(reason string) error {
-		r.Observer.Warn("permissions, settings, users, ACLs and the limits on queues are not checked in advance, " +
-			"because " + reason)
-		return r.checkCapacity(ctx)
-	}
 	limits, err := r.client.BrokerLimits(ctx)
 	if err != nil {
 		return err
 	}
 	payload := protocol.EncodeRequest(math.MaxUint64, req).Payload() // with the longest correlation ID
 	if _, _, err := protocol.ParseRequest(payload); err != nil || int64(len(payload)) > limits.FrameBytes {
-		return fallBack("the backup's metadata is too large for one request")
+		r.Observer.Warn("permissions, settings, users, ACLs and the limits on queues are not checked in advance, " +
+			"because the backup's metadata is too large for one request")
+		return r.checkCapacity(ctx)
 	}
 	resp, err := r.client.CheckRestore(ctx, req)
 	if err != nil {

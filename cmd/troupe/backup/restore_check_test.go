@@ -242,7 +242,7 @@ func (c olderBroker) Write(b []byte) (int, error) {
 	return c.Conn.Write(b)
 }
 
-func TestRestoreWithoutCheckRestore(t *testing.T) {
+func TestRestoreRefusesABrokerThatCannotCheckIt(t *testing.T) {
 	from, dir := source(t, 1)
 	create(t, from, dir)
 	to := troupetest.Start(t).Client(t, client.WithDialer(func(ctx context.Context, network, address string) (net.Conn, error) {
@@ -250,15 +250,7 @@ func TestRestoreWithoutCheckRestore(t *testing.T) {
 		return olderBroker{conn}, err
 	}))
 	m := must(must(Open(dir)).Manifest(0))
-	rejects(t, to, dir, m, RestoreOptions{Replicas: 3}, "use --replicas")
-	m.Topics[0].Partitions = make([]Partition, 1<<17)
-	rejects(t, to, dir, m, RestoreOptions{}, "the broker's limit")
-
-	r := new(recorder)
-	must(restore(t.Context(), to, dir, RestoreOptions{Observer: r}))
-	if !r.warned("older version") || !cmp.Equal(contents(t, from, "t"), contents(t, to, "t")) {
-		t.Errorf("restored %q, with warnings %q", contents(t, to, "t"), r.warnings)
-	}
+	rejects(t, to, dir, m, RestoreOptions{}, "UNKNOWN_API")
 }
 
 func TestMetadataTooLargeForCheckRestore(t *testing.T) {
