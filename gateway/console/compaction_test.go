@@ -183,6 +183,11 @@ type skewedBroker struct {
 	fetches    *atomic.Int64
 }
 
+// Watch hides the bounds of the real partition, which is empty.
+func (b skewedBroker) Watch(id.Partition, partitions.Observer) (partitions.Bounds, bool, func()) {
+	return partitions.Bounds{HighWatermark: b.end}, true, func() {}
+}
+
 func (b skewedBroker) Fetch(_ id.Partition, r partitions.Fetch, done func(partitions.FetchAnswer)) func() {
 	b.fetches.Add(1)
 	from, until := r.Offset, min(r.Offset+1000, b.dense)
