@@ -24,9 +24,12 @@ var plantedInRollbacks = []bug{
 		nodes:   "3", length: "1ms", faults: "restore",
 	},
 	{
-		name:    "a restore does not start the period of deleted topics again",
-		changes: []change{{"actors/readmission.go", "if level < catalog.SafeDeletion {", "if true {"}},
-		found:   []string{"purged-early"}, workloads: "undelete tiering",
+		name: "a restore does not start the period of deleted topics again",
+		changes: []change{
+			{"actors/readmission.go", "if level < catalog.SafeDeletion {", "if true {"},
+			{"actors/catalog_deleted.go", "if t.restartOwed && !t.restarting &&", "if false && !t.restarting &&"}, // the later attempt
+		},
+		found: []string{"purged-early"}, workloads: "undelete tiering",
 		nodes: "3", length: "1ms", faults: "restore",
 	},
 	{
