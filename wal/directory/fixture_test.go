@@ -106,7 +106,7 @@ func wantErr(t testing.TB, err, want error) {
 	}
 }
 
-var update = flag.Bool("update", false, "write testdata/*.hex anew")
+var update = flag.Bool("update", false, "rewrite testdata/*.hex")
 
 // golden compares bytes with a file. A difference means that logs of earlier versions cannot be read any more.
 func golden(t *testing.T, name string, b []byte) {

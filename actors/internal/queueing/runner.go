@@ -48,7 +48,7 @@ type Host interface {
 	CarryOut()
 	// RebuildAborted restarts the replica, and returns true, if err is about a file of aborted ranges.
 	RebuildAborted(err error) bool
-	// ClientReadError returns what a client is told about a failed read.
+	// ClientReadError returns the error that a client gets for a failed read.
 	ClientReadError(err error) error
 }
 
