@@ -32,7 +32,7 @@ const (
 //
 // Invariants:
 //   - routes contains exactly the hosted replicas that are not leaving.
-//   - state is the newest reconciled state, and its version only grows.
+//   - state is the newest reconciled state. Its version only grows, and its level is at least catalog.MinLevel.
 //   - Each ID in [nextProducer, endProducer) is issued once.
 type catalogActor struct {
 	*shared
@@ -52,15 +52,17 @@ type catalogActor struct {
 	taken         []catalogRequest
 	at            int
 
-	loaded     bool // the catalog is loaded or being bootstrapped, and this broker follows it
-	stateValid bool // the local replica, if any, has settled, so the known state is a valid starting point
-	follower   *catalogFollower
-	awaited    []*decision // committed, but not yet visible in this broker's state
-	refresher  *refresher
-	state      *catalog.State
-	hosted     map[id.Replica]*hostedReplica
-	routes     tableEdits
-	creating   map[id.TopicID][]creation
+	bootstrapping bool // the bootstrap was proposed
+	loaded        bool // the catalog is loaded, and this broker follows it
+	stateValid    bool // the local replica, if any, has settled, so the known state is a valid starting point
+	gate          levelGate
+	follower      *catalogFollower
+	awaited       []*decision // committed, but not yet visible in this broker's state
+	refresher     *refresher
+	state         *catalog.State
+	hosted        map[id.Replica]*hostedReplica
+	routes        tableEdits
+	creating      map[id.TopicID][]creation
 
 	producerRequests          []*initProducerRequest // requests that wait for a producer ID
 	reserving                 bool
@@ -141,6 +143,8 @@ func (c *catalogActor) Receive(ctx actor.Context) {
 		c.replicaErased(m.replica, m.err)
 		c.eraseDoomed()
 		c.finish()
+	case checkLevelGate:
+		c.gate.check(c)
 	case readyTimeout:
 		c.readyTimedOut()
 	case createOverdue:
@@ -315,8 +319,8 @@ func (c *catalogActor) advance() {
 		return
 	case c.loaded:
 	case state == nil || state.Cluster == 0:
-		if c.bootstrap && c.own != nil && c.own.leading() {
-			c.loaded = true
+		if c.bootstrap && !c.bootstrapping && c.own != nil && c.own.leading() {
+			c.bootstrapping = true
 			bootstrapProposal{catalog.Bootstrap{Cluster: c.cluster, Node: c.shared.node, At: c.seams.Clock.Now().Time}}.propose(c)
 		}
 		return
@@ -328,6 +332,8 @@ func (c *catalogActor) advance() {
 		problem := fmt.Sprintf("this broker's copy of the catalog is at epoch %v; waiting for it to reach epoch %v",
 			state.Epoch, c.epoch)
 		c.routing.problem.Store(&problem)
+		return
+	case !c.gate.admits(c, state):
 		return
 	default:
 		c.loaded = true

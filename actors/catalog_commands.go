@@ -44,8 +44,7 @@ func (o bootstrapProposal) conclude(c *catalogActor, _ catalog.Result, err error
 		c.completeStart(fmt.Errorf("cannot bootstrap cluster %v: %w", o.command.Cluster, err))
 		return
 	}
-	c.reconcile()
-	c.ready()
+	c.advance()
 }
 
 // decision carries the response of the catalog's partition back to the catalog actor.

@@ -32,7 +32,7 @@ func (h *hostedReplica) isGhost(s *catalog.State) bool {
 // have changed, so its cost does not grow with the number of topics.
 func (c *catalogActor) reconcile() {
 	s := c.routing.latest.Load()
-	if s == nil || c.state != nil && s.Version <= c.state.Version || c.halting != nil {
+	if s == nil || s.Level < catalog.MinLevel || c.state != nil && s.Version <= c.state.Version || c.halting != nil {
 		return
 	}
 	before := cmp.Or(c.state, &catalog.State{})

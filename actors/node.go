@@ -56,7 +56,8 @@ type Options struct {
 	// error if its catalog is missing, because its directory may have been lost.
 	Bootstrap bool
 	// Level is the initial feature level of a new cluster. Brokers that do not support it cannot
-	// join. 0 means catalog.FirstLevel; with Peers, the level then rises automatically.
+	// join. 0 means catalog.MinLevel, to which a lower one is raised at once. With Peers, the level
+	// then rises automatically.
 	Level id.Level
 	// Knows is the highest feature level that this broker's catalog supports. 0 means
 	// catalog.NewestLevel. Simulations set a lower one to make the broker reject what an older
@@ -118,7 +119,7 @@ func NewNode(o Options) (*Node, error) {
 	if o.Seams.Peers != nil && (o.Members == nil || o.Incarnation == 0) {
 		return nil, fmt.Errorf("options Members and Incarnation are required if Seams.Peers is set: %w", ErrOptions)
 	}
-	o.Name, o.Level, o.Knows = cmp.Or(o.Name, "node"), cmp.Or(o.Level, catalog.FirstLevel), cmp.Or(o.Knows, catalog.NewestLevel)
+	o.Name, o.Level, o.Knows = cmp.Or(o.Name, "node"), cmp.Or(o.Level, catalog.MinLevel), cmp.Or(o.Knows, catalog.NewestLevel)
 	if o.Log == nil {
 		o.Log = slog.New(slog.DiscardHandler)
 	}

@@ -47,10 +47,7 @@ func (in *Input) blockers(l id.Level) []string {
 	slices.Sort(nodes)
 	for _, n := range nodes {
 		m, _ := in.View.Member(n)
-		name := fmt.Sprintf("broker %v", n)
-		if m.Gateway != "" {
-			name += " (" + m.Gateway + ")"
-		}
+		name := brokerName(n, m)
 		switch known := in.State.Nodes[n]; {
 		case known != nil && known.State == catalog.Gone:
 		case !in.available(n) && (known == nil || known.Level < l):
@@ -65,6 +62,29 @@ func (in *Input) blockers(l id.Level) []string {
 		}
 	}
 	return all
+}
+
+// MinLevelBlockers describes, for operators, the brokers that keep the cluster below catalog.MinLevel.
+// One that is down does not count, because only a cluster that serves can decommission it. One that holds
+// the level always counts, because it exits for that reason.
+func MinLevelBlockers(view *membership.View) (all []string) {
+	for _, m := range view.Members() {
+		switch {
+		case m.Alive && m.Level < catalog.MinLevel:
+			all = append(all, brokerName(m.Node, m)+", which runs an older version")
+		case m.HoldsLevel && m.Level >= catalog.MinLevel:
+			all = append(all, brokerName(m.Node, m)+", which has cluster.hold_feature_level=true")
+		}
+	}
+	return all
+}
+
+// brokerName names a broker for operators. m is zero if gossip does not know it.
+func brokerName(n id.Node, m membership.Member) string {
+	if m.Gateway == "" {
+		return fmt.Sprintf("broker %v", n)
+	}
+	return fmt.Sprintf("broker %v (%s)", n, m.Gateway)
 }
 
 // Below returns the error for an operation that needs a feature level that the cluster has not

@@ -148,6 +148,11 @@ var levels = [...]string{
 	SafeDefaults:        "keeping exhausted jobs, and the other state behind safe defaults",
 }
 
+// MinLevel is the lowest feature level at which this release serves. It raises an older cluster to that
+// level at its first start. So only the code that reads stored bytes, or that runs before the raise, knows
+// the levels below it.
+const MinLevel = StreamsGroups
+
 // NewestLevel is the highest feature level that this release supports.
 const NewestLevel = id.Level(len(levels) - 1)
 

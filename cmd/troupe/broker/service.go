@@ -215,17 +215,17 @@ func (b *service) bootstraps(cluster id.Cluster) bool {
 }
 
 // firstLevel returns the feature level of a cluster that this broker bootstraps: the highest that
-// all founders support. After a crash the founders are unknown, and it returns the lowest level.
+// all founders support. After a crash the founders are unknown, and it returns the lowest that serves.
 func (b *service) firstLevel() id.Level {
 	if b.config.Cluster.HoldFeatureLevel || b.config.Cluster.Expect > 1 && b.founders == nil {
-		return catalog.FirstLevel
+		return catalog.MinLevel
 	}
 	level := catalog.NewestLevel
 	for _, m := range b.founders {
 		if m.HoldsLevel {
-			return catalog.FirstLevel
+			return catalog.MinLevel
 		}
-		level = min(level, max(m.Level, catalog.FirstLevel))
+		level = min(level, max(m.Level, catalog.MinLevel))
 	}
 	return level
 }
