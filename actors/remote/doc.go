@@ -25,8 +25,9 @@
 //     port must be on loopback, and only loopback addresses are dialed.
 //   - Both sides send a hello before the first frame (identity.go). It is checked against the
 //     certificate, against earlier starts of that node (known_peers.go) and against gossip
-//     (Options.Admit). Another cluster or epoch, an earlier start, a copy and an unknown version
-//     are rejected. A dialer also rejects any node but the one that it meant to reach.
+//     (Options.Admit). Another cluster or epoch, an earlier start, a copy, and a version that is
+//     unknown or too old are rejected.
+//     A dialer also rejects any node but the one that it meant to reach.
 //   - Every call but the one stream is rejected (inbound.go). On that stream, the guard (guard.go)
 //     accepts only one form of message, and sets its addresses itself. The library alone would look
 //     up types by name, index lists by the sender's numbers and deliver to any actor, so a peer

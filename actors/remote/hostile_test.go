@@ -259,6 +259,23 @@ func TestCopiedDirectory(t *testing.T) {
 	p.undisturbed(t)
 }
 
+// TestPeerThatIsTooOld checks that the peer is rejected with a status that does not make it stop as a copy.
+func TestPeerThatIsTooOld(t *testing.T) {
+	p := newPair(t, func(o *Options) {
+		o.CheckVersion = func(n id.Node) error {
+			if n == guest.Node {
+				return errors.New("it lacks a level")
+			}
+			return nil
+		}
+	})
+	if err := streamError(dial(t, p.a.Addr(), insecure.NewCredentials()).stream(t, helloOf(guest))); status.Code(err) != codes.PermissionDenied {
+		t.Errorf("the stream ends with %v", err)
+	}
+	p.a.log.says(t, "incompatible version", "it lacks a level")
+	p.undisturbed(t)
+}
+
 // TestNotTheStartThatGossipShows checks that a later start of a node is rejected, and not
 // remembered, while the earlier one is alive elsewhere.
 func TestNotTheStartThatGossipShows(t *testing.T) {

@@ -128,6 +128,9 @@ func (l *Link) authenticate(md metadata.MD, c *secureConn) (Identity, error) {
 	if err := c.checkIdentity(i); err != nil {
 		return Identity{}, err
 	}
+	if err := l.options.CheckVersion(i.Node); err != nil {
+		return Identity{}, fmt.Errorf("%w: %w", errVersion, err)
+	}
 	if err := l.options.CheckStart(i.Node, i.Incarnation, i.Nonce); err != nil {
 		return i, fmt.Errorf("%w: %w", err, errTwin)
 	}

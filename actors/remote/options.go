@@ -39,6 +39,9 @@ type Options struct {
 	// a copied data directory that claims to be a later start of a live broker. It must not block.
 	// If it is nil, any start later than those already seen is accepted.
 	Admit func(Identity) error
+	// CheckVersion returns an error for a node whose version is too old for this broker. It must not block,
+	// and may be nil.
+	CheckVersion func(id.Node) error
 	// CheckStart returns an error for a peer that runs on an outdated data directory. That peer's
 	// Disowned is called. It must not block, and may be nil.
 	CheckStart func(node id.Node, incarnation, nonce uint64) error
@@ -110,6 +113,9 @@ func (o *Options) complete() (host string, port int, err error) {
 	}
 	if o.Admit == nil {
 		o.Admit = func(Identity) error { return nil }
+	}
+	if o.CheckVersion == nil {
+		o.CheckVersion = func(id.Node) error { return nil }
 	}
 	if o.CheckStart == nil {
 		o.CheckStart = func(id.Node, uint64, uint64) error { return nil }

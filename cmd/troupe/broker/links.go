@@ -2,6 +2,7 @@ package broker
 
 import (
 	"errors"
+	"fmt"
 	"strings"
 	"sync"
 	"sync/atomic"
@@ -11,6 +12,8 @@ import (
 	"troupe/actors/remote"
 	"troupe/cmd/troupe/metrics"
 	"troupe/cmd/troupe/terminal"
+	"troupe/membership"
+	"troupe/partitions/catalog"
 	"troupe/partitions/id"
 	"troupe/wal"
 	"troupe/wal/directory"
@@ -150,6 +153,16 @@ func (b *service) onNewerIncarnation(err error) {
 	}
 }
 
+// checkVersion returns an error for a broker that does not support catalog.MinLevel. It could not read this
+// one's frames, and the raise to that level does not wait for it while it is down.
+func checkVersion(view *membership.View, n id.Node) error {
+	if m, found := view.Member(n); found && m.Level < catalog.MinLevel {
+		return fmt.Errorf("broker %v supports feature levels up to %d, but must support %d to work with this version",
+			n, max(m.Level, catalog.FirstLevel), catalog.MinLevel)
+	}
+	return nil
+}
+
 // link opens the port for other brokers and announces its address through gossip.
 func (b *service) link(identity wal.Identity, cluster id.Cluster) error {
 	link, err := remote.Open(remote.Options{
@@ -163,7 +176,7 @@ func (b *service) link(identity wal.Identity, cluster id.Cluster) error {
 			return m.Peer, found && m.Peer != ""
 		},
 		Admit:      func(i remote.Identity) error { return b.cluster.Admits(i.Node, i.Incarnation, i.Nonce) },
-		CheckStart: b.reservations.check,
+		CheckStart: b.reservations.check, CheckVersion: func(n id.Node) error { return checkVersion(b.cluster.View(), n) },
 		Left: func(n id.Node) bool {
 			m, _ := b.cluster.View().Member(n)
 			return m.Left
