@@ -35,6 +35,13 @@ type levelGate struct {
 // without a new state.
 type checkLevelGate struct{ unlogged }
 
+// AwaitsMajority reports whether the start waits for the raise to catalog.MinLevel, and only more brokers
+// are needed for it.
+func (n *Node) AwaitsMajority() bool {
+	state := n.routing.latest.Load()
+	return state != nil && state.Level < catalog.MinLevel && len(planner.MinLevelBlockers(n.options.Members.View())) == 0
+}
+
 // admits reports whether the broker may use a state. If not, it works towards one that it may use.
 func (g *levelGate) admits(c *catalogActor, state *catalog.State) bool {
 	if state.Level >= catalog.MinLevel {
@@ -49,7 +56,7 @@ func (g *levelGate) admits(c *catalogActor, state *catalog.State) bool {
 		c.stopWork(err)
 		return false
 	}
-	next := "start a majority of the brokers with this version"
+	next := "this happens automatically once a majority of the brokers runs this version"
 	if blockers := planner.MinLevelBlockers(view); len(blockers) > 0 {
 		next = "stop all brokers, and start them with this version; waiting for " + strings.Join(blockers, "; ")
 	} else if !g.proposing && c.halting == nil && c.own.leading() {

@@ -59,10 +59,7 @@ func (b *service) announceMissing(ctx context.Context) {
 	self := b.directory.Identity().Node
 	connected := func(node id.Node) bool { return node == self || b.links.connected(node) }
 	for {
-		var missing []missingBroker
-		if state := b.node.Router().Catalog(); state.Level >= catalog.Operations {
-			missing = findMissing(state.Nodes, b.cluster.View(), connected, b.members.unmatchedAddresses())
-		}
+		missing := findMissing(b.node.Router().Catalog().Nodes, b.cluster.View(), connected, b.members.unmatchedAddresses())
 		pause := housekeepingInterval
 		for _, m := range sample(missing, maxMissingNotices) {
 			b.cluster.AnnounceMissing(m.node, m.gossip)

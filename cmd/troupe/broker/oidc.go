@@ -17,7 +17,7 @@ import (
 )
 
 // providerKeysName is the file in the data directory with the provider's last public keys. It is safe
-// to delete. It exists only from feature level catalog.OIDC on, because an issuer needs that level.
+// to delete.
 const providerKeysName = "oidc-keys"
 
 // keysFile is the path of that file. It implements oidc.Storage.

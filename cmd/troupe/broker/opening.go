@@ -96,7 +96,7 @@ func (b *service) awaitOpen(ctx context.Context, ready <-chan error) error {
 			rejecting = true
 			defer b.rejectClients(ctx, b.whyNotOpen)()
 		}
-		if !expecting && time.Since(began) > findTime && b.lacksCatalog() {
+		if !expecting && time.Since(began) > findTime && (b.lacksCatalog() || b.node.AwaitsMajority()) {
 			expecting = true
 			b.http.expect(b.whyNotOpen)
 		}

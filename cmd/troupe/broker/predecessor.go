@@ -43,7 +43,7 @@ func (m *newMember) waits(state *catalog.State, view []partitions.NodeView) (why
 	if m == nil || m.finished {
 		return "", true
 	}
-	if !m.saved && state.Level >= catalog.Operations {
+	if !m.saved {
 		m.saved = true
 		if err := m.directory.SetMarker(directory.NewMember, "this broker may be replacing a lost broker"); err != nil {
 			m.log.Warn("cannot mark the data directory as new; if the broker restarts, it may report ready before it "+

@@ -31,7 +31,7 @@ func TestNewMember(t *testing.T) {
 		"an outage":                        {[]partitions.NodeView{up(1)}, "", false},
 		"a predecessor, then an outage":    {[]partitions.NodeView{up(1), {Node: 2}}, "", false},
 	} {
-		why, decided := new(newMember).waits(state, c.view)
+		why, decided := (&newMember{saved: true}).waits(state, c.view)
 		if !strings.Contains(why, c.why) || (why == "") != (c.why == "") || decided != c.decided {
 			t.Errorf("%s: %q, decided %v", name, why, decided)
 		}
@@ -54,7 +54,7 @@ func TestNewMemberFinishesBeforeReady(t *testing.T) {
 	}
 	defer directory.Close()
 	catalogOn := func(third id.Node) *catalog.State {
-		s := &catalog.State{Level: catalog.Operations}
+		s := &catalog.State{Level: catalog.MinLevel}
 		s.Topics = s.Topics.With(catalog.TopicID, &catalog.Topic{ID: catalog.TopicID, Partitions: []catalog.Assignment{
 			{Replicas: []partitions.Placed{{Node: 1}, {Node: 2}, {Node: third}}},
 		}})

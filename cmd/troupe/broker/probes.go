@@ -95,14 +95,7 @@ func (p *prober) next(ctx context.Context) *probeState {
 	if p.chosen++; own != partitions.ReadyAsFallback || !isFallback(state, view) {
 		p.chosen = 0
 	}
-	if state.Level < catalog.Maintenance {
-		// Brokers do not report their readiness yet. So that an absent one cannot make all pods unready, the
-		// lowest that runs does not wait for it. An update stops no running broker after that one.
-		p.chosen = 0
-		if isLowest(state, view) {
-			s.pod = cmp.Or(p.http.waitReason(true), delayReason(view))
-		}
-	} else if p.chosen >= fallbackRounds {
+	if p.chosen >= fallbackRounds {
 		s.pod = ""
 	}
 	return s
@@ -132,13 +125,6 @@ func isFallback(state *catalog.State, view partitions.ClusterView) bool {
 	return !slices.ContainsFunc(view.Nodes, func(n partitions.NodeView) bool {
 		r, lower := n.Startup.Readiness, hasLowerOrdinal(state, n.Node, view.Self)
 		return n.Node != view.Self && n.Alive && (r == partitions.FullyReady || r == partitions.ReadyAsFallback && lower)
-	})
-}
-
-// isLowest reports whether no running broker has a lower ordinal.
-func isLowest(state *catalog.State, view partitions.ClusterView) bool {
-	return !slices.ContainsFunc(view.Nodes, func(n partitions.NodeView) bool {
-		return n.Alive && state.Nodes[n.Node] != nil && hasLowerOrdinal(state, n.Node, view.Self)
 	})
 }
 

@@ -38,14 +38,3 @@ func TestOnlyOrderedStartupPassesWithoutCluster(t *testing.T) {
 		}
 	}
 }
-
-func TestLowestPodIgnoresThoseThatAreDown(t *testing.T) {
-	pod := func(host string) *catalog.Node { return &catalog.Node{Kafka: catalog.Listener{Host: host}} }
-	state := &catalog.State{Nodes: map[id.Node]*catalog.Node{1: pod("t-2.svc"), 2: pod("t-1.svc"), 3: pod("t-0.svc")}}
-	nodes := []partitions.NodeView{{Node: 1, Alive: true}, {Node: 2, Alive: true}, {Node: 3}, {Node: 4, Alive: true}}
-	for self, want := range map[id.Node]bool{1: false, 2: true} {
-		if got := isLowest(state, partitions.ClusterView{Self: self, Nodes: nodes}); got != want {
-			t.Errorf("broker %d is the lowest: %t", self, got)
-		}
-	}
-}

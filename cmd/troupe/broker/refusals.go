@@ -160,10 +160,9 @@ func (b *service) reviewRefusals() {
 }
 
 // announceIfCopy tells the others that this broker stops as a copy. If it found that out through gossip,
-// they have refused nothing themselves. A copy's catalog is outdated, so the level comes from gossip.
+// they have refused nothing themselves.
 func (b *service) announceIfCopy() {
-	older := func(m membership.Member) bool { return m.Level < catalog.Integrity || m.HoldsLevel }
-	if b.stale.Load() != nil && b.cluster != nil && !slices.ContainsFunc(b.cluster.View().Members(), older) {
+	if b.stale.Load() != nil && b.cluster != nil {
 		b.cluster.AnnounceOutdated()
 	}
 }

@@ -9,7 +9,6 @@ import (
 	"time"
 
 	"troupe/membership"
-	"troupe/partitions/catalog"
 	"troupe/partitions/id"
 	"troupe/wal/directory"
 )
@@ -111,8 +110,8 @@ func (b *service) mayReserve() bool { return b.linked.Load() && !b.disowned.Load
 // reserve makes and announces a reservation if one is due, and reports whether it tried to.
 func (r *reserver) reserve() bool {
 	written := r.http.metrics.Actors.Written()
-	if r.reserved != 0 && written == r.written || !r.mayReserve() ||
-		r.node.Router().Catalog().Level < catalog.Operations {
+	loaded := r.node.Router().Catalog().Cluster != 0 // until then, a release without reservations may return
+	if r.reserved != 0 && written == r.written || !r.mayReserve() || !loaded {
 		return false
 	}
 	reserved, err := r.directory.Reserve(reserveStep)

@@ -8,7 +8,6 @@ import (
 
 	"troupe/actors"
 	"troupe/membership"
-	"troupe/partitions/catalog"
 	"troupe/wal/directory"
 )
 
@@ -56,9 +55,6 @@ func (b *service) loadProbation(node *actors.Node, founding bool) (probation, er
 	// A port that the kernel chose can match a missing broker's only by chance.
 	if founding && b.config.Cluster.Expect <= 1 && !strings.HasSuffix(b.config.Gossip.Address, ":0") {
 		p := probation{gossip: b.cluster.Gossip(), since: time.Now()}
-		if b.firstLevel() < catalog.Operations {
-			return p, nil
-		}
 		return p, b.directory.SetMarker(directory.Founded, p.String())
 	}
 	reason, fenced, err := b.directory.Marker(directory.Fenced)
@@ -117,9 +113,6 @@ func (b *service) fenceFor(m membership.MissingBroker) {
 		"(it has a broker at %s)",
 		b.cluster.Gossip(), member, m.Cluster, m.From)
 	b.fence(b.node, reason)
-	if b.node.Router().Catalog().Level < catalog.Operations {
-		return
-	}
 	if err := b.directory.SetMarker(directory.Fenced, reason); err != nil {
 		b.log.Error("cannot save this broker's fenced state; if the broker restarts, it will accept writes until the "+
 			"original cluster fences it again", "reason", err)
