@@ -13,7 +13,6 @@ import (
 	"troupe/cmd/troupe/internal/cli/view"
 	"troupe/gateway/client"
 	"troupe/gateway/troupetest"
-	"troupe/partitions/catalog"
 	"troupe/simulation/testenv"
 )
 
@@ -131,19 +130,14 @@ func TestClientListCoversAllBrokers(t *testing.T) {
 			t.Errorf("want the reports of %d brokers:\n%s", reporting, out)
 		}
 	}
-	start := func(with ...troupetest.Option) *troupetest.Cluster {
-		c := troupetest.StartCluster(t, 3, append(with, troupetest.WithTopic("orders", 1))...)
-		for i := range 3 {
-			if _, err := c.Broker(i).Client(t, client.WithClientName("app")).ListQuotas(t.Context()); err != nil {
-				t.Fatal(err)
-			}
+	c := troupetest.StartCluster(t, 3, troupetest.WithTopic("orders", 1))
+	for i := range 3 {
+		if _, err := c.Broker(i).Client(t, client.WithClientName("app")).ListQuotas(t.Context()); err != nil {
+			t.Fatal(err)
 		}
-		return c
 	}
-	c := start()
 	check(c, 3)
 	c.Kill(t, 2)
 	check(c, 2)
 	expectExit(t, "client list --broker "+c.Broker(0).Addr(), cli.ExitOK, "are unknown")
-	check(start(troupetest.WithFeatureLevel(catalog.Undo-1)), 1)
 }

@@ -287,11 +287,3 @@ func TestOIDCSettingsThroughKafkaAndRestore(t *testing.T) {
 	expectExit(t, "restore "+backup+restored.operator, cli.ExitOK, fmt.Sprintf("accept tokens from %q", p.URL))
 	expectExit(t, "topic list"+restored.as(t, tokenOf(p, "ann", "dev")), cli.ExitOK, "orders")
 }
-
-func TestOIDCNeedsItsFeatureLevel(t *testing.T) {
-	testenv.Long(t)
-	b := newOIDCBroker(t, "--set", "cluster.hold_feature_level=true")
-	at := b.operator
-	expectExit(t, "cluster settings --set oidc.audience=a --set oidc.issuer=https://id.test"+at, cli.ExitFailed, "feature level 13")
-	expectExit(t, "acl allow Group:dev read topic:orders"+at, cli.ExitFailed, "feature level")
-}

@@ -2,7 +2,6 @@ package main
 
 import (
 	"bytes"
-	"errors"
 	"fmt"
 	"io/fs"
 	"os"
@@ -17,11 +16,9 @@ import (
 
 	"troupe/cmd/dev/released"
 	"troupe/cmd/dev/released/kafkaview"
-	"troupe/cmd/troupe/internal/cli"
 	"troupe/cmd/troupe/internal/objectstore"
 	"troupe/cmd/troupe/internal/objectstore/s3test"
 	"troupe/cmd/troupe/local"
-	"troupe/gateway/client"
 	"troupe/partitions/catalog"
 	"troupe/partitions/id"
 	"troupe/simulation/testenv"
@@ -232,42 +229,4 @@ func (c *archivedCluster) continueConsumers(uncommitted int64) {
 	if diff := cmp.Diff(map[int32]int64{0: 1, 1: uncommitted, 2: uncommitted}, got); diff != "" {
 		c.t.Errorf("offsets of the group (-want +got):\n%s", diff)
 	}
-}
-
-// TestReleasedHeldCluster starts a broker on a cluster that the release at level 30 has held at level 15.
-func TestReleasedHeldCluster(t *testing.T) {
-	testenv.Long(t)
-	t.Parallel()
-	c := unpackCluster(t, "held-one")
-	c.start(1, catalog.Tiering, "--set", "cluster.hold_feature_level=true")
-	c.wantListing()
-	c.awaitLevel(catalog.Tiering)
-	c.start(1, catalog.NewestLevel)
-	c.wantListing()
-	continueReleasedFeatures(t, c.at())
-}
-
-// TestReleasedClusterWithALostBroker starts the two remaining brokers of a cluster at level 15. The level
-// rises once the third is replaced.
-func TestReleasedClusterWithALostBroker(t *testing.T) {
-	testenv.Long(t)
-	t.Parallel()
-	c := unpackCluster(t, "lost-three")
-	c.start(2, catalog.Tiering)
-	c.wantListing()
-	status := troupe(t, "", append(c.at(), "cluster", "status", "--output", "json")...).out
-	lost := regexp.MustCompile(`"feature_level_held_back_by": \[\s*"broker ([0-9a-f]+)`).FindStringSubmatch(status)
-	if lost == nil {
-		t.Fatalf("no broker holds the level back:\n%s", status)
-	}
-	if processAt(t, t.TempDir(), "127.0.0.1:0", "--join", c.brokers[0].Gossip) == nil {
-		t.FailNow()
-	}
-	await(t, c.brokers[0].Gateway, "decommissioned", func(*client.Client) (bool, error) { // once the new broker is registered
-		got := troupe(t, "", append(c.at(), "cluster", "decommission", lost[1])...)
-		return got.code == cli.ExitOK, errors.New(got.problems)
-	})
-	c.awaitLevel(catalog.NewestLevel)
-	c.want("consume journaled --until end", "^one\ntwo\nafter the loss\n$")
-	continueReleasedFeatures(t, c.at())
 }

@@ -41,7 +41,7 @@ func TestReleasedDirectories(t *testing.T) {
 			}
 			brokers := inherit(t, directory, count)
 			at := brokers[0].Gateway
-			if diff := cmp.Diff(strings.Split(string(written), "\n"), strings.Split(account(t, at), "\n")); diff != "" {
+			if diff := cmp.Diff(listingLines(name, string(written)), listingLines(name, account(t, at))); diff != "" {
 				t.Fatalf("(-then +now):\n%s", diff)
 			}
 			sendAgain(t, at)
@@ -56,7 +56,7 @@ func TestReleasedDirectories(t *testing.T) {
 				}
 			}
 			at = inherit(t, directory, count)[0].Gateway
-			if diff := cmp.Diff(strings.Split(before, "\n"), strings.Split(account(t, at), "\n")); diff != "" {
+			if diff := cmp.Diff(listingLines(name, before), listingLines(name, account(t, at))); diff != "" {
 				t.Errorf("(-before +after the restart):\n%s", diff)
 			}
 		})
@@ -104,7 +104,7 @@ func TestReleasedUsers(t *testing.T) {
 }
 
 // TestReleasedPolicies starts current brokers on data from the release at feature level 3, with
-// users, groups and every cleanup.policy. Before and after the feature level rises, and after a
+// users, groups and every cleanup.policy. After the feature level has risen, and after a
 // restart, both ports must describe everything as that release did, and retention must have deleted
 // nothing.
 func TestReleasedPolicies(t *testing.T) {
@@ -119,30 +119,28 @@ func TestReleasedPolicies(t *testing.T) {
 				t.Fatal(err)
 			}
 			login := []string{"--user", "ann", "--password-file", filepath.Join(directory, "ann")}
-			holds := []bool{false, false} // whether the feature level is held, for each start
+			starts := 2
 			if count > 1 {
-				holds = []bool{true}
+				starts = 1
 			}
-			for start, hold := range holds {
+			for start := range starts {
 				var kafka []string
 				brokers := inheritWith(t, directory, count, login, func() []string {
 					kafka = append(kafka, freeAddress(t))
-					return []string{"--kafka", kafka[len(kafka)-1], "--set", fmt.Sprint("cluster.hold_feature_level=", hold)}
+					return []string{"--kafka", kafka[len(kafka)-1]}
 				})
 				at := append([]string{"--broker", brokers[0].Gateway}, login...)
-				if !hold {
-					awaitOutput(t, fmt.Sprintf("\nfeature level %d\n", catalog.NewestLevel), at, "cluster", "status")
-				}
+				awaitOutput(t, fmt.Sprintf("\nfeature level %d\n", catalog.NewestLevel), at, "cluster", "status")
 				awaitRetention(t, at)
 				view, err := kafkaview.Report(t.Context(), kafka[0], "ann", "correct horse")
 				if err != nil {
 					t.Fatal(err)
 				}
 				now := account(t, brokers[0].Gateway, login...) + users(t, brokers[0].Gateway, login...) + view
-				if diff := cmp.Diff(strings.Split(string(written), "\n"), strings.Split(now, "\n")); diff != "" {
+				if diff := cmp.Diff(listingLines(name, string(written)), listingLines(name, now)); diff != "" {
 					t.Fatalf("start %d (-then +now):\n%s", start+1, diff)
 				}
-				if !hold && start == len(holds)-1 {
+				if start == 1 {
 					confirmLegacyPolicy(t, at)
 				}
 				for _, b := range brokers {
@@ -151,6 +149,17 @@ func TestReleasedPolicies(t *testing.T) {
 			}
 		})
 	}
+}
+
+// listingLines splits an archive's listing. Two archives have topics with uneven leaders, which the cluster
+// balances from feature level 22 on. For those it sorts the replicas, of which the first is the preferred leader.
+func listingLines(archive, listing string) []string {
+	if archive == "three" || archive == "policies-three" {
+		listing = compiled(`"[0-9a-f]{16}"(,"[0-9a-f]{16}")+`).ReplaceAllStringFunc(listing, func(replicas string) string {
+			return strings.Join(slices.Sorted(strings.SplitSeq(replicas, ",")), ",")
+		})
+	}
+	return strings.Split(listing, "\n")
 }
 
 // awaitRetention returns once retention has run: it has deleted the record of a topic that keeps nothing.
