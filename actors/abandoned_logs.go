@@ -84,9 +84,7 @@ func (a *abandonedLogs) expire() error {
 	}
 	_, reserve := a.space.space()
 	var now id.Timestamp // at 0, no log is too old
-	state := a.newest.Load()
-	incomparable := state != nil && state.Nodes[a.node] != nil && state.Level < catalog.Retention
-	if incomparable || a.clocks.agrees() {
+	if a.clocks.agrees() {
 		now = a.seams.Clock.Now().Time
 	}
 	var kept int64

@@ -267,7 +267,7 @@ func TestClusterShowsThisBroker(t *testing.T) {
 	w := newWorld(t)
 	space, reserve := w.node.Space()
 	usage := &partitions.Usage{DiskFree: space.Free, DiskTotal: space.Total, DiskReserve: reserve}
-	want := partitions.ClusterView{Cluster: 0xc, Self: 7, NextLevel: catalog.FirstLevel + 1, Nodes: []partitions.NodeView{
+	want := partitions.ClusterView{Cluster: 0xc, Self: 7, NextLevel: catalog.MinLevel + 1, Nodes: []partitions.NodeView{
 		{Node: 7, Gateway: "127.0.0.1:9642", Version: "test", Alive: true, Usage: usage},
 	}}
 	if d := cmp.Diff(want, w.node.Router().Cluster()); d != "" {

@@ -220,26 +220,47 @@ func TestTakeoverAfterWritesNeedsAChoice(t *testing.T) {
 	}
 }
 
-func TestBucketOfTheLevelBeforeKeepsWorking(t *testing.T) {
-	s := newSiteAt(t, 3, catalog.Tiering)
-	s.upload(2)
-	copied := s.snapshot()
-	s.upload(2)
-	if keys := s.bucket.keys(tier.OwnerPrefix(0xc)); len(keys) > 0 {
-		t.Fatalf("the bucket has %q", keys)
+// uploadUnclaimed uploads n records as a cluster below catalog.Safeguards does, which has no claim and
+// names no owner. It leaves the site stopped.
+func (s *site) uploadUnclaimed(n int) {
+	own := func(claims ...tier.Claim) {
+		o := tier.Ownership{Revision: s.state().Ownership.Revision, Claims: claims}
+		s.wantError(result(s, func(done func(error)) {
+			s.router().Propose(catalog.ClaimBucket{Ownership: o}, nil, func(_ *catalog.Topic, err error) { done(err) })
+		}), "")
 	}
-	copied.boot()
+	forget := func() {
+		for _, key := range s.bucket.keys(tier.OwnerPrefix(0xc)) {
+			delete(s.bucket.objects, key)
+		}
+	}
+	nobody := tier.Claim{Generation: s.state().Ownership.Last().Generation + 1, Token: 1}
+	forget()
+	s.bucket.objects[nobody.Key(0xc)] = []byte("a claim")
+	own(nobody)
+	s.upload(n)
+	s.bucket.down = true
+	own()
+	s.pass(time.Second)
+	if o := s.state().Ownership; len(o.Claims) > 0 || o.Requested {
+		s.t.Fatalf("the catalog has %+v", o)
+	}
+	s.crash()
+	s.bucket.down = false
+	forget()
+}
+
+func TestBucketOfTheLevelBeforeKeepsWorking(t *testing.T) {
+	s := newSite(t, 3)
+	s.uploadUnclaimed(2)
+	copied := s.snapshot()
+	s.boot()
+	s.uploadUnclaimed(2)
+	copied.boot() // a rehearsal comes first
 	copied.settle()
 	copied.wantProblem("an old copy")
-	for _, upgraded := range []*site{copied, s} { // a rehearsal comes first
-		upgraded.crash()
-		for _, b := range upgraded.brokers {
-			b.program = catalog.NewestLevel
-		}
-		upgraded.boot()
-		upgraded.until("upgraded", func() bool { return upgraded.state().Level == catalog.NewestLevel })
-		upgraded.settle()
-	}
+	s.boot()
+	s.settle()
 	copied.wantReadOnly()
 	s.trim(1)
 	s.values = s.values[1:]
@@ -361,11 +382,11 @@ func TestTakeoverThroughAWrongEndpoint(t *testing.T) {
 }
 
 func TestUpgradeWithAWrongEndpoint(t *testing.T) {
-	s := newSiteAt(t, 1, catalog.Tiering)
-	s.upload(1)
+	s := newSite(t, 1)
+	s.uploadUnclaimed(1)
 	right := s.endpoint
-	s.endpoint, s.brokers[0].program = endpoint{firstBucket: emptyBucket()}, catalog.NewestLevel
-	s.restart()
+	s.endpoint = endpoint{firstBucket: emptyBucket()}
+	s.boot()
 	s.settle()
 	s.wantProblem("has none of this cluster's segments")
 	s.endpoint = right

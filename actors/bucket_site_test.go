@@ -124,20 +124,6 @@ func TestRestartsThatNeedNoTakeover(t *testing.T) {
 	s.wantRecords()
 }
 
-func TestSitesWaitForTheirFeatureLevel(t *testing.T) {
-	s := newSiteAt(t, 3, catalog.Integrity-1)
-	for _, b := range s.brokers {
-		s.wantSites(0)
-		b.kill()
-		b.program = catalog.NewestLevel
-		b.start()
-		s.settle()
-	}
-	s.until("upgraded", func() bool { return s.state().Level == catalog.NewestLevel })
-	s.settle()
-	s.wantSites(3)
-}
-
 func TestSlowResponsesDoNotExtendAGrant(t *testing.T) {
 	owner := newSite(t, 1)
 	owner.settle()

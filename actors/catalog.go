@@ -26,6 +26,8 @@ const (
 	maxErasures = 64
 )
 
+var errNotLoaded = fmt.Errorf("the catalog is not loaded yet: %w", partitions.ErrNotReady)
+
 // catalogActor owns this broker's view of the catalog. It follows the state of __catalog-0, starts
 // the partitions that are assigned here, removes those that no longer are, and writes the routing
 // table. It also proposes clients' commands to the catalog.
@@ -260,6 +262,15 @@ func (c *catalogActor) serve() {
 // p with the result.
 func (c *catalogActor) propose(command catalog.Command, p proposal) {
 	c.proposeAt(partitions.NoExpectation, p, command)
+}
+
+// proposeIfLoaded is propose for a client's command, which a catalog below catalog.MinLevel may not know.
+func (c *catalogActor) proposeIfLoaded(command catalog.Command, p proposal) {
+	if c.state == nil && c.started != nil { // after a failed start, the catalog's partition has the reason
+		p.conclude(c, catalog.Result{}, errNotLoaded)
+		return
+	}
+	c.propose(command, p)
 }
 
 // proposeAt appends commands that are applied atomically, and only if the log ends at end.

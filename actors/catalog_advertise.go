@@ -6,18 +6,13 @@ import "troupe/partitions/catalog"
 // brokers read them there for their metadata responses.
 func (c *catalogActor) advertise() {
 	known := c.state.Nodes[c.shared.node]
-	if known == nil || known.State == catalog.Gone || c.state.Level < catalog.NodeLevels || c.advertising {
+	if known == nil || known.State == catalog.Gone || c.advertising {
 		return
 	}
-	own := catalog.Advertise{Node: c.shared.node, Kafka: c.kafka}
-	command, current := catalog.Command(own), known.Kafka == c.kafka
-	if c.state.Level >= catalog.KafkaParity {
-		command = catalog.AdvertiseKafka{Advertise: own, Setup: c.kafkaSetup}
-		current = current && c.state.Kafka.Setups[own.Node].Equal(c.kafkaSetup)
-	}
-	if !current {
+	if known.Kafka != c.kafka || !c.state.Kafka.Setups[c.shared.node].Equal(c.kafkaSetup) {
 		c.advertising = true
-		c.propose(command, advertiseProposal{})
+		own := catalog.Advertise{Node: c.shared.node, Kafka: c.kafka}
+		c.propose(catalog.AdvertiseKafka{Advertise: own, Setup: c.kafkaSetup}, advertiseProposal{})
 	}
 }
 

@@ -7,11 +7,10 @@ import (
 	"troupe/partitions/catalog"
 )
 
-// Every broker learns all Kafka listeners from the catalog, once the cluster is at the feature
-// level that stores them. A restart with another listener replaces it, and the broker keeps its
-// number.
+// Every broker learns all Kafka listeners from the catalog. A restart with another listener
+// replaces it, and the broker keeps its number.
 func TestKafkaListenersAreKnown(t *testing.T) {
-	first, newest := catalog.FirstLevel, catalog.NewestLevel
+	first, newest := catalog.MinLevel, catalog.NewestLevel
 	c := newMixedCluster(t, Limits{}, newest, newest, first)
 	for i, b := range c.brokers {
 		b.kafka = catalog.Listener{Host: "kafka", Port: uint16(9092 + i), Advertised: true}

@@ -51,7 +51,7 @@ type diskMeasured struct {
 }
 
 func (r *capacityReporter) diskMeasured(c *catalogActor, m diskMeasured) {
-	if c.state == nil || c.state.Level < catalog.Capacity || c.halting != nil || c.broken != nil {
+	if c.state == nil || c.halting != nil || c.broken != nil {
 		return
 	}
 	if r.wait--; r.wait <= 0 {
@@ -106,7 +106,7 @@ func (r *capacityReporter) send(c *catalogActor) {
 	var others []membership.Member
 	for _, m := range c.router.members.View().Members() {
 		switch {
-		case m.Node == c.shared.node || m.Level < catalog.Capacity || !c.linked(m.Node):
+		case m.Node == c.shared.node || !c.linked(m.Node):
 		case m.Node == leader && leader != r.leader:
 			r.leader = leader
 			r.sendTo(c, m)
@@ -124,12 +124,7 @@ func (r *capacityReporter) send(c *catalogActor) {
 
 func (r *capacityReporter) sendTo(c *catalogActor, m membership.Member) {
 	p := c.peers.to(m.Node)
-	if readsChanges(m, c.state.Level) {
-		p.post(encodedFrame(capacityChangesFrame(r.report, p.lists.ownReplicas.Send(capacityFormat, r.replicas))))
-		return
-	}
-	p.lists.ownReplicas.Reset()
-	p.post(encodedFrame(capacityFrame(r.report)))
+	p.post(encodedFrame(capacityChangesFrame(r.report, p.lists.ownReplicas.Send(capacityFormat, r.replicas))))
 }
 
 // replicaInodes is about how many inodes a replica needs besides its segments: for its directory, its hard

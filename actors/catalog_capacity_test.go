@@ -176,14 +176,3 @@ func TestPlanningDoesNotHoldUpTheCatalog(t *testing.T) {
 		t.Errorf("%d of 10 plans", plans)
 	}
 }
-
-func TestCapacityWaitsForFeatureLevel(t *testing.T) {
-	c := newMixedCluster(t, Limits{RaiseAfter: time.Second}, catalog.NewestLevel, catalog.NewestLevel, catalog.Capacity-1)
-	c.lose = func(from, _ id.Node, frame []byte) bool {
-		if isCapacity(frame) {
-			t.Errorf("broker %d sent a report", from)
-		}
-		return false
-	}
-	c.pass(8 * time.Second)
-}

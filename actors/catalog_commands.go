@@ -29,7 +29,7 @@ type proposal interface {
 type bootstrapProposal struct{ command catalog.Bootstrap }
 
 func (o bootstrapProposal) propose(c *catalogActor) {
-	var more []catalog.Command
+	var more []catalog.Command // Options.Level may be below catalog.MinLevel
 	if c.level > catalog.FirstLevel {
 		more = append(more, catalog.Raise{Level: c.level})
 	}
@@ -86,7 +86,7 @@ func deletesTopic(p proposal) bool {
 			return true
 		}
 	}
-	_, purges := p.(purgeDeletedProposal)
+	_, purges := p.(*deletion)
 	return purges
 }
 

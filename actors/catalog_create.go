@@ -40,7 +40,7 @@ type createRequest struct {
 	done       resultCompletion[*catalog.Topic]
 }
 
-func (o *createRequest) begin(c *catalogActor) { c.propose(o.command, o) }
+func (o *createRequest) begin(c *catalogActor) { c.proposeIfLoaded(o.command, o) }
 
 // conclude starts waiting for the topic's local partitions to open, and for all to have leaders.
 func (o *createRequest) conclude(c *catalogActor, r catalog.Result, err error) {

@@ -32,8 +32,8 @@ type deletedTopics struct {
 	erasing bool  // this broker had doomed replicas then
 	waited  int   // measurements for which a short disk has waited for that
 
-	// restartOwed is set if the broker was readmitted below catalog.SafeDeletion or with an
-	// unconfirmed clock, so that the catalog may not have started the periods again.
+	// restartOwed is set if the broker was readmitted with an unconfirmed clock, so that the catalog may
+	// not have started the periods again.
 	restartOwed, restarting bool
 }
 
@@ -93,7 +93,7 @@ func (t *deletedTopics) round(c *catalogActor, m diskMeasured) {
 	if len(t.watched) == 0 || c.halting != nil || c.broken != nil || c.state != c.routing.latest.Load() {
 		return
 	}
-	if t.restartOwed && !t.restarting && c.state.Level >= catalog.SafeDeletion && c.clocks.agrees() {
+	if t.restartOwed && !t.restarting && c.clocks.agrees() {
 		t.restarting = true
 		c.propose(catalog.RestartDeleted{At: c.seams.Clock.Now().Time}, t)
 	}
@@ -126,7 +126,7 @@ func (t *deletedTopics) conclude(c *catalogActor, _ catalog.Result, err error) {
 
 // purgeSurplus enforces the limits of deleted topics. Only those count that are known to have records.
 func (t *deletedTopics) purgeSurplus(c *catalogActor) {
-	if !t.recount || c.state.Level < catalog.SafeDeletion {
+	if !t.recount {
 		return
 	}
 	t.recount = false
@@ -197,23 +197,15 @@ func (w *deletion) purgeAt(c *catalogActor, end id.Offset, reason string) {
 	}
 	w.purging = true
 	command := w.command
-	if c.state.Level >= catalog.SafeDeletion {
-		command.Reason, reason = reason, ""
-	}
-	c.proposeAt(end, purgeDeletedProposal{w, reason}, command)
+	command.Reason = reason
+	c.proposeAt(end, w, command)
 }
 
-type purgeDeletedProposal struct {
-	deletion *deletion
-	reason   string // unless the command has it
-}
-
-func (o purgeDeletedProposal) conclude(c *catalogActor, r catalog.Result, err error) {
-	o.deletion.purging = false
+// conclude ends the proposal of the purge.
+func (w *deletion) conclude(c *catalogActor, _ catalog.Result, err error) {
+	w.purging = false
 	if err != nil {
 		c.deleted.recount = true
-	} else if o.reason != "" {
-		c.log.Info("purging a deleted topic", "topic", string(r.Topic.Name), "id", r.Topic.ID.String(), "reason", o.reason)
 	}
 	c.reconcile()
 }

@@ -130,10 +130,6 @@ func (c *catalogFollower) applyUpdates(a partitions.FetchAnswer) {
 		c.requestAnyState()
 	case err != nil:
 		c.sendAfter(c.limits.CatalogRetry, c.host.Self(), followAgain{})
-	case len(a.Batches) == 0:
-		// Leaders of the first release respond at once after their clock was set back. This pause
-		// prevents a busy loop.
-		c.sendAfter(tickTime, c.host.Self(), followAgain{})
 	default:
 		c.publishFollowed()
 		c.fetchUpdates()
@@ -262,7 +258,7 @@ type rolledBack struct {
 
 // fetched takes the error of a fetch. If the leader stays behind this broker, the broker discards its state.
 func (w *rollbackWatch) fetched(c *catalogFollower, err error) {
-	if c.level() < catalog.Integrity {
+	if c.level() < catalog.Integrity { // before the levelGate, a quarantine could not be stored
 		return
 	}
 	w.suspect = w.suspect || err != nil

@@ -11,7 +11,7 @@ import (
 )
 
 // Two files record every topic that a cluster has ever had: the catalog's log, and each broker's
-// register of replicas. From feature level catalog.BoundedHistory on, both drop their old records.
+// register of replicas. Both drop their old records.
 
 // replicaSettings returns the settings of a topic's partitions in a state.
 func replicaSettings(s *catalog.State, t *catalog.Topic, limits *Limits) partitions.Settings {

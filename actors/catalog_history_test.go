@@ -3,15 +3,14 @@ package actors
 import (
 	"fmt"
 	"testing"
-	"time"
 
 	"troupe/partitions"
 	"troupe/partitions/catalog"
 	"troupe/partitions/id"
 )
 
-func TestCatalogLogIsTrimmedFromItsLevelOn(t *testing.T) {
-	c := newMixedCluster(t, Limits{InternalLogBytes: 256}, catalog.NewestLevel, catalog.BoundedHistory-1)
+func TestCatalogLogIsTrimmed(t *testing.T) {
+	c := newCluster(t, 2, Limits{InternalLogBytes: 256})
 	leader := c.brokers[0]
 	trimmed := func() bool {
 		var got responses[partitions.Status]
@@ -22,10 +21,6 @@ func TestCatalogLogIsTrimmedFromItsLevelOn(t *testing.T) {
 	for i := range 10 {
 		c.create(leader, id.Topic(fmt.Sprint("t", i)), 1, leader)
 	}
-	if c.pass(time.Minute); trimmed() {
-		t.Fatalf("the log was trimmed at level %d", leader.level())
-	}
-	c.brokers[1].upgrade(catalog.NewestLevel)
 	c.until("the log is trimmed", trimmed)
 	for _, b := range c.brokers {
 		b.kill()

@@ -21,11 +21,11 @@ func (b *testBroker) upgrade(program id.Level) {
 
 func (b *testBroker) level() id.Level { return b.node.Router().Catalog().Level }
 
-// Brokers of the first release are upgraded one by one, and the feature level rises only after the
+// Brokers of an earlier release are upgraded one by one, and the feature level rises only after the
 // last. A broker that is then downgraded stops with a clear message, and serves its data again once
 // it is upgraded.
 func TestLevelRisesWithTheLastBroker(t *testing.T) {
-	first, newest := catalog.FirstLevel, catalog.NewestLevel
+	first, newest := catalog.MinLevel, catalog.NewestLevel
 	c := newMixedCluster(t, Limits{}, first, first, first)
 	topic := c.create(c.brokers[0], "orders", 1, c.brokers...)
 	for _, b := range c.brokers {
@@ -72,7 +72,7 @@ func TestLevelIsHeld(t *testing.T) {
 	holder.holds = true
 	c.pass(time.Minute)
 	v := c.brokers[0].node.Cluster()
-	if c.brokers[0].level() != catalog.FirstLevel || v.NextLevel != catalog.FirstLevel+1 || len(v.Behind) != 1 ||
+	if c.brokers[0].level() != catalog.MinLevel || v.NextLevel != catalog.MinLevel+1 || len(v.Behind) != 1 ||
 		!strings.Contains(v.Behind[0], "0000000000000002 (broker-2:1), which has cluster.hold_feature_level=true") {
 		t.Fatalf("at level %d, next is %d, held back by %q", c.brokers[0].level(), v.NextLevel, v.Behind)
 	}
@@ -95,13 +95,13 @@ func (planned) reject(error) {}
 // A level that was planned on one catalog state is not applied to another, because a broker that
 // does not support it may have been enlisted in between.
 func TestLevelIsRaisedOnWhatWasSeen(t *testing.T) {
-	c := newMixedCluster(t, Limits{}, catalog.NewestLevel, catalog.FirstLevel)
+	c := newMixedCluster(t, Limits{}, catalog.NewestLevel, catalog.MinLevel)
 	leader, earlier := c.brokers[0], c.brokers[1]
-	leader.node.Router().submitToCatalog(planned{planner.Step{Command: catalog.Enlist{Node: 9}, Why: "it comes first"}})
+	leader.node.Router().submitToCatalog(planned{planner.Step{Command: catalog.Enlist{Node: 9, Level: catalog.MinLevel}, Why: "it comes first"}})
 	leader.node.Router().submitToCatalog(planned{planner.Step{Command: catalog.Raise{Level: catalog.NewestLevel}, Why: "every broker knew it"}})
 	c.until("enlisted", func() bool { return earlier.node.Router().Catalog().Nodes[9] != nil })
 	c.pass(time.Second)
-	if p := earlier.node.Problems(); leader.level() != catalog.FirstLevel || len(p) > 0 {
+	if p := earlier.node.Problems(); leader.level() != catalog.MinLevel || len(p) > 0 {
 		t.Errorf("at level %d, problems of the earlier program: %q", leader.level(), p)
 	}
 }

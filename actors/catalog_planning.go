@@ -77,7 +77,7 @@ func (c *controller) proposeMoves() {
 
 // hasCurrentReports reports whether the disks of all brokers that could get replicas are known.
 func (c *controller) hasCurrentReports(now time.Duration) bool {
-	if c.host.State().Level < catalog.Capacity || len(c.host.State().Nodes) < 2 {
+	if len(c.host.State().Nodes) < 2 {
 		return true
 	}
 	for n, node := range c.host.State().Nodes { // any order: all must have reported

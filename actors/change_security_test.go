@@ -16,10 +16,10 @@ func testUser(name string) catalog.PutCredentials {
 	}}}
 }
 
-// Creating a user fails, naming the broker to upgrade, until all brokers support users. Then every
-// broker learns of the user, including one that was down.
+// Copying a user fails, naming the broker to upgrade, until all brokers support that. Every broker
+// learns of a new user, including one that was down.
 func TestUsersAreKnownToEveryBroker(t *testing.T) {
-	c := newMixedCluster(t, Limits{}, catalog.NewestLevel, catalog.NewestLevel, catalog.Access-1)
+	c := newMixedCluster(t, Limits{}, catalog.NewestLevel, catalog.NewestLevel, catalog.SafeDefaults-1)
 	change := func(b *testBroker, command catalog.SecurityCommand) error {
 		t.Helper()
 		var results []error
@@ -27,13 +27,10 @@ func TestUsersAreKnownToEveryBroker(t *testing.T) {
 		c.until("an answer", func() bool { return len(results) > 0 })
 		return results[0]
 	}
-	c.until("the level before", func() bool { return c.brokers[0].level() == catalog.Access-1 })
-	err := change(c.brokers[0], testUser("ann"))
+	err := change(c.brokers[0], catalog.CopyUser{Source: 1, User: "ann", Credentials: testUser("ann").Credentials})
 	if !errors.Is(err, catalog.ErrLevel) || !strings.Contains(err.Error(), "first upgrade these brokers, or decommission those that are lost: broker 0000000000000003 (broker-3:1), which runs an older version") {
 		t.Fatalf("while a broker is too old: %v", err)
 	}
-	c.brokers[2].upgrade(catalog.NewestLevel)
-	c.until("that it rises", func() bool { return c.brokers[1].level() >= catalog.Access })
 	if err := change(c.brokers[1], testUser("*")); !errors.Is(err, catalog.ErrInvalidUser) {
 		t.Errorf("a name that is none: %v", err)
 	}
@@ -61,31 +58,25 @@ func TestUsersAreKnownToEveryBroker(t *testing.T) {
 	}
 }
 
-func TestRevocationAndDeletingTheLastUserWaitForTheUpgrade(t *testing.T) {
-	c := newMixedCluster(t, Limits{}, catalog.NewestLevel, catalog.NewestLevel, catalog.Operations-1)
-	change := func(b *testBroker, command catalog.SecurityCommand, want error) {
+func TestRevocationAndDeletingTheLastUserReachEveryBroker(t *testing.T) {
+	c := newCluster(t, 3, Limits{})
+	change := func(b *testBroker, command catalog.SecurityCommand) {
 		t.Helper()
 		var results []error
 		admin.New(b.node.Router()).ChangeSecurity(command, func(err error) { results = append(results, err) })
 		c.until("a response", func() bool { return len(results) > 0 })
-		if err := results[0]; !errors.Is(err, want) || err != nil && !strings.Contains(err.Error(), "first upgrade") {
-			t.Fatalf("%v: %v, want %v", command, err, want)
+		if err := results[0]; err != nil {
+			t.Fatalf("%v: %v", command, err)
 		}
 	}
 	first := c.brokers[0]
 	revoke := catalog.RevokeCertificates{Revocations: []catalog.Revocation{{Serial: "0A"}}}
-	c.until("the previous level", func() bool { return first.level() == catalog.Operations-1 })
-	change(first, testUser("ann"), nil)
-	change(first, testUser("ben"), nil)
-	change(first, catalog.DeleteCredentials{User: "ben"}, nil)
-	change(first, catalog.DeleteCredentials{User: "ann"}, catalog.ErrLevel)
-	change(first, revoke, catalog.ErrLevel)
-
-	c.brokers[2].upgrade(catalog.NewestLevel)
-	c.until("the new level", func() bool { return first.level() >= catalog.Operations })
+	change(first, testUser("ann"))
+	change(first, testUser("ben"))
+	change(first, catalog.DeleteCredentials{User: "ben"})
 	c.brokers[2].kill()
-	change(first, catalog.DeleteCredentials{User: "ann"}, nil)
-	change(first, revoke, nil)
+	change(first, catalog.DeleteCredentials{User: "ann"})
+	change(first, revoke)
 	c.brokers[2].start()
 	for _, b := range c.brokers {
 		c.until("both changes on every broker", func() bool {
@@ -99,7 +90,6 @@ func TestSecurityChangeIsVisibleOnCompletion(t *testing.T) {
 	c := newMixedCluster(t, Limits{}, catalog.NewestLevel, catalog.NewestLevel, catalog.NewestLevel)
 	for i, name := range []string{"ann", "ben", "cat"} {
 		router, done := c.brokers[i].node.Router(), false
-		c.until("the feature level", func() bool { return c.brokers[i].level() >= catalog.Access })
 		admin.New(router).ChangeSecurity(testUser(name), func(err error) {
 			done = true
 			if err != nil || router.Catalog().Security.Users.At(name) == nil {

@@ -2,24 +2,21 @@ package actors
 
 import (
 	"bytes"
-	"fmt"
 	"time"
 
 	"troupe/actors/internal/env"
-	"troupe/partitions"
-	"troupe/partitions/catalog"
 	"troupe/partitions/id"
 )
 
-// A request for a broker's clients, and its response, from feature level 24 on. The partition is
-// zero. The gateway encodes the query and the report.
+// A request for a broker's clients, and its response. The partition is zero. The
+// gateway encodes the query and the report.
 //
 //	64 clients   query bytes
 //	             report bytes
 const reqClients = 64
 
 var clientsKind = requestKind{
-	number: reqClients, level: catalog.Undo, shortTimeout: true, largeResponse: true,
+	number: reqClients, shortTimeout: true, largeResponse: true,
 	decode: func(in inbound, r frameReader) (forwarded, error) {
 		q := &clientsRequest{query: bytes.Clone(r.bytes())}
 		q.done = func(report []byte, err error) { in.respond(in.stateResponse(report, err)) }
@@ -53,16 +50,12 @@ func (r *Router) ServeClientReports(report func(query []byte) ([]byte, error)) {
 	r.clientReports.Store(&report)
 }
 
-// ClientReport queries the clients of a broker. Other brokers than this one need feature level 24. From
-// level 26 on, a broker that does not serve clients yet sends an empty report instead of an error.
+// ClientReport queries the clients of a broker. One that does not serve clients yet sends an empty report.
 func (r *Router) ClientReport(node id.Node, query []byte, done func(report []byte, err error)) {
 	q := &clientsRequest{stateRequest{done: done}, query}
-	switch {
-	case node == r.shared.node:
+	if node == r.shared.node {
 		r.reportClients(q)
-	case r.shared.level() < clientsKind.level:
-		q.reject(fmt.Errorf("listing clients needs feature level %d: %w", clientsKind.level, catalog.ErrLevel))
-	default:
+	} else {
 		r.shared.peers.to(node).request(id.Partition{}, q)
 	}
 }
@@ -79,11 +72,8 @@ func (n *Node) serveClients(in inbound, r frameReader) error {
 // reportClients builds the report on the pool, because a large one takes milliseconds.
 func (r *Router) reportClients(q *clientsRequest) {
 	report := r.clientReports.Load()
-	if report == nil && r.shared.level() >= catalog.SafeDeletion {
+	if report == nil {
 		q.respond(nil, nil)
-		return
-	} else if report == nil {
-		q.reject(fmt.Errorf("broker %v does not serve clients yet: %w", r.shared.node, partitions.ErrNotReady))
 		return
 	}
 	r.shared.seams.Pool.Run(env.WorkPlan, func() {

@@ -1,6 +1,7 @@
 package actors
 
 import (
+	"cmp"
 	"fmt"
 	"slices"
 	"testing"
@@ -41,7 +42,7 @@ type testBroker struct {
 	// View formats these only once, because every tick calls it.
 	gatewayAddress, peerAddress string
 	// program is the highest feature level that the broker's version supports. With 0 it supports
-	// the newest, and advertises none.
+	// the newest, and advertises catalog.MinLevel, at which the cluster then stays.
 	program id.Level
 	holds   bool // cluster.hold_feature_level
 	kafka   catalog.Listener
@@ -121,7 +122,7 @@ func (c *testCluster) View() *membership.View {
 		all = append(all, membership.Member{
 			Node: b.id, Incarnation: b.incarnations, Gateway: b.gatewayAddress, Peer: b.peerAddress,
 			Alive: b.instance != nil || c.late, Catalog: b.id == c.brokers[0].id,
-			Level: b.program, HoldsLevel: b.holds,
+			Level: cmp.Or(b.program, catalog.MinLevel), HoldsLevel: b.holds,
 		})
 	}
 	return membership.NewView(1, all)

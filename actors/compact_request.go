@@ -1,16 +1,14 @@
 package actors
 
 import (
-	"fmt"
 	"time"
 
 	"troupe/partitions"
-	"troupe/partitions/catalog"
 	"troupe/partitions/id"
 	"troupe/partitions/replica"
 )
 
-// A request to compact a partition now, and its response, from feature level 6 on:
+// A request to compact a partition now, and its response:
 //
 //	22 compact   no body
 //	             through u64 | term u64
@@ -23,16 +21,13 @@ func (r *Router) Compact(p id.Partition, done func(partitions.CompactAnswer)) {
 	q := &compactRequest{done: done}
 	if err := r.shared.fence.err(); err != nil {
 		q.reject(err)
-	} else if level := r.Catalog().Level; level < compactKind.level {
-		q.reject(fmt.Errorf("compaction needs feature level %d, but the cluster is at level %d: %w",
-			compactKind.level, level, catalog.ErrLevel))
 	} else {
 		r.send(p, q)
 	}
 }
 
 var compactKind = requestKind{
-	number: reqCompact, level: catalog.Compaction,
+	number: reqCompact,
 	decode: func(in inbound, r frameReader) (forwarded, error) {
 		done := func(resp partitions.CompactAnswer) { in.respond(in.compacted(resp)) }
 		return &compactRequest{done: done}, r.end("compact")

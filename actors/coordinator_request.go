@@ -38,7 +38,7 @@ type coordinatorCall[Q coordinatorMessage[A], A coordinatorResponse] struct {
 // requestRow returns the coordinator's row for the table of requests.
 func (k *coordinatorKind[Q, A]) requestRow() *requestKind {
 	return &requestKind{
-		number: k.number, level: k.level, parks: true,
+		number: k.number, parks: true,
 		decode:      k.decode,
 		encodeError: func(head peerRequest, err error) []byte { return encodeCoordinated(head, nil, err) },
 		ordered:     func(q forwarded) bool { return k.ordered(q.(*coordinatorCall[Q, A]).req) },

@@ -88,8 +88,6 @@ type coordinatorTopic struct {
 	partitions int32
 	// settingsFor, if set, returns its settings.
 	settingsFor func(limits *Limits) map[string]string
-	// level is the feature level that introduced the coordinator.
-	level id.Level
 	// newStateMachine returns the empty state machine of one partition.
 	newStateMachine func(limits *Limits) partitions.StateMachine
 
@@ -98,12 +96,6 @@ type coordinatorTopic struct {
 
 	// start returns the coordinator of a state machine. It is set by addCoordinatorKind.
 	start func(machine partitions.StateMachine, limits Limits) hostedCoordinator
-}
-
-// levelError returns the error for a cluster whose feature level is below the coordinator's.
-func (t *coordinatorTopic) levelError(level id.Level) error {
-	return fmt.Errorf("%s need feature level %d, but the cluster is at %d; "+
-		"run `troupe cluster status` to see what blocks the upgrade: %w", t.featureTitle, t.level, level, catalog.ErrLevel)
 }
 
 // coordinatorKind is a row of the table. All of its functions are required.

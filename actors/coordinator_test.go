@@ -24,7 +24,7 @@ var counterPartition = id.Partition{Topic: catalog.FirstUserTopic - 1}
 
 var counterKind = coordinatorKind[counterRequest, counterResponse]{
 	coordinatorTopic: coordinatorTopic{
-		topic: counterPartition.Topic, name: "__counter", partitions: 1, level: catalog.Groups,
+		topic: counterPartition.Topic, name: "__counter", partitions: 1,
 		newStateMachine: func(*Limits) partitions.StateMachine { return &counterMachine{} },
 		featureTitle:    "counters", coordinatorTitle: "counter coordinator", topicTitle: "counter topic",
 	},

@@ -33,7 +33,7 @@ func (r *Router) DeleteRecords(p id.Partition, q partitions.DeleteRecords, done 
 type deleteRequest = replicaCall[partitions.DeleteRecords, partitions.DeleteAnswer]
 
 var deleteKind = callKind[partitions.DeleteRecords, partitions.DeleteAnswer]{
-	requestKind: requestKind{number: reqDelete, level: catalog.FirstLevel, writes: always, collect: collectDeleted},
+	requestKind: requestKind{number: reqDelete, writes: always, collect: collectDeleted},
 
 	requestNumber: func(req *partitions.DeleteRecords) *partitions.Request { return &req.Request },
 	passTo:        (*replica.Replica).DeleteRecords,

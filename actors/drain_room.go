@@ -20,7 +20,7 @@ func (r *Router) CheckDrainRoom(n id.Node, done func(error)) {
 		m, found := r.members.View().Member(n)
 		return found && m.Alive && r.shared.knownUp(n) && state.Nodes[n] != nil && state.Nodes[n].State == catalog.Active
 	}
-	if err := r.CheckDrainable(n); err != nil || !up(n) || state.Level < catalog.Capacity || len(state.Nodes) < 2 {
+	if err := r.CheckDrainable(n); err != nil || !up(n) || len(state.Nodes) < 2 {
 		done(err)
 		return
 	}

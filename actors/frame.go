@@ -34,17 +34,17 @@ const frameVersion = 1
 //	7 lost       n × replica u64: the sender's replicas that have lost their logs
 //	8 health     peer_health.go
 //	9 full       empty: the sender's disk is full; its next health frame has the message for operators
-//	10 clock     peer_clocks.go; from feature level 2 on
-//	11 large     peer_large_request.go; from feature level 4 on
-//	12 usage     peer_usage.go; from feature level 5 on
-//	13 limits    limit_usage.go; from feature level 10 on
-//	14 ping      frame_ping.go; from feature level 19 on
+//	10 clock     peer_clocks.go
+//	11 large     peer_large_request.go
+//	12 usage     peer_usage.go
+//	13 limits    limit_usage.go
+//	14 ping      frame_ping.go
 //	15 pong      likewise
-//	16 capacity  frame_capacity.go; from feature level 22 on
-//	17 startup   a ping with more fields; from feature level 27 on
-//	18 beat      frame_beat.go; from feature level 28 on
-//	20 to 22     frame_bulk.go; from feature level 22 on
-//	23 to 25     frame_changes.go; from feature level 28 on
+//	16 capacity  frame_capacity.go
+//	17 startup   a ping with more fields
+//	18 beat      frame_beat.go
+//	20 to 22     frame_bulk.go
+//	23 to 25     frame_changes.go
 //
 //	partition    topic u64 | number u32
 const (

@@ -8,8 +8,7 @@ import (
 	"troupe/partitions/id"
 )
 
-// From feature level 28 on, brokers that share partitions send each other a beats.Beat with every
-// heartbeat interval.
+// Brokers that share partitions send each other a beats.Beat with every heartbeat interval.
 //
 //	18 beat   incarnation u64 | clock i64 | heard u64 | echo i64 | received u64 | missing u8
 //	          | first u64 | oldest u8 | more u8 | pace i64

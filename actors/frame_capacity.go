@@ -1,13 +1,12 @@
 package actors
 
 import (
-	"encoding/binary"
-
 	"troupe/actors/internal/capacity"
 	"troupe/partitions/id"
 )
 
-// From feature level 22 on, brokers send each other a capacity.Report.
+// Brokers send each other a capacity.Report, as changes: see frame_changes.go. Only earlier releases send
+// it in this form.
 //
 //	16 capacity   measured u8 | opening u8 | file system u64 | free i64 | copy rate i64 |
 //	              count u32, count × { partition | replica u64 | bytes i64 | write rate i64 | incoming u8 }
@@ -17,15 +16,6 @@ const (
 	capacityDiskBytes    = 2 + 3*8
 	capacityReplicaBytes = partitionBytes + 3*8 + 1
 )
-
-func capacityFrame(r *capacity.Report) []byte {
-	b := appendCapacityDisk(startFrame(frameCapacity, capacityDiskBytes+4+len(r.Replicas)*capacityReplicaBytes), r)
-	b = binary.LittleEndian.AppendUint32(b, uint32(len(r.Replicas)))
-	for _, one := range r.Replicas {
-		b = appendCapacityReplica(b, one)
-	}
-	return b
-}
 
 func appendCapacityDisk(b []byte, r *capacity.Report) []byte {
 	return appendNumbers(appendBool(appendBool(b, r.Measured), r.Opening), int64(r.FileSystem), r.Free, r.CopyRate)

@@ -8,8 +8,7 @@ import (
 	"troupe/actors/internal/delta"
 )
 
-// From feature level 28 on, a broker sends its periodic lists as changes to the ones that it sent
-// before.
+// A broker sends its periodic lists as changes to the ones that it sent before.
 //
 //	23 leader changes     changes of { partition | term u64 }, as in frame 5, ordered by partition
 //	24 capacity changes   measured u8 | opening u8 | file system u64 | free i64 | copy rate i64 |

@@ -5,14 +5,13 @@ import (
 	"time"
 
 	"troupe/partitions"
-	"troupe/partitions/catalog"
 	"troupe/partitions/compaction"
 	"troupe/partitions/id"
 	"troupe/partitions/replica"
 )
 
-// Requests for a replica's compacted data, from feature level 6, each followed by its response. A
-// response that has an error ends after it.
+// Requests for a replica's compacted data, each followed by its response. A response that has an
+// error ends after it.
 //
 //	24 manifest       (empty)
 //	                  leader u8 | manifest: length u32, bytes
@@ -39,7 +38,7 @@ var (
 
 func newCompactedKind(number byte, decode func(inbound, frameReader) (forwarded, error)) requestKind {
 	return requestKind{
-		number: number, level: catalog.Compaction, decode: decode,
+		number: number, decode: decode,
 		encodeError: func(head peerRequest, err error) []byte { return head.responseFrame(err, 0) },
 	}
 }

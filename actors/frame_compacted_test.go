@@ -6,7 +6,6 @@ import (
 	"testing"
 
 	"troupe/partitions"
-	"troupe/partitions/catalog"
 	"troupe/partitions/compaction"
 	"troupe/partitions/id"
 )
@@ -28,7 +27,7 @@ func compactedFrames(p id.Partition) (all []namedFrame) {
 		{&chunkRequest{segment: sampleSegment, position: 0x41, length: 7}, appendBytes(nil, "a chunk")},
 		{&recordDigestRequest{from: 5, end: 9, maxBytes: 1000}, appendRecordDigest(nil, digest)},
 	} {
-		head := peerRequest{incarnation: 3, number: 0x31, kindNumber: c.request.kindNumber(), level: catalog.Compaction}
+		head := peerRequest{incarnation: 3, number: 0x31, kindNumber: c.request.kindNumber()}
 		frame := requestFrame(3, p, c.request, 0)
 		setNumber(frame, head.number)
 		all = append(all,
@@ -41,7 +40,6 @@ func compactedFrames(p id.Partition) (all []namedFrame) {
 
 // reencodeCompactedResponse decodes a response for a matching request, and encodes it again.
 func reencodeCompactedResponse(head peerRequest, r frameReader) ([]byte, error) {
-	head.level = catalog.NewestLevel
 	var sent recordedResponses
 	in, peek := inbound{peerRequest: head, responder: &sent}, r
 	_ = peek.error() // the fields after it show which request the response matches

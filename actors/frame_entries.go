@@ -6,7 +6,6 @@ import (
 	"time"
 
 	"troupe/partitions"
-	"troupe/partitions/catalog"
 	"troupe/partitions/id"
 	"troupe/partitions/replica"
 )
@@ -21,7 +20,7 @@ const (
 )
 
 var entriesKind = requestKind{
-	number: reqEntries, level: catalog.FirstLevel, largeResponse: true,
+	number: reqEntries, largeResponse: true,
 	decode: func(in inbound, r frameReader) (forwarded, error) {
 		lo, hi, err := r.entryRange()
 		done := func(entries []partitions.Entry, err error) { in.respond(in.supplied(entries, err)) }

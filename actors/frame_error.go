@@ -27,7 +27,8 @@ import (
 const errorTextBytes = 1 << 10
 
 // sentinels numbers the errors that a response can carry. The indexes are part of the wire format:
-// never change one, and add each new one's feature level to sentinelSince.
+// never change one. A broker that does not know a number cannot decode the response at all, so a new
+// one must wait for a feature level.
 var sentinels = [...]error{
 	1:   partitions.ErrOutcomeUnknown,
 	2:   partitions.ErrNotLeader,
@@ -135,36 +136,6 @@ var sentinels = [...]error{
 	104: catalog.ErrDeletionDisabled,
 }
 
-// sentinelSince returns the feature level from which an error number may be sent, or 0 if it always
-// may. A broker that does not know a number cannot decode the response at all.
-func sentinelSince(number int) id.Level {
-	switch {
-	case number >= 102:
-		return catalog.Undo
-	case number >= 101:
-		return catalog.Tiering
-	case number >= 99:
-		return catalog.Quotas
-	case number >= 86:
-		return catalog.Schemas
-	case number >= 79:
-		return catalog.Queues
-	case number >= 71:
-		return catalog.Transactions
-	case number >= 70:
-		return catalog.Compaction
-	case number >= 68:
-		return catalog.Operations
-	case number >= 62:
-		return catalog.Access
-	case number >= 44:
-		return catalog.Groups
-	case number == 43:
-		return catalog.NodeLevels
-	}
-	return 0
-}
-
 // relayed is an error that came from another broker.
 type relayed struct {
 	text   string
@@ -177,16 +148,15 @@ func (e *relayed) Error() string { return e.text }
 // Unwrap returns the errors that the original wrapped.
 func (e *relayed) Unwrap() []error { return e.causes }
 
-// appendError encodes an error, which may be nil, for a cluster at a feature level. An error that
-// wraps no sentinel of that level is sent as ErrOutcomeUnknown.
-func appendError(b []byte, err error, level id.Level) []byte {
+// appendError encodes an error, which may be nil. One that wraps no sentinel is sent as ErrOutcomeUnknown.
+func appendError(b []byte, err error) []byte {
 	if err == nil {
 		return append(b, 0)
 	}
 	at := len(b)
 	b = append(b, 0)
 	for number, sentinel := range sentinels {
-		if sentinel != nil && sentinelSince(number) <= level && errors.Is(err, sentinel) {
+		if sentinel != nil && errors.Is(err, sentinel) {
 			b = append(b, byte(number))
 		}
 	}

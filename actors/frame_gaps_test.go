@@ -1,24 +1,18 @@
 package actors
 
 import (
-	"bytes"
 	"encoding/hex"
 	"slices"
 	"strings"
 	"testing"
 
 	"troupe/partitions"
-	"troupe/partitions/catalog"
 	"troupe/partitions/id"
 )
 
 func TestStatusFrameWithGaps(t *testing.T) {
 	status := partitions.Status{Gaps: id.Gaps{{First: 1, Next: 2}}}
-	q := peerRequest{number: 1, kindNumber: reqDescribe, level: catalog.GapCounts - 1}
-	if !bytes.Equal(q.described(status), q.described(partitions.Status{})) {
-		t.Error("gaps are sent to a broker that cannot read them")
-	}
-	q.level = catalog.GapCounts
+	q := peerRequest{number: 1, kindNumber: reqDescribe}
 	frame := q.described(status)
 	const want = "01000000" + "0100000000000000" + "0200000000000000"
 	if got := hex.EncodeToString(frame); !strings.HasSuffix(got, want) {

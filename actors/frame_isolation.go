@@ -2,25 +2,13 @@ package actors
 
 import (
 	"troupe/partitions"
-	"troupe/partitions/catalog"
 	"troupe/partitions/id"
 )
 
-// Reads between brokers end with these optional fields from feature level 7 on:
+// Reads between brokers end with these optional fields:
 //
 //	isolation   1 u8, only for ReadUncommitted. A request without it reads committed.
 //	withheld    unstable u64 | unreadable u64, only if they are not both 0
-//
-// A response needs no check of the level: only a partition that has had a transaction withholds
-// anything. The responder's catalog may even be too old to show that level.
-
-// isolation returns the isolation to request. Below the level of transactions, both read the same.
-func (r *Router) isolation(i partitions.Isolation) partitions.Isolation {
-	if i != partitions.ReadCommitted && r.shared.level() < catalog.Transactions {
-		return partitions.ReadCommitted
-	}
-	return i
-}
 
 func appendIsolation(b []byte, i partitions.Isolation) []byte {
 	if i == partitions.ReadUncommitted {

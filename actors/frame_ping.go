@@ -9,8 +9,8 @@ import (
 	"troupe/partitions/id"
 )
 
-// From feature level 19 on, brokers measure round trips to each other. A ping carries the sender's
-// demotion.Report, and the pong echoes its first two fields.
+// Brokers measure round trips to each other. A ping carries the sender's demotion.Report, and the
+// pong echoes its first two fields.
 //
 //	14 ping   incarnation u64 | sent i64 | uptime i64 | write u32 | cause u8 | link since i64 | disk since i64
 //	          | count u32, count × { node u64 | round trip u32 | heard u8 | reached u8 | behind u8
@@ -19,7 +19,7 @@ import (
 //	17        the fields of a ping | readiness u8 | delayed u8 | unlisted u8
 //
 // Nodes ascend. sent, a monotonic time, and uptime are in nanoseconds. write and round trip are in
-// microseconds. From feature level 27 on, kind 17 replaces 14 unless its last three fields are all 0.
+// microseconds. Kind 17 replaces 14 unless its last three fields are all 0.
 const (
 	pingStampBytes = 8 + 8
 	pingHeadBytes  = pingStampBytes + 8 + 4 + 1 + 8 + 8 + 4

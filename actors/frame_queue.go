@@ -11,8 +11,8 @@ import (
 	"troupe/partitions/queues"
 )
 
-// A request about a queue, and its response, from feature level 9 on. Fields without a size are
-// u64, a list is a count u32 and its items, and text is a length u32 and its bytes.
+// A request about a queue, and its response. Fields without a size are u64, a list is
+// a count u32 and its items, and text is a length u32 and its bytes.
 //
 //	34 queue   op u8 | queue | member | session | max records u32 | max bytes u32 | wait u32: milliseconds |
 //	           whole batches u8 | detail u8 | offset | min bytes u32 | list of ack | list of span |
@@ -21,8 +21,8 @@ import (
 //
 //	           term | acked u8 | list of error | lock | lock duration: nanoseconds | ready u32 |
 //	           list of { span | count u16 } | list of { length u32, batch } | list of span: redriven |
-//	           0 u8, or 1 u8 and a status, or from level 29 on 2 u8, a status and a schedule |
-//	           from level 26 on, and only for a suspect record: 1 u8 |
+//	           0 u8, or 1 u8 and a status, or 2 u8, a status and a schedule |
+//	           only for a suspect record: 1 u8 |
 //	           from level 31 on, and only if there are kept records or delays: 2 u8 and kept
 //
 //	span       first | next
@@ -35,7 +35,7 @@ import (
 //	delay      span | count u16 | until
 const (
 	reqQueue = 34
-	// opResetZones stands for a queues.OpReset with zones. It needs level 29.
+	// opResetZones stands for a queues.OpReset with zones.
 	opResetZones = 0x80 | byte(queues.OpReset)
 	// opResetKept stands for a queues.OpReset with kept records or delays. It needs level 31.
 	opResetKept = 0xc0 | byte(queues.OpReset)
@@ -126,7 +126,6 @@ func (r *frameReader) queueRequest(now time.Duration) (queues.Request, error) {
 }
 
 func (q peerRequest) queued(a queues.Answer) []byte {
-	q.level = max(q.level, catalog.Queues) // the sender has this level, even if this broker's catalog lags
 	size := queueResponseBytes + len(a.AckErrs) + len(a.Acquired)*acquiredBytes + len(a.Redriven)*spanBytes
 	for _, batch := range a.Batches {
 		size += 4 + len(batch)
@@ -134,7 +133,7 @@ func (q peerRequest) queued(a queues.Answer) []byte {
 	b := appendBool(appendNumbers(q.responseFrame(a.Err, size), int64(a.Term)), a.Acked)
 	b = appendCount(b, len(a.AckErrs))
 	for _, err := range a.AckErrs {
-		b = appendError(b, err, q.level)
+		b = appendError(b, err)
 	}
 	b = binary.LittleEndian.AppendUint32(appendNumbers(b, int64(a.Lock), int64(a.LockDuration)), uint32(a.Ready))
 	b = appendCount(b, len(a.Acquired))

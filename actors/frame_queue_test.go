@@ -79,10 +79,7 @@ func TestQueueFramesKeepEveryField(t *testing.T) {
 		t.Errorf("request: %v (-sent +received):\n%s", err, diff)
 	}
 
-	// The errors keep their numbers even if the responder's catalog does not show the level yet.
-	head := queueHead
-	head.level = catalog.Queues - 1
-	a, err := decodeQueued(head.queued(sampleQueueResponse), 2)
+	a, err := decodeQueued(queueHead.queued(sampleQueueResponse), 2)
 	if diff := cmp.Diff(sampleQueueResponse, a, cmpopts.EquateErrors()); err != nil || diff != "" {
 		t.Errorf("answer: %v (-sent +received):\n%s", err, diff)
 	}

@@ -9,8 +9,7 @@ import (
 	"troupe/partitions/id"
 )
 
-// A produce to a topic that was renamed, from feature level 25, or whose name was reused, from level 26.
-// Both have the response of 1:
+// A produce to a topic that was renamed, or whose name was reused. Both have the response of 1:
 //
 //	14   renamed i64 | kind u8: 1, 12 or 32 | the body of that kind
 //	15   reused i64 | the body of 14, in which renamed may be 0
@@ -20,12 +19,12 @@ const (
 )
 
 var renamedProduceKind = requestKind{
-	number: reqRenamedProduce, level: catalog.Renames, ordered: always, writes: always,
+	number: reqRenamedProduce, ordered: always, writes: always,
 	decode: decodeRenamedProduce, encodeError: produceKind.encodeError,
 }
 
 var reusedProduceKind = requestKind{
-	number: reqReusedProduce, level: catalog.SafeDeletion, ordered: always, writes: always,
+	number: reqReusedProduce, ordered: always, writes: always,
 	decode: decodeRenamedProduce, encodeError: produceKind.encodeError,
 }
 
@@ -83,7 +82,7 @@ func decodeRenamedProduce(in inbound, r frameReader) (q forwarded, err error) {
 // only the reuse of the name is new, it adds that to the batch.
 func checkForwardedName(s *catalog.State, topic id.TopicID, q forwarded) error {
 	produce, ok := q.(*produceRequest)
-	if !ok || s.Level < catalog.SafeDeletion || s.Undeletions == 0 {
+	if !ok || s.Undeletions == 0 {
 		return nil
 	}
 	switch t := s.Topics.At(topic); {

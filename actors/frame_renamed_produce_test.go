@@ -9,7 +9,7 @@ import (
 )
 
 func TestBatchFromABrokerThatMissedAnUndeletion(t *testing.T) {
-	s := &catalog.State{Level: catalog.SafeDeletion, Undeletions: 1}
+	s := &catalog.State{Undeletions: 1}
 	s.Topics = s.Topics.With(16, &catalog.Topic{Reused: 5}).With(17, &catalog.Topic{Renamed: 5, Reused: 5})
 	q := &produceRequest{Produce: partitions.Produce{AnySequence: true}}
 	if err := checkForwardedName(s, 17, q); !errors.Is(err, partitions.ErrNotReady) {

@@ -8,7 +8,6 @@ import (
 	"time"
 
 	"troupe/partitions"
-	"troupe/partitions/catalog"
 	"troupe/partitions/id"
 )
 
@@ -19,18 +18,18 @@ import (
 //	+-------------+--------+-----------+------+----------------------------------------------+
 //	1 produce   acks u8 | expected end u64 | batch: length u32, bytes
 //	2 fetch     offset u64 | max bytes u32 | wait u32: milliseconds | isolation (frame_isolation.go);
-//	            from feature level 15, a last byte 2 for a fetch of cached records only
+//	            a last byte 2 for a fetch of cached records only
 //	3 offsets   offsets_request.go
 //	4 delete    delete_request.go
 //	5 describe
 //	6 state     (the catalog's partition) a snapshot of the catalog
 //	7 entries   frame_entries.go
 //	8 digest    partition_digest.go
-//	12 linked produce, from feature level 4, with the response of 1:
+//	12 linked produce, with the response of 1:
 //	            the body of 1 | stream u64 | number u64 | after u64 | any sequence u8
-//	13 restoring produce, from feature level 5, with the response of 1:
+//	13 restoring produce, with the response of 1:
 //	            the body of 1, with an empty batch for a gap | next offset u64
-//	24 to 26    frame_compacted.go, from feature level 6
+//	24 to 26    frame_compacted.go
 //
 // request_table.go lists all kinds.
 //
@@ -94,14 +93,14 @@ func (r *frameReader) requestHead() (peerRequest, error) {
 }
 
 var (
-	produceKind       = newProduceKind(reqProduce, catalog.FirstLevel)
-	linkedProduceKind = newProduceKind(reqLinkedProduce, catalog.KafkaParity)
-	restoreKind       = newProduceKind(reqRestore, catalog.Operations)
+	produceKind       = newProduceKind(reqProduce)
+	linkedProduceKind = newProduceKind(reqLinkedProduce)
+	restoreKind       = newProduceKind(reqRestore)
 )
 
-func newProduceKind(number byte, level id.Level) requestKind {
+func newProduceKind(number byte) requestKind {
 	return requestKind{
-		number: number, level: level, ordered: always, writes: always, decode: decodeProduceRequest,
+		number: number, ordered: always, writes: always, decode: decodeProduceRequest,
 		encodeError: func(head peerRequest, err error) []byte {
 			return head.produced(partitions.ProduceAnswer{Err: err, Base: -1, AppendTime: -1})
 		},
@@ -166,7 +165,7 @@ func (r *frameReader) produce(kindNumber byte) (partitions.Produce, error) {
 }
 
 var fetchKind = requestKind{
-	number: reqFetch, level: catalog.FirstLevel, parks: true, shortTimeout: true, largeResponse: true,
+	number: reqFetch, parks: true, shortTimeout: true, largeResponse: true,
 	decode: func(in inbound, r frameReader) (forwarded, error) {
 		req, err := r.fetch(in.now)
 		return &fetchRequest{Fetch: req, done: func(resp partitions.FetchAnswer) { in.respond(in.fetched(resp)) }}, err
@@ -208,7 +207,7 @@ func (r *frameReader) fetch(now time.Duration) (partitions.Fetch, error) {
 }
 
 var describeKind = requestKind{
-	number: reqDescribe, level: catalog.FirstLevel, shortTimeout: true, encodeError: peerRequest.describeError,
+	number: reqDescribe, shortTimeout: true, encodeError: peerRequest.describeError,
 	decode: func(in inbound, r frameReader) (forwarded, error) {
 		done := func(s partitions.Status) { in.respond(in.described(s)) }
 		return &describeRequest{partition: in.partition, replica: in.replica, done: done}, r.end("describe")
@@ -233,7 +232,7 @@ func (q *describeRequest) appendTo(b []byte, _ time.Duration) []byte {
 }
 
 var stateKind = requestKind{
-	number: reqState, level: catalog.FirstLevel,
+	number: reqState,
 	decode: func(in inbound, r frameReader) (forwarded, error) {
 		done := func(snapshot []byte, err error) { in.respond(in.stateResponse(snapshot, err)) }
 		return &stateRequest{done: done}, r.end("fold")

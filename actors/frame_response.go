@@ -38,7 +38,7 @@ func (q peerRequest) responseFrame(err error, body int) []byte {
 	b := startFrame(frameResponse, responseHeader+1+body)
 	b = binary.LittleEndian.AppendUint64(b, q.incarnation)
 	b = append(binary.LittleEndian.AppendUint64(b, q.number), q.kindNumber)
-	return appendError(b, err, q.level)
+	return appendError(b, err)
 }
 
 // responseHead reads the head of a response, up to its error.
@@ -80,7 +80,7 @@ func (q peerRequest) produced(a partitions.ProduceAnswer) []byte {
 	if !ok {
 		return append(b, 0)
 	}
-	b = appendError(append(b, 1), result.Err, q.level)
+	b = appendError(append(b, 1), result.Err)
 	topic := &catalog.Topic{}
 	if result.Topic != nil {
 		topic = result.Topic

@@ -4,7 +4,6 @@ import (
 	"encoding/binary"
 
 	"troupe/partitions"
-	"troupe/partitions/catalog"
 	"troupe/partitions/id"
 	"troupe/partitions/tier"
 )
@@ -22,7 +21,7 @@ import (
 //	placed       replica u64 | node u64
 //	problem      length u32, bytes
 //
-// From feature level 6 on, this follows for a replica that has anything to report about compaction:
+// This follows for a replica that has anything to report about compaction:
 //
 //	+-----------------------------------+------------+--------------+-------------+----------------------------+
 //	| compactionNumbers, u64 each       | running u8 | segments u64 | percent u64 | waiting: length u32, bytes |
@@ -88,12 +87,9 @@ func (q peerRequest) described(s partitions.Status) []byte {
 		b = appendBytes(appendNumbers(b, int64(p.Match), int64(p.Next)), p.State)
 	}
 	b = appendBytes(b, s.Problem)
-	if q.level < catalog.Safeguards {
-		s.Tier.Orphans = 0
-	}
-	tiered := s.Tier != partitions.TierStatus{} && q.level >= catalog.Tiering
-	hasGaps := tiered || len(s.Gaps) > 0 && q.level >= catalog.GapCounts
-	if !hasGaps && !hasTransactions(&s) && (q.level < catalog.Compaction || s.Compaction == (partitions.CompactionStatus{})) {
+	tiered := s.Tier != partitions.TierStatus{}
+	hasGaps := tiered || len(s.Gaps) > 0
+	if !hasGaps && !hasTransactions(&s) && s.Compaction == (partitions.CompactionStatus{}) {
 		return b
 	}
 	for _, v := range compactionNumbers(&s) {
@@ -181,8 +177,8 @@ func (r *frameReader) places() (all []partitions.Placed) {
 	return all
 }
 
-// appendGaps appends the part of a status that needs feature level 10. It is omitted without
-// gaps, unless another part follows.
+// appendGaps appends the part of a status that lists its gaps. It is omitted without any,
+// unless another part follows.
 //
 //	+-----------+---------------------------------+
 //	| count u32 | count × { first i64, next i64 } |
@@ -203,7 +199,7 @@ func (r *frameReader) gaps() (gaps id.Gaps) {
 	return gaps
 }
 
-// appendTierStatus appends the part of a status that needs feature level 15. It is omitted if it is zero.
+// appendTierStatus appends the part of a status about tiered storage. It is omitted if it is zero.
 //
 //	+---------+-----------+--------------+-------------+
 //	| end i64 | bytes i64 | segments i64 | backlog i64 |
@@ -211,7 +207,7 @@ func (r *frameReader) gaps() (gaps id.Gaps) {
 //	| manifest term u64 | attempt u64 | problem: length u32, bytes |
 //	+-------------------+-------------+----------------------------+
 //
-// From level 16 on, the number of orphans follows as an i64, unless it is 0.
+// The number of orphans follows as an i64, unless it is 0.
 func appendTierStatus(b []byte, s *partitions.TierStatus) []byte {
 	b = appendNumbers(b, int64(s.End), s.Bytes, s.Segments, s.Backlog, int64(s.Manifest.Term), int64(s.Manifest.Attempt))
 	if b = appendBytes(b, s.Problem); s.Orphans != 0 {

@@ -143,7 +143,6 @@ func sampleFrames(t testing.TB) []namedFrame {
 	all = append(all, namedFrame{"request 13", restoring})
 	q := peerRequest{incarnation: 3, number: 0x31}
 	head := func(what byte) peerRequest { q.kindNumber = what; return q }
-	newest := func(what byte) peerRequest { q.kindNumber, q.level = what, catalog.NewestLevel; return q }
 	result := catalog.Result{Err: catalog.ErrTopicExists, Topic: &catalog.Topic{ID: 16, Name: "orders"}, First: 2, Count: 3, Version: 4}
 	status := partitions.Status{
 		Partition: p, Replica: 1, Role: partitions.RoleLeader, Term: 2, Node: 3, Leader: 4, LeaderNode: 5, Ready: true, LogStart: 6,
@@ -170,7 +169,7 @@ func sampleFrames(t testing.TB) []namedFrame {
 		namedFrame{"answer 2", head(reqFetch).fetched(partitions.FetchAnswer{Batches: [][]byte{[]byte("one"), []byte("two")}, LogStart: 1, HighWatermark: 2, Term: 3})},
 		namedFrame{"answer 2 in a gap", head(reqFetch).fetched(partitions.FetchAnswer{Skip: 4, LogStart: 1, HighWatermark: 4, Term: 3})},
 		namedFrame{"answer 2 from quarantine", head(reqFetch).fetched(partitions.FetchAnswer{Err: fmt.Errorf("%w: %w", partitions.ErrDamaged, bounds), Verified: true})},
-		namedFrame{"answer 3", encodeOffsets(head(reqOffsets), partitions.OffsetAnswer{Offset: 1, Time: -1, LogStart: 2, HighWatermark: 3, Term: 4, Epoch: 3})},
+		namedFrame{"answer 3", encodeOffsets(head(reqOffsets), partitions.OffsetAnswer{Offset: 1, Time: -1, LogStart: 2, HighWatermark: 3, Term: 4})},
 		namedFrame{"answer 4", encodeDeleted(head(reqDelete), partitions.DeleteAnswer{LogStart: 1, HighWatermark: 2, Term: 3})},
 		namedFrame{"answer 5", head(reqDescribe).described(status)},
 		namedFrame{"answer 5 refused", head(reqDescribe).errorFrame(partitions.ErrNotReady)},
@@ -186,7 +185,7 @@ func sampleFrames(t testing.TB) []namedFrame {
 		namedFrame{"answer 7 refused", head(reqEntries).errorFrame(partitions.ErrNotReady)},
 		namedFrame{"answer 8", head(reqDigest).digested(partitions.Digest{Through: 5, Sum: 6, Bytes: 7, Offset: 8})},
 		namedFrame{"answer 8 refused", head(reqDigest).errorFrame(partitions.ErrDamaged)},
-		namedFrame{"answer 9", encodeCoordinated(newest(reqCoordinate),
+		namedFrame{"answer 9", encodeCoordinated(head(reqCoordinate),
 			groups.EncodeAnswer(&groups.Left{Errors: []error{groups.ErrUnknownMember}}), groups.ErrRebalancing)},
 		namedFrame{"answer 9 refused", head(reqCoordinate).errorFrame(elsewhere)},
 		namedFrame{"answer 20", head(reqTransfer).transferred(transferResponse{leads: true, term: 4})},
@@ -194,7 +193,7 @@ func sampleFrames(t testing.TB) []namedFrame {
 		namedFrame{"answer 21", head(reqProducers).activeProducers([]partitions.ActiveProducer{{Producer: 1, Epoch: 2, LastSequence: 3, LastTime: -1}}, nil)},
 		namedFrame{"answer 21 refused", head(reqProducers).errorFrame(elsewhere)},
 		namedFrame{"request 3 for an epoch", epochEnd},
-		namedFrame{"answer 3 with an epoch", encodeOffsets(newest(reqOffsets), partitions.OffsetAnswer{Offset: 1, Term: 4, Epoch: 3})},
+		namedFrame{"answer 3 with an epoch", encodeOffsets(head(reqOffsets), partitions.OffsetAnswer{Offset: 1, Term: 4, Epoch: 3})},
 		namedFrame{"answer 2 refused", head(reqFetch).errorFrame(partitions.ErrNotReady)},
 		namedFrame{"answer 3 refused", head(reqOffsets).errorFrame(partitions.ErrNotReady)},
 		namedFrame{"answer 4 refused", head(reqDelete).errorFrame(partitions.ErrNotReady)},
@@ -344,9 +343,6 @@ func reencodeResponse(r frameReader) ([]byte, error) {
 		return q.fetched(a), err
 	case reqOffsets:
 		a, err := decodeOffsets(&r)
-		if a.Epoch != 0 {
-			q.level = catalog.KafkaParity
-		}
 		return encodeOffsets(q, a), err
 	case reqDelete:
 		a, err := decodeDeleted(&r)
@@ -385,7 +381,6 @@ func reencodeResponse(r frameReader) ([]byte, error) {
 		return reencodeCompactedResponse(q, r)
 	case reqCompact:
 		var frame []byte
-		q.level = catalog.NewestLevel
 		req := &compactRequest{done: func(a partitions.CompactAnswer) { frame = q.compacted(a) }}
 		err := req.readResponse(&r, responseContext{leaders: newLeaders()})
 		return frame, err
@@ -402,7 +397,6 @@ func reencodeResponse(r frameReader) ([]byte, error) {
 		return markKind.encodeResponse(q, resp), err
 	case reqCoordinate, reqTransact, reqSchemas:
 		respErr, body := r.error(), r.bytes()
-		q.level = catalog.NewestLevel
 		return appendBytes(q.responseFrame(respErr, 0), body), r.end("coordinated")
 	}
 	return nil, partitions.ErrMalformed
@@ -432,33 +426,10 @@ func TestFramesTravelWhole(t *testing.T) {
 	}
 }
 
-// The first release cannot decode a response with an unknown error number, so new numbers are sent
-// only from their feature level on.
-func TestNewErrorsWaitForTheirLevel(t *testing.T) {
-	rejected := catalog.Result{Err: fmt.Errorf("%w: %w", catalog.ErrInvalidCommand, catalog.ErrLevel)}
-	for level, encoded := range map[id.Level]bool{catalog.FirstLevel: false, catalog.NodeLevels: true} {
-		q := peerRequest{incarnation: 3, number: 0x31, kindNumber: reqProduce, level: level}
-		_, r, err := openFrame(q.produced(partitions.ProduceAnswer{Result: rejected}))
-		if err != nil {
-			t.Fatal(err)
-		}
-		if _, err := r.responseHead(); err != nil {
-			t.Fatal(err)
-		}
-		a, err := r.produced()
-		if err != nil {
-			t.Fatal(err)
-		}
-		if got := a.Result.(catalog.Result).Err; !errors.Is(got, catalog.ErrInvalidCommand) || errors.Is(got, catalog.ErrLevel) != encoded {
-			t.Errorf("at level %d: %v", level, got)
-		}
-	}
-}
-
 // A sentinel error and its details survive encoding.
 func TestErrorsTravel(t *testing.T) {
 	roundTrip := func(err error) error {
-		r := frameReader{rest: appendError(nil, err, catalog.NewestLevel)}
+		r := frameReader{rest: appendError(nil, err)}
 		got := r.error()
 		if err := r.end("error"); err != nil {
 			t.Fatal(err)
@@ -506,4 +477,13 @@ func FuzzFrame(f *testing.F) {
 			t.Fatalf("%x parses, and encodes to %x", b, got)
 		}
 	})
+}
+
+// capacityFrame encodes a whole report, as earlier releases send it.
+func capacityFrame(r *capacity.Report) []byte {
+	b := appendCount(appendCapacityDisk(startFrame(frameCapacity, 0), r), len(r.Replicas))
+	for _, one := range r.Replicas {
+		b = appendCapacityReplica(b, one)
+	}
+	return b
 }

@@ -7,7 +7,6 @@ import (
 	"testing"
 
 	"troupe/partitions"
-	"troupe/partitions/catalog"
 	"troupe/partitions/id"
 	"troupe/partitions/tier"
 )
@@ -19,11 +18,7 @@ func TestStatusFrameWithTier(t *testing.T) {
 				End: 1, Bytes: 2, Segments: 3, Backlog: 4, Manifest: tier.Name{Term: 5, Attempt: 6}, Problem: "x",
 			},
 		}
-		q := peerRequest{number: 1, kindNumber: reqDescribe, level: catalog.Tiering - 1}
-		if !bytes.Equal(q.described(status), q.described(partitions.Status{Gaps: gaps})) {
-			t.Error("the tier status is sent to a broker that cannot read it")
-		}
-		q.level = catalog.Tiering
+		q := peerRequest{number: 1, kindNumber: reqDescribe}
 		frame := q.described(status)
 		const want = "0100000000000000" + "0200000000000000" + "0300000000000000" + "0400000000000000" +
 			"0500000000000000" + "0600000000000000" + "0100000078"
@@ -39,11 +34,7 @@ func TestStatusFrameWithTier(t *testing.T) {
 
 func TestStatusFrameWithOrphans(t *testing.T) {
 	status := partitions.Status{Tier: partitions.TierStatus{Orphans: 7}}
-	q := peerRequest{number: 1, kindNumber: reqDescribe, level: catalog.Tiering}
-	if !bytes.Equal(q.described(status), q.described(partitions.Status{})) {
-		t.Error("the orphans are sent to a broker that cannot read them")
-	}
-	q.level = catalog.Safeguards
+	q := peerRequest{number: 1, kindNumber: reqDescribe}
 	frame := q.described(status)
 	r := frameReader{rest: frame[len(q.responseFrame(nil, 0)):]}
 	if got, err := r.status(); err != nil || got.Tier != status.Tier || !bytes.HasSuffix(frame, appendNumbers(nil, 7)) {

@@ -4,16 +4,15 @@ import (
 	"time"
 
 	"troupe/partitions"
-	"troupe/partitions/catalog"
 )
 
-// A produce of a transaction, from feature level 7, with the response of 1:
+// A produce of a transaction, with the response of 1:
 //
 //	32   transactional id: length u32, bytes | add u8 | linked u8 | the body of 12 if linked, else of 1
 const reqTransactionalProduce = 32
 
 var transactionalProduceKind = requestKind{
-	number: reqTransactionalProduce, level: catalog.Transactions, ordered: always, writes: always,
+	number: reqTransactionalProduce, ordered: always, writes: always,
 	decode: decodeTransactionalProduce, encodeError: produceKind.encodeError,
 }
 
@@ -40,8 +39,6 @@ func decodeTransactionalProduce(in inbound, r frameReader) (forwarded, error) {
 	}
 	req, err := r.produce(body)
 	req.Transaction, req.Link.Stream.Node, req.Link.Stream.Incarnation = transaction, in.sender, in.incarnation
-	// The sender knows the errors of transactions, even if this broker's catalog lags behind.
-	in.level = max(in.level, catalog.Transactions)
 	done := func(resp partitions.ProduceAnswer) { in.respond(in.produced(resp)) }
 	return &produceRequest{Produce: req, done: done}, err
 }

@@ -6,7 +6,6 @@ import (
 
 	"troupe/partitions"
 	"troupe/partitions/batch"
-	"troupe/partitions/catalog"
 	"troupe/partitions/id"
 	"troupe/partitions/transactions"
 )
@@ -19,7 +18,7 @@ func transactionalProduceFrames(p id.Partition) []namedFrame {
 		return frame
 	}
 	head := func(what byte) peerRequest {
-		return peerRequest{incarnation: 3, number: 0x31, kindNumber: what, level: catalog.Transactions}
+		return peerRequest{incarnation: 3, number: 0x31, kindNumber: what}
 	}
 	plain := partitions.Produce{Batch: []byte("a batch"), Acks: partitions.AcksQuorum, Transaction: partitions.Transactional{ID: "t"}}
 	linked := plain
@@ -74,7 +73,6 @@ func TestTransactionalProduceIsForwarded(t *testing.T) {
 	c, topic := newGroupsCluster(t)
 	p := at(topic, 1)
 	b := c.brokers[c.leader(p).id%3]
-	c.until("the feature level", func() bool { return b.level() >= catalog.Transactions })
 	w := transact[*transactions.Initialized](b, &transactions.Init{ID: "t", TimeoutMillis: 60_000, Writer: transactions.NoWriter}).Writer
 	for _, step := range []struct {
 		transaction partitions.Transactional
@@ -93,15 +91,5 @@ func TestTransactionalProduceIsForwarded(t *testing.T) {
 	c.until("the producers are listed", func() bool { return got != nil })
 	if open := got[0].Open; b == c.leader(p) || open.ID != "t" || open.Producer != w.Producer || open.Number == 0 {
 		t.Errorf("got %+v", got)
-	}
-}
-
-func TestTransactionalProduceNeedsItsLevel(t *testing.T) {
-	c := newMixedCluster(t, Limits{}, catalog.NewestLevel, catalog.NewestLevel, catalog.Compaction)
-	c.until("the feature level", func() bool { return c.brokers[0].level() == catalog.Compaction })
-	p := at(c.create(c.brokers[0], "orders", 1, c.brokers...), 0)
-	b := c.brokers[c.leader(p).id%3]
-	if err := b.produceInTransaction(p, transactions.Writer{Producer: 1}, partitions.Transactional{ID: "t"}); !errors.Is(err, catalog.ErrLevel) {
-		t.Errorf("got %v, want %v", err, catalog.ErrLevel)
 	}
 }

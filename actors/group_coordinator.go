@@ -13,45 +13,19 @@ import (
 	"troupe/partitions/transactions"
 )
 
-// reqCoordinate is the number of requests to group coordinators, from feature level 2 on.
+// reqCoordinate is the number of requests to group coordinators.
 const reqCoordinate = 9
 
 // Coordinate sends a request to a group's coordinator, the leader of the group's partition. The
 // first group creates the topic of these partitions. Calling giveUp ends the wait of a parked
 // request. It may be called at any time, more than once.
 //
-// A response's error is one of package groups, one of a produce, or catalog.ErrLevel if the
-// cluster's feature level is too low.
+// A response's error is one of package groups or one of a produce.
 func (r *Router) Coordinate(q groups.Request, done func(groups.Answer)) (giveUp func()) {
 	return r.coordinate(q, nil, done)
 }
 
 func (r *Router) coordinate(q groups.Request, g guard, done func(groups.Answer)) (giveUp func()) {
-	if level := r.shared.level(); level < catalog.Transactions {
-		switch req := q.(type) {
-		case *groups.CommitInTransaction, *groups.EndTransaction:
-			done(q.Refuse(transactionKind.levelError(level)))
-			return func() {}
-		case *groups.FetchOffsets: // no offsets are pending, and older brokers know only this form
-			plain := *req
-			plain.Pending, q = groups.AwaitPending, &plain
-		}
-	}
-	if _, share := q.(*groups.ShareBeat); share && r.shared.level() < catalog.Queues {
-		done(q.Refuse(fmt.Errorf("share groups need feature level %d, but the cluster is at level %d: %w",
-			catalog.Queues, r.shared.level(), catalog.ErrLevel)))
-		return func() {}
-	}
-	if _, streams := q.(*groups.StreamsBeat); streams && r.shared.level() < catalog.StreamsGroups {
-		done(q.Refuse(fmt.Errorf("streams groups need feature level %d, but the cluster is at level %d: %w",
-			catalog.StreamsGroups, r.shared.level(), catalog.ErrLevel)))
-		return func() {}
-	}
-	if _, copies := q.(*groups.CopyOffsets); copies && r.shared.level() < catalog.Interoperability {
-		done(q.Refuse(fmt.Errorf("copying offsets needs feature level %d, but the cluster is at level %d: %w",
-			catalog.Interoperability, r.shared.level(), catalog.ErrLevel)))
-		return func() {}
-	}
 	if _, subscribes := q.(*groups.FetchSubscriptions); subscribes && r.shared.level() < catalog.SafeDefaults {
 		done(q.Refuse(nil)) // none are stored
 		return func() {}
@@ -61,7 +35,7 @@ func (r *Router) coordinate(q groups.Request, g guard, done func(groups.Answer))
 
 var groupKind = coordinatorKind[groups.Request, groups.Answer]{
 	coordinatorTopic: coordinatorTopic{
-		topic: groups.TopicID, name: groups.TopicName, partitions: groups.Partitions, level: catalog.Groups,
+		topic: groups.TopicID, name: groups.TopicName, partitions: groups.Partitions,
 		// Groups are stored in checkpoints, so the log holds only what a restart or a lagging replica
 		// needs. The largest batch is that of a group of the max size.
 		settingsFor:     coordinatorSettings,

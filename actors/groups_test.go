@@ -28,7 +28,6 @@ func submit[A groups.Answer](b *testBroker, q groups.Request) A {
 // newGroupsCluster starts three brokers that know groups, with a topic of two partitions.
 func newGroupsCluster(t *testing.T) (*testCluster, *catalog.Topic) {
 	c := newMixedCluster(t, Limits{}, catalog.NewestLevel, catalog.NewestLevel, catalog.NewestLevel)
-	c.until("every broker knows groups", func() bool { return c.brokers[0].level() >= catalog.Groups })
 	return c, c.create(c.brokers[0], "orders", 2, c.brokers...)
 }
 

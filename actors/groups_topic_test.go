@@ -21,19 +21,9 @@ func commit(group string, offset id.Offset) *groups.CommitOffsets {
 	return &groups.CommitOffsets{Group: group, Epoch: -1, Offsets: []groups.Commit{{Partition: id.Partition{Topic: 16}, Offset: offset, LeaderEpoch: -1}}}
 }
 
-// The groups topic is created once, with the first group, and only after every broker supports
-// groups.
+// The groups topic is created once, with the first group.
 func TestGroupsTopic(t *testing.T) {
-	newest, first := catalog.NewestLevel, catalog.FirstLevel
-	c := newMixedCluster(t, Limits{}, newest, newest, first)
-	rejected, _ := c.brokers[1].coordinate(commit("g", 5))
-	c.run()
-	if err := rejected.only(t).Refused(); !errors.Is(err, catalog.ErrLevel) {
-		t.Fatalf("with an older broker: %v", err)
-	}
-	c.brokers[2].upgrade(newest)
-	c.until("every broker knows groups", func() bool { return c.brokers[1].level() >= catalog.Groups })
-
+	c := newCluster(t, 3, Limits{})
 	for q, want := range map[groups.Request]error{
 		&groups.List{}: nil, &groups.FetchOffsets{Group: "g"}: nil, &groups.Describe{Group: "g"}: groups.ErrUnknownGroup,
 		&groups.ClassicBeat{Group: "g"}: groups.ErrUnknownMember,

@@ -159,9 +159,6 @@ func (s *shared) limitHeldRecords(view *routingView) (report []partitions.LimitU
 			a.heldGauge.refusal.Store(err)
 		}
 	}
-	if s.level() < catalog.Safeguards { // from then on, brokers ignore the limits that they do not know
-		return nil
-	}
 	for _, h := range all[:min(len(all), maxReportedHolds)] {
 		report = append(report, partitions.LimitUsage{
 			Limit: partitions.LimitHeldBytes, Partition: id.Partition{Topic: h.Topic, Number: -1}, Group: h.Name,

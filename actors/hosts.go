@@ -22,7 +22,6 @@ func (b brokerHost) Node() id.Node               { return b.node }
 func (b brokerHost) Logger() *slog.Logger        { return b.log }
 func (b brokerHost) Now() partitions.Moment      { return b.seams.Clock.Now() }
 func (b brokerHost) Newest() *catalog.State      { return b.newest.Load() }
-func (b brokerHost) Level() id.Level             { return b.level() }
 func (b brokerHost) Title(p id.Partition) string { return b.title(p) }
 func (b brokerHost) Send(to *actor.PID, m any)   { b.send(to, m) }
 func (b brokerHost) Run(kind Work, job func())   { b.seams.Pool.Run(kind, job) }

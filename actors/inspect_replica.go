@@ -12,7 +12,7 @@ import (
 	"troupe/partitions/replica"
 )
 
-// A request for the state of one replica's log, for a recovery, from feature level 10 on:
+// A request for the state of one replica's log, for a recovery:
 //
 //	40 inspect   replica u64
 //	             as the response to 5
@@ -22,7 +22,7 @@ import (
 const reqInspect = 40
 
 var inspectKind = requestKind{
-	number: reqInspect, level: catalog.DamagedRecovery, encodeError: peerRequest.describeError,
+	number: reqInspect, encodeError: peerRequest.describeError,
 	decode: func(in inbound, r frameReader) (forwarded, error) {
 		done := func(s partitions.Status) { in.respond(in.described(s)) }
 		q := &describeRequest{partition: in.partition, replica: id.Replica(r.u64()), inspect: true, done: done}

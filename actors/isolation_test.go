@@ -14,7 +14,6 @@ import (
 
 	"troupe/partitions"
 	"troupe/partitions/batch"
-	"troupe/partitions/catalog"
 	"troupe/partitions/id"
 	"troupe/partitions/transactions"
 )
@@ -28,9 +27,6 @@ type transactingCluster struct {
 
 func newTransactingCluster(t *testing.T) *transactingCluster {
 	c := &transactingCluster{walCluster: newWALCluster(t, 4, Limits{})}
-	c.until("every broker knows transactions", func() bool {
-		return !slices.ContainsFunc(c.brokers, func(b *testBroker) bool { return b.level() < catalog.Transactions })
-	})
 	init := &transactions.Init{ID: "t", TimeoutMillis: 600_000, Writer: transactions.NoWriter}
 	c.writer = transact[*transactions.Initialized](c.brokers[0], init).Writer
 	return c
@@ -203,14 +199,5 @@ func TestIsolationFrames(t *testing.T) {
 		if _, err := reencode(append(c.new, 0)); !errors.Is(err, partitions.ErrMalformed) {
 			t.Errorf("%s with a trailing byte: %v", name, err)
 		}
-	}
-}
-
-func TestIsolationWaitsForItsLevel(t *testing.T) {
-	c := newMixedCluster(t, Limits{}, catalog.NewestLevel, catalog.NewestLevel, catalog.Compaction)
-	b := c.brokers[0]
-	c.until("the level is raised", func() bool { return b.level() == catalog.Compaction })
-	if got := b.node.Router().isolation(partitions.ReadUncommitted); got != partitions.ReadCommitted {
-		t.Errorf("a request for an older broker has isolation %d", got)
 	}
 }

@@ -9,12 +9,11 @@ import (
 	"troupe/actors/internal/delta"
 	"troupe/actors/internal/env"
 	"troupe/partitions"
-	"troupe/partitions/catalog"
 	"troupe/partitions/id"
 )
 
-// A request for the bounds of all partitions that a broker leads, and its response, from feature
-// level 28 on. The request's partition is zero. frame_changes.go describes changes and digests.
+// A request for the bounds of all partitions that a broker leads, and its response. The request's
+// partition is zero. frame_changes.go describes changes and digests.
 //
 //	65 bounds   digest u64 of the sender's copy of the list
 //	            length u32, changes of { partition | log start i64 | high watermark i64 |
@@ -56,7 +55,7 @@ func decodeBoundsChanges(b []byte) (delta.Changes[ledBounds], error) {
 }
 
 var boundsKind = requestKind{
-	number: reqBounds, level: catalog.Sleep, shortTimeout: true, largeResponse: true,
+	number: reqBounds, shortTimeout: true, largeResponse: true,
 	decode: func(in inbound, r frameReader) (forwarded, error) {
 		q := &boundsRequest{digest: r.u64()}
 		q.done = func(changes []byte, err error) { in.respond(in.stateResponse(changes, err)) }
@@ -91,12 +90,11 @@ func (q *boundsRequest) readResponse(r *frameReader, _ responseContext) error {
 // takes a turn.
 //
 // No quorum confirms these bounds, so they are only for monitoring. The result lacks the partitions
-// that have no leader, or whose leader did not respond. Below feature level 28 it has only those
-// led here.
+// that have no leader, or whose leader did not respond.
 func (r *Router) LeaderBounds(done func(map[id.Partition]partitions.Bounds)) {
 	var brokers []*peer
 	for _, m := range r.members.View().Members() {
-		if m.Node != r.shared.node && readsChanges(m, r.shared.level()) && r.shared.reachable(m.Node) {
+		if m.Node != r.shared.node && r.shared.reachable(m.Node) {
 			brokers = append(brokers, r.shared.peers.to(m.Node))
 		}
 	}

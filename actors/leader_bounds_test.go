@@ -5,7 +5,6 @@ import (
 	"time"
 
 	"troupe/partitions"
-	"troupe/partitions/catalog"
 	"troupe/partitions/id"
 )
 
@@ -30,7 +29,7 @@ func (b *testBroker) leaderBounds(lose bool) (all map[id.Partition]partitions.Bo
 }
 
 func TestLeaderBoundsSendsOnlyChanges(t *testing.T) {
-	c := newClusterAt(t, catalog.Sleep)
+	c := newCluster(t, 3, Limits{})
 	topic, b := c.create(c.brokers[0], "t", 30, c.brokers...), c.brokers[2]
 	p := c.createOnFirst("written")
 	c.pass(10 * time.Second)
@@ -49,7 +48,7 @@ func TestLeaderBoundsSendsOnlyChanges(t *testing.T) {
 }
 
 func TestLeaderBoundsAreNeverFromAnEarlierCall(t *testing.T) {
-	c := newClusterAt(t, catalog.Sleep)
+	c := newCluster(t, 3, Limits{})
 	p, b := c.createOnFirst("t"), c.brokers[2]
 	c.leader(p)
 	b.leaderBounds(false)
@@ -63,14 +62,5 @@ func TestLeaderBoundsAreNeverFromAnEarlierCall(t *testing.T) {
 	b.node.shared.leaders.learn(p, 99, 0)
 	if all, _ := b.leaderBounds(false); all[p] != (partitions.Bounds{}) {
 		t.Errorf("from a former leader: %+v", all[p])
-	}
-}
-
-func TestLeaderBoundsWaitForFeatureLevel(t *testing.T) {
-	c := newMixedCluster(t, Limits{RaiseAfter: time.Second}, catalog.Sleep, catalog.Sleep, catalog.Sleep-1)
-	c.pass(8 * time.Second)
-	p := c.createOnFirst("t")
-	if all, bytes := c.brokers[0].leaderBounds(false); bytes > 0 || all[p].Term == 0 {
-		t.Errorf("%d bytes were sent, and the local partition has %+v", bytes, all[p])
 	}
 }

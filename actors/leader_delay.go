@@ -60,7 +60,7 @@ func (m *peerMonitor) isOldest(state *catalog.State, view *membership.View, upti
 	return 2*(len(m.heard)+1) > members // otherwise gossip may not have found the others yet
 }
 
-// SetReadiness tells the other brokers this one's readiness, from feature level 27 on.
+// SetReadiness tells the other brokers this one's readiness.
 func (n *Node) SetReadiness(r partitions.Readiness) { n.shared.readiness.Store(uint32(r)) }
 
 // ownStartup returns this broker's NodeView.Startup.
@@ -89,18 +89,15 @@ func (p *peer) startup() partitions.Startup {
 // presumedStartup describes a broker before its first report, on the assumption that it has this
 // one's settings. One response that lists it too early can leave a client connecting to its old address.
 func (s *shared) presumedStartup() partitions.Startup {
-	delayed := s.limits.LeaderDelay > 0 && s.seams.Peers != nil && s.level() >= catalog.Demotions
+	delayed := s.limits.LeaderDelay > 0 && s.seams.Peers != nil && s.admitted() != nil
 	return partitions.Startup{Delayed: delayed, Unlisted: delayed}
 }
 
-// sendable returns a report without what the cluster's feature level does not allow in a ping. A broker that
-// yields reports itself as unsteady, or it would get its leaderships back during a long stop.
+// sendable returns a report for a ping. A broker that yields reports itself as unsteady, or
+// it would get its leaderships back during a long stop.
 func (s *shared) sendable(r demotion.Report) demotion.Report {
 	if s.yields.Load() {
 		r.Cause = max(r.Cause, partitions.DemotedUnsteady)
-	}
-	if s.level() < catalog.Maintenance {
-		r.Startup = partitions.Startup{}
 	}
 	return r
 }

@@ -18,10 +18,8 @@ func (b *testBroker) startupOf(other *testBroker) partitions.Startup {
 }
 
 // newDelayCluster returns three brokers, and a partition whose preferred leader, the last, has just restarted.
-func newDelayCluster(t *testing.T, level id.Level, replicas int) (*testCluster, *testBroker, id.Partition) {
-	c := newStoppedCluster(t, Limits{LeaderDelay: testLeaderDelay}, level, level, level)
-	c.configure = func(_ *testBroker, o *Options) { o.Level = level }
-	c.startAll()
+func newDelayCluster(t *testing.T, replicas int) (*testCluster, *testBroker, id.Partition) {
+	c := newCluster(t, 3, Limits{LeaderDelay: testLeaderDelay})
 	last := c.brokers[2]
 	router := c.brokers[0].node.Router()
 	router.CreateTopic(catalog.CreateTopic{
@@ -55,26 +53,24 @@ func TestDelayedBrokerDoesNotLead(t *testing.T) {
 		"crash":            (*testBroker).kill,
 	} {
 		t.Run(name, func(t *testing.T) {
-			for _, level := range []id.Level{catalog.Maintenance - 1, catalog.Maintenance} {
-				c, delayed, p := newDelayCluster(t, level, 3)
-				c.pass(3 * time.Second)
-				event(c.leader(p))
-				for range 20 * time.Second / tickTime {
-					if c.pass(tickTime); delayed.node.router.find(p).leading() {
-						t.Fatalf("level %d: the broker leads during its delay", level)
-					}
+			c, delayed, p := newDelayCluster(t, 3)
+			c.pass(3 * time.Second)
+			event(c.leader(p))
+			for range 20 * time.Second / tickTime {
+				if c.pass(tickTime); delayed.node.router.find(p).leading() {
+					t.Fatal("the broker leads during its delay")
 				}
-				if s := c.leader(p).startupOf(delayed); s.Unlisted != (level == catalog.Maintenance) {
-					t.Errorf("level %d: the leader knows %+v", level, s)
-				}
-				c.until("led by the preferred leader", func() bool { return delayed.node.router.find(p).leading() })
 			}
+			if s := c.leader(p).startupOf(delayed); !s.Unlisted {
+				t.Errorf("the leader knows %+v", s)
+			}
+			c.until("led by the preferred leader", func() bool { return delayed.node.router.find(p).leading() })
 		})
 	}
 }
 
 func TestDelayedBrokerLeadsItsSoleReplica(t *testing.T) {
-	c, delayed, p := newDelayCluster(t, catalog.Maintenance, 1)
+	c, delayed, p := newDelayCluster(t, 1)
 	c.pass(4 * time.Second)
 	if s := c.brokers[0].startupOf(delayed); !s.Delayed || s.Unlisted || !delayed.node.router.find(p).leading() {
 		t.Errorf("the broker must lead and be listed: %+v", s)
@@ -82,7 +78,7 @@ func TestDelayedBrokerLeadsItsSoleReplica(t *testing.T) {
 }
 
 func TestDelayedBrokerLeadsIfOnlyItsLogIsComplete(t *testing.T) {
-	c, delayed, p := newDelayCluster(t, catalog.Maintenance, 3)
+	c, delayed, p := newDelayCluster(t, 3)
 	c.pass(3 * time.Second)
 	leader := c.leader(p)
 	c.lose = func(from, to id.Node, _ []byte) bool { return from == leader.id && to != delayed.id }

@@ -6,7 +6,6 @@ import (
 	"sync"
 
 	"troupe/partitions"
-	"troupe/partitions/catalog"
 )
 
 // limitUsageTicks is the time between two summaries of this broker's limit usage.
@@ -66,12 +65,10 @@ func (n *Node) WatchLimits(usage func() []partitions.LimitUsage) { n.shared.brok
 // summarizeLimits updates what nearLimits returns. The ticker calls it.
 func (s *shared) summarizeLimits(routing *routingTable) {
 	all := s.appendScrubUsage(routing.limitUsage())
-	if usage := s.brokerLimits.Load(); usage != nil && s.level() >= catalog.Integrity {
+	if usage := s.brokerLimits.Load(); usage != nil {
 		all = append(all, (*usage)()...)
 	}
-	near := slices.DeleteFunc(all, func(u partitions.LimitUsage) bool {
-		return !u.Near() || u.Limit >= partitions.LimitTieredSegments && s.level() < catalog.Safeguards
-	})
+	near := slices.DeleteFunc(all, func(u partitions.LimitUsage) bool { return !u.Near() })
 	near = append(near, s.limitHeldRecords(routing.published.Load())...)
 	if len(near) == 0 {
 		s.limitsNear.Store(nil)
@@ -89,8 +86,8 @@ func (s *shared) nearLimits() []partitions.LimitUsage {
 	return nil
 }
 
-// From feature level 10 on, a broker that is near some limits sends them just before its health
-// report. They are valid until its next report.
+// A broker that is near some limits sends them just before its health report. They are valid
+// until its next report.
 //
 //	13 limits   count u32, count × { limit u8 | partition | used i64 | max i64 | group: length u32, bytes }
 //

@@ -68,10 +68,10 @@ func (w *linkWatch) tick(ticks int, pace time.Duration) {
 		return
 	}
 	w.ticks++
-	now, state := w.seams.Clock.Now().Elapsed, w.newest.Load()
+	now, state := w.seams.Clock.Now().Elapsed, w.admitted()
 	for _, p := range w.peers.all() {
 		p.beats.Tick(ticks)
-		if w.level() < catalog.Sleep || state.Nodes[p.node] != nil && state.Nodes[p.node].State == catalog.Gone {
+		if state == nil || state.Nodes[p.node] != nil && state.Nodes[p.node].State == catalog.Gone {
 			continue
 		}
 		if beat, due := p.beats.Next(w.incarnation, now); due {

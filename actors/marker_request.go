@@ -2,13 +2,12 @@ package actors
 
 import (
 	"troupe/partitions"
-	"troupe/partitions/catalog"
 	"troupe/partitions/groups"
 	"troupe/partitions/id"
 	"troupe/partitions/replica"
 )
 
-// A request to write a transaction marker, from feature level 7 on. The response has only an error.
+// A request to write a transaction marker. The response has only an error.
 //
 //	29 mark   producer u64, epoch u64, number u64, coordinator term u64, commit u8
 const reqMark = 29
@@ -19,8 +18,6 @@ func (r *Router) Mark(p id.Partition, m partitions.Marker, done func(partitions.
 	// Routing renumbers the request, so the response is rebuilt with the caller's number.
 	respond := func(err error) { done(partitions.MarkerAnswer{Request: m.Request, Err: err}) }
 	switch {
-	case r.shared.level() < catalog.Transactions:
-		respond(transactionKind.levelError(r.shared.level()))
 	case r.shared.fence.err() != nil:
 		respond(r.shared.fence.err())
 	case p.Topic == groups.TopicID:
@@ -36,7 +33,7 @@ func (r *Router) Mark(p id.Partition, m partitions.Marker, done func(partitions.
 type markRequest = replicaCall[partitions.Marker, partitions.MarkerAnswer]
 
 var markKind = callKind[partitions.Marker, partitions.MarkerAnswer]{
-	requestKind: requestKind{number: reqMark, level: catalog.Transactions, writes: always, collect: collectMarked},
+	requestKind: requestKind{number: reqMark, writes: always, collect: collectMarked},
 
 	requestNumber: func(req *partitions.Marker) *partitions.Request { return &req.Request },
 	passTo:        (*replica.Replica).Mark,

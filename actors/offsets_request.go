@@ -4,30 +4,28 @@ import (
 	"fmt"
 
 	"troupe/partitions"
-	"troupe/partitions/catalog"
 	"troupe/partitions/id"
 	"troupe/partitions/replica"
 )
 
 // A request for an offset, and its response:
 //
-//	3 offsets   at u8 | time u64 | epoch u64, only where at is 4 (feature level 4) | isolation
+//	3 offsets   at u8 | time u64 | epoch u64, only where at is 4 | isolation
 //	            offset u64 | time u64 | bounds (frame_response.go) | verified u8 | epoch u64 | withheld
 //
-// The response has the epoch from feature level 4 on, and only if it is not 0 or withheld follows.
+// The response has the epoch only if it is not 0 or withheld follows.
 // frame_isolation.go describes the optional last fields.
 const reqOffsets = 3
 
 // ListOffsets asks a partition for an offset.
 func (r *Router) ListOffsets(p id.Partition, q partitions.ListOffsets, done func(partitions.OffsetAnswer)) {
-	q.Isolation = r.isolation(q.Isolation)
 	r.send(p, offsetsKind.newCall(q, done))
 }
 
 type offsetsRequest = replicaCall[partitions.ListOffsets, partitions.OffsetAnswer]
 
 var offsetsKind = callKind[partitions.ListOffsets, partitions.OffsetAnswer]{
-	requestKind: requestKind{number: reqOffsets, level: catalog.FirstLevel, shortTimeout: true, collect: collectOffsets},
+	requestKind: requestKind{number: reqOffsets, shortTimeout: true, collect: collectOffsets},
 
 	requestNumber: func(req *partitions.ListOffsets) *partitions.Request { return &req.Request },
 	passTo:        passListOffsets,
@@ -100,7 +98,7 @@ func encodeOffsets(head peerRequest, resp partitions.OffsetAnswer) []byte {
 	b := head.responseFrame(resp.Err, 3*8+boundsBytes+1+withheldBytes)
 	b = appendNumbers(b, int64(resp.Offset), int64(resp.Time))
 	b = appendBool(appendBounds(b, resp.LogStart, resp.HighWatermark, resp.Term), resp.Verified)
-	if resp.Epoch != 0 && head.level >= catalog.KafkaParity || resp.Withheld != (partitions.Withheld{}) {
+	if resp.Epoch != 0 || resp.Withheld != (partitions.Withheld{}) {
 		b = appendNumbers(b, int64(resp.Epoch))
 	}
 	return appendWithheld(b, resp.Withheld)

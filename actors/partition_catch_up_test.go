@@ -229,7 +229,7 @@ func TestElectionOutlastsSlowReads(t *testing.T) {
 }
 
 func TestStatusReportsACatchUpThatCannotFinish(t *testing.T) {
-	c := newBulkCluster(t, catalog.Capacity, 100, 100<<10)
+	c := newBulkCluster(t, 100, 100<<10)
 	// run returns the leader's problems after a time with the given rates, in bytes per second.
 	run := func(seconds, written, carried int) string {
 		for range seconds {

@@ -8,7 +8,6 @@ import (
 
 	"troupe/actors/internal/env"
 	"troupe/partitions"
-	"troupe/partitions/catalog"
 	"troupe/partitions/id"
 	"troupe/partitions/replica"
 )
@@ -20,7 +19,7 @@ import (
 const reqDigest = 8
 
 var digestKind = requestKind{
-	number: reqDigest, level: catalog.FirstLevel, decode: decodeDigestRequest,
+	number: reqDigest, decode: decodeDigestRequest,
 	encodeError: func(head peerRequest, err error) []byte {
 		return head.digested(partitions.Digest{Err: err, Offset: -1})
 	},

@@ -98,7 +98,7 @@ const indexStepBytes = 2 << 20
 type buildIndex struct{ unlogged }
 
 // indexNext sends buildIndex to the first partition that needs it, so a broker indexes one log at a time.
-// Below the feature level nothing could be stored, and every restart would read all logs again.
+// Before the levelGate, the catalog's index may not be stored yet, and every restart would read its log again.
 func (t *ticker) indexNext(all []*address) {
 	for _, a := range all {
 		if a.unindexed.Load() {

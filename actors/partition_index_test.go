@@ -20,7 +20,7 @@ import (
 type segmentedWorld struct {
 	*testWorld
 	path      string
-	level     id.Level
+	level     id.Level // of the formats that it writes
 	directory *directory.Directory
 	p         id.Partition
 	trims     int
@@ -46,11 +46,19 @@ func (w *segmentedWorld) Do(s wal.Step, do func() error) error {
 	return do()
 }
 
+// levelDisk writes the formats of one feature level, as the release of that level did.
+type levelDisk struct {
+	*directory.Directory
+	level id.Level
+}
+
+func (d levelDisk) SetFeatureLevel(id.Level) { d.Directory.SetFeatureLevel(d.level) }
+
 func (w *segmentedWorld) start() {
 	var err error
 	w.directory, err = directory.OpenDirectory(w.path, directory.Options{SegmentBytes: 100, Steps: w, Random: rand.New(rand.NewPCG(1, 2))})
 	if err == nil {
-		err = w.boot(func(o *Options) { o.Seams.Disk, o.Level, o.Knows = w.directory, w.level, w.level })
+		err = w.boot(func(o *Options) { o.Seams.Disk = levelDisk{w.directory, w.level} })
 	}
 	if err != nil {
 		w.t.Fatal(err)
@@ -83,6 +91,7 @@ func (w *segmentedWorld) restartUnindexed() {
 			w.t.Fatal(err)
 		}
 	}
+	w.level = catalog.MinLevel
 	w.start()
 }
 
@@ -106,10 +115,6 @@ func TestLookupsInAnUnindexedLogTakeTurnsAndTimeOut(t *testing.T) {
 	w.fill(30, threeStepBytes)
 	newest := w.now
 	w.restartUnindexed()
-	w.pass(time.Second)
-	if files := w.indexFiles(); len(files) > 0 {
-		t.Errorf("index files below their feature level: %v", files)
-	}
 	w.holding = true
 	abandoned := w.lookUp(newest)
 	w.job()
@@ -176,6 +181,7 @@ func TestRetentionByAgeInAnUnindexedLog(t *testing.T) {
 func TestLargeDeletionTakesSeveralTrims(t *testing.T) {
 	w := newSegmentedWorld(t, catalog.SegmentIndexes-1)
 	w.fill(55, threeStepBytes)
+	w.restartUnindexed()
 	if a := w.deleteRecords(w.p, 54); a.Err != nil {
 		t.Fatal(a.Err)
 	}

@@ -5,7 +5,6 @@ import (
 
 	"troupe/actors/internal/scrub"
 	"troupe/partitions"
-	"troupe/partitions/catalog"
 	"troupe/partitions/compaction"
 	"troupe/partitions/id"
 )
@@ -19,14 +18,12 @@ const inheritBytes = 4 << 20
 func (p *replicaSpec) inherit(s *shared) (partitions.Log, error) {
 	at, heir := p.address.partition, partitions.Placed{Replica: p.address.replica, Node: s.node}
 	i := inheriting{disk: s.seams.Disk, partition: at, survivor: p.survivor, heir: heir, closeLog: s.closeCopied}
-	if s.level() >= catalog.DamagedRecovery {
-		i.salvage = &salvaging{hasStateMachine: p.newStateMachine != nil, report: func(lost []partitions.Hole) {
-			s.log.Warn("the recovered replica has unreadable entries; their offsets become gaps",
-				"partition", s.title(at), "replica", uint64(p.survivor), "entries", fmt.Sprint(lost))
-		}}
-		a, _ := s.newest.Load().Assignment(at)
-		i.salvage.recoveries, i.salvage.newer = a.RecoveriesUpTo(heir.Replica)
-	}
+	i.salvage = &salvaging{hasStateMachine: p.newStateMachine != nil, report: func(lost []partitions.Hole) {
+		s.log.Warn("the recovered replica has unreadable entries; their offsets become gaps",
+			"partition", s.title(at), "replica", uint64(p.survivor), "entries", fmt.Sprint(lost))
+	}}
+	a, _ := s.newest.Load().Assignment(at)
+	i.salvage.recoveries, i.salvage.newer = a.RecoveriesUpTo(heir.Replica)
 	if err := i.run(); err != nil {
 		return nil, err
 	}

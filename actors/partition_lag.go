@@ -119,7 +119,7 @@ func (s *shared) progressOf(n id.Node) *catchup.Progress { return &s.peers.to(n)
 func (s *shared) catchUpProblems() (all []string) {
 	for _, p := range s.peers.all() {
 		link := func() catchup.Link {
-			return catchup.Link{Node: p.node, RoundTrip: s.roundTrip(p.node), Full: s.full(p.node), Level: s.level()}
+			return catchup.Link{Node: p.node, RoundTrip: s.roundTrip(p.node), Full: s.full(p.node)}
 		}
 		if problem := p.progress.Problem(s.seams.Clock.Now().Elapsed, link); problem != "" {
 			all = append(all, problem)

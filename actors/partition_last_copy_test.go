@@ -31,7 +31,6 @@ func TestShrinkingOntoADamagedReplicaKeepsAllRecords(t *testing.T) {
 					}
 				}
 				c.pass(time.Second)
-				c.until("upgraded", func() bool { return c.brokers[1].level() >= catalog.KafkaParity })
 				b := c.brokers[stays]
 				b.memoryOf(p).corruptBatches(1, 4)
 				if found != nil {

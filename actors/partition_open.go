@@ -89,6 +89,7 @@ func (p *replicaSpec) start(s *shared, log partitions.Log, o openRequest) (*repl
 		l.quarantine = replica.NewQuarantine(log, damage)
 		return l, nil
 	}
+	// The catalog's replica opens before the levelGate, so its formats depend on the level.
 	l.replica, err = replica.New(replica.Options{
 		Partition: p.address.partition, Replica: p.address.replica, Node: s.node,
 		Log: log, Fold: p.newStateMachine, Settings: p.settings, Limits: p.limits, CatchUp: s.catchUp.QuotaOf(p.address.partition), Full: s.fullRecently,

@@ -2,23 +2,19 @@ package actors
 
 import (
 	"encoding/binary"
-	"fmt"
 	"time"
 
 	"troupe/actors/internal/env"
 	"troupe/partitions"
-	"troupe/partitions/catalog"
 	"troupe/partitions/id"
 	"troupe/partitions/replica"
 )
 
-// A request for a partition's idempotent producers has no body. Its response, from feature level 4
-// on:
+// A request for a partition's idempotent producers has no body. Its response:
 //
 //	21 producers   count u32, count × { producer i64 | last time i64 | epoch u32 | last sequence u32 }
 //
-// From feature level 7 on, request 33 is sent instead. In its response each producer continues with
-// its open transaction:
+// Only earlier releases send 21. In the response to 33, each producer continues with its open transaction:
 //
 //	number i64, and unless that is 0: first i64 | started i64 | epoch u32 | id: length u32, bytes
 const (
@@ -27,31 +23,19 @@ const (
 	activeProducerBytes = 2*8 + 2*4
 )
 
-// Producers lists the idempotent producers that a partition's leader remembers. Below feature level
-// 4 it returns catalog.ErrLevel unless this broker is the leader.
+// Producers lists the idempotent producers that a partition's leader remembers.
 func (r *Router) Producers(p id.Partition, done func([]partitions.ActiveProducer, error)) {
-	q := &producersRequest{done: done, open: r.Catalog().Level >= openProducersKind.level}
-	switch a := r.find(p); {
-	case r.Catalog().Level >= producersKind.level:
-		r.send(p, q)
-	case a.leading():
-		q.request = a.next()
-		a.submit(q)
-	default:
-		q.reject(fmt.Errorf("until the cluster reaches feature level %d, a request to list the producers of %v "+
-			"must be sent to the partition's leader: %w",
-			producersKind.level, p, catalog.ErrLevel))
-	}
+	r.send(p, &producersRequest{done: done, open: true})
 }
 
 var (
-	producersKind     = newProducersKind(reqProducers, catalog.KafkaParity)
-	openProducersKind = newProducersKind(reqOpenProducers, catalog.Transactions)
+	producersKind     = newProducersKind(reqProducers)
+	openProducersKind = newProducersKind(reqOpenProducers)
 )
 
-func newProducersKind(number byte, level id.Level) requestKind {
+func newProducersKind(number byte) requestKind {
 	return requestKind{
-		number: number, level: level,
+		number: number,
 		decode: func(in inbound, r frameReader) (forwarded, error) {
 			done := func(all []partitions.ActiveProducer, err error) { in.respond(in.activeProducers(all, err)) }
 			return &producersRequest{done: done, open: number == reqOpenProducers}, r.end("producers")

@@ -9,7 +9,6 @@ import (
 
 	"troupe/actors/internal/scrub"
 	"troupe/partitions"
-	"troupe/partitions/catalog"
 	"troupe/partitions/id"
 )
 
@@ -63,7 +62,7 @@ func (r *root) newScrubber() actor.Actor {
 // appendScrubUsage reports a pass only once it is overdue. Every pass comes near its limit by design.
 func (s *shared) appendScrubUsage(all []partitions.LimitUsage) []partitions.LimitUsage {
 	overdue, period := s.scrubOverdue(), s.limits.ScrubEvery
-	if overdue == 0 || s.level() < catalog.SteadyState {
+	if overdue == 0 {
 		return all
 	}
 	return append(all, partitions.LimitUsage{

@@ -12,7 +12,7 @@ import (
 )
 
 // sleeps reports whether this broker lets idle partitions sleep.
-func (s *shared) sleeps() bool { return !s.limits.NoSleep && s.level() >= catalog.Sleep }
+func (s *shared) sleeps() bool { return !s.limits.NoSleep }
 
 // sleepState is what a partition publishes so that the broker can wake it.
 type sleepState struct {
@@ -74,7 +74,7 @@ func (r *sleepRunner) Stop() {
 
 // notifyAll sends the partition's other brokers a zero notice.
 func (r *sleepRunner) notifyAll() {
-	if r.seams.Peers == nil || r.level() < catalog.Sleep || r.partition.Topic < catalog.FirstUserTopic {
+	if r.seams.Peers == nil || r.partition.Topic < catalog.FirstUserTopic {
 		return
 	}
 	for _, n := range r.host.others() {

@@ -9,9 +9,9 @@ import (
 	"troupe/partitions/replica"
 )
 
-// An idle replica takes one turn per heartbeat, and still notices in time that its leader is gone.
+// An idle replica that is awake takes one turn per heartbeat, and still notices in time that its leader is gone.
 func TestIdleReplicasTakeOneTurnPerHeartbeat(t *testing.T) {
-	c := newStoppedCluster(t, Limits{}, make([]id.Level, 3)...)
+	c := newStoppedCluster(t, Limits{NoSleep: true}, make([]id.Level, 3)...)
 	turns := map[id.Node]int{}
 	c.configure = func(b *testBroker, o *Options) {
 		o.Watch = func(r *replica.Replica) {

@@ -3,7 +3,6 @@ package actors
 import (
 	"sync/atomic"
 
-	"troupe/partitions/catalog"
 	"troupe/partitions/id"
 )
 
@@ -16,8 +15,7 @@ func (r *timeRange) publish(first, next id.Timestamp) {
 	r.next.Store(int64(next))
 }
 
-// checkTimes wakes the leaders whose state does not fit the time, and logs if it is in the future. That is
-// not one of the broker's problems, which would block the upgrade that repairs it.
+// checkTimes wakes the leaders whose state does not fit the time, and logs if it is in the future.
 func (t *ticker) checkTimes(all []*address) {
 	if !t.clocks.agrees() {
 		return
@@ -31,11 +29,11 @@ func (t *ticker) checkTimes(all []*address) {
 		if future && !ahead && !t.timeAhead {
 			t.log.Warn("partitions have a time in the future, which delays compaction and expiry",
 				"example", t.title(a.partition),
-				"next", "check the clock; if it is right, this is repaired automatically from feature level 20 on")
+				"next", "check the clock; if it is right, this is repaired automatically")
 		}
 		ahead = ahead || future
 		a.schedule.changedAt = t.last
-		if t.level() >= catalog.Integrity && !a.retains.Load() {
+		if !a.retains.Load() {
 			t.send(a.pid, retain{})
 		}
 	}

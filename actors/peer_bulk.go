@@ -9,8 +9,8 @@ import (
 	"troupe/partitions/replica"
 )
 
-// BulkPeers is implemented by Peers with a second connection to each broker. From feature level 22
-// on it carries catch-ups, so that other frames do not wait behind them in a queue or a socket.
+// BulkPeers is implemented by Peers with a second connection to each broker. It carries catch-ups,
+// so that other frames do not wait behind them in a queue or a socket.
 type BulkPeers interface {
 	// SendBulk is like LeasingPeers.SendLeased, and release may be nil. Its frames are not ordered
 	// with those of Send, and may be lost although the link is not reported to have ended.
@@ -66,7 +66,7 @@ type bulkStream struct {
 
 func (b *bulkSender) enabled() bool {
 	_, ok := b.c.seams.Peers.(BulkPeers)
-	return ok && b.c.level() >= catalog.Capacity
+	return ok
 }
 
 func (b *bulkSender) busy() bool { return len(b.streams) > 0 || b.inTransit() > 0 }

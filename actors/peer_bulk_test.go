@@ -8,7 +8,6 @@ import (
 	"time"
 
 	"troupe/partitions"
-	"troupe/partitions/catalog"
 	"troupe/partitions/id"
 )
 
@@ -46,13 +45,10 @@ func (p bulkTestPeers) SendBulk(to id.Node, parts [][]byte, release func()) bool
 }
 
 // newBulkCluster returns a cluster whose follower has just returned, and lacks batches of a size.
-func newBulkCluster(t *testing.T, level id.Level, batches, size int) *bulkCluster {
-	c := &bulkCluster{testCluster: newStoppedCluster(t, Limits{}, level, level, level)}
+func newBulkCluster(t *testing.T, batches, size int) *bulkCluster {
+	c := &bulkCluster{testCluster: newStoppedCluster(t, Limits{}, make([]id.Level, 3)...)}
 	c.configure = func(b *testBroker, o *Options) { o.Seams.Peers = bulkTestPeers{b.instance, c} }
 	c.startAll()
-	c.until("upgraded", func() bool {
-		return !slices.ContainsFunc(c.brokers, func(b *testBroker) bool { return b.level() < level })
-	})
 	c.p = at(c.createPinned("orders", 1, c.brokers...), 0)
 	c.alter(c.p.Topic, "max.message.bytes", "32MiB")
 	c.leader = c.testCluster.leader(c.p)
@@ -117,7 +113,7 @@ func TestCatchUpTakesTheBulkConnection(t *testing.T) {
 		"from memory": {4, 200 << 10}, "from disk": {20, 200 << 10}, "above the window": {1, bulkWindow + 2<<20},
 	} {
 		t.Run(name, func(t *testing.T) {
-			c, backlog := newBulkCluster(t, catalog.Capacity, x.batches, x.size), x.batches*x.size
+			c, backlog := newBulkCluster(t, x.batches, x.size), x.batches*x.size
 			c.pass(3 * time.Second)
 			peers := c.leader.node.router.find(c.p).status(c.testCluster).Peers
 			if slices.ContainsFunc(peers, func(p partitions.PeerStatus) bool { return !p.Active }) {
@@ -137,7 +133,7 @@ func TestCatchUpTakesTheBulkConnection(t *testing.T) {
 }
 
 func TestCatchUpSurvivesALostBulkConnection(t *testing.T) {
-	c := newBulkCluster(t, catalog.Capacity, 20, 200<<10)
+	c := newBulkCluster(t, 20, 200<<10)
 	for range 3 {
 		c.until("sent", func() bool { return len(c.queue) > 0 })
 		c.queue = nil
@@ -148,14 +144,14 @@ func TestCatchUpSurvivesALostBulkConnection(t *testing.T) {
 }
 
 func TestWritesDoNotWaitForAStalledBulkConnection(t *testing.T) {
-	c := newBulkCluster(t, catalog.Capacity, 20, 200<<10)
+	c := newBulkCluster(t, 20, 200<<10)
 	c.until("sent", func() bool { return len(c.queue) > 0 })
 	c.broker(6 - c.leader.id - c.follower.id).kill()
 	c.write(10)
 }
 
 func TestSegmentChunksShareTheBulkWindow(t *testing.T) {
-	c := newBulkCluster(t, catalog.Capacity, 0, 0)
+	c := newBulkCluster(t, 0, 0)
 	chunk := make([]byte, maxChunkBytes)
 	for range 2 * bulkWindow / maxChunkBytes {
 		c.leader.node.shared.peers.to(c.follower.id).reply(peerRequest{kindNumber: reqSegmentChunk}, chunk)
@@ -163,12 +159,5 @@ func TestSegmentChunksShareTheBulkWindow(t *testing.T) {
 	}
 	if c.bulkBytes < bulkWindow || c.bulkBytes > bulkWindow+maxChunkBytes || c.mainBytes >= maxChunkBytes {
 		t.Errorf("%d bytes over the bulk connection, and %d over the main one", c.bulkBytes, c.mainBytes)
-	}
-}
-
-func TestNoBulkConnectionBeforeItsLevel(t *testing.T) {
-	c := newBulkCluster(t, catalog.Capacity-1, 10, 200<<10)
-	if c.catchUp(0); c.bulkBytes > 0 {
-		t.Errorf("%d bytes were sent over it", c.bulkBytes)
 	}
 }

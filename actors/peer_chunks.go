@@ -147,7 +147,6 @@ func (c *peerSender) sendLargeReply(frame []byte) {
 	body := frameReader{rest: frame[frameHeader:]}
 	q, _ := body.responseHead() // this broker has encoded it
 	if !c.sendChunked(&chunkedFrame{size: len(frame), frame: frame, paced: q.kindNumber == reqState}) {
-		q.level = c.level()
 		c.sendFrame(q.errorFrame(fmt.Errorf("%d bytes are queued on the peer connection of broker %v: %w",
 			c.chunked.bytes, c.shared.node, partitions.ErrThrottled)))
 	}

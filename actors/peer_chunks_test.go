@@ -19,9 +19,6 @@ var largeValue = strings.Repeat("x", 12<<20)
 func largeBatchCluster(t *testing.T, limits Limits) (*testCluster, id.Partition, []*testBroker) {
 	t.Helper()
 	c := newMixedCluster(t, limits, catalog.NewestLevel, catalog.NewestLevel, catalog.NewestLevel)
-	c.until("at level 4", func() bool {
-		return !slices.ContainsFunc(c.brokers, func(b *testBroker) bool { return b.level() < catalog.KafkaParity })
-	})
 	topic := c.create(c.brokers[0], "orders", 1, c.brokers...)
 	altered := &responses[error]{}
 	c.brokers[0].node.Router().AlterTopic(

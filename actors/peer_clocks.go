@@ -95,8 +95,8 @@ func (s *shared) compareClocks() {
 		c.since, c.disputed = 0, 0
 		return
 	}
-	if s.level() < catalog.Retention {
-		return // brokers do not send their time, and no topic has a retention time
+	if s.admitted() == nil {
+		return
 	}
 	now, last := c.local(), c.verdict.Load()
 	c.since = cmp.Or(c.since, max(1, now.Elapsed))

@@ -119,32 +119,6 @@ func TestAWrongClockStaysWrongAlone(t *testing.T) {
 	}
 }
 
-// The time is not sent to a broker that does not support that frame, nor before the cluster is at
-// its feature level.
-func TestTimeIsToldFromItsLevelOn(t *testing.T) {
-	first, newest := catalog.FirstLevel, catalog.NewestLevel
-	c := newMixedCluster(t, Limits{}, newest, newest, first)
-	frames := map[id.Node]int{}
-	c.lose = func(_, to id.Node, frame []byte) bool {
-		if frame[1] == frameClock {
-			frames[to]++
-		}
-		return false
-	}
-	c.pass(time.Minute)
-	if len(frames) > 0 {
-		t.Errorf("below the level: told %v", frames)
-	}
-	c.brokers[2].upgrade(newest)
-	c.until("that it rises", func() bool { return c.brokers[0].level() == newest })
-	c.brokers[2].upgrade(first)
-	clear(frames)
-	c.pass(10 * time.Second)
-	if frames[1] == 0 || frames[2] == 0 || frames[3] > 0 {
-		t.Errorf("at the level, with an earlier program at broker 3: told %v", frames)
-	}
-}
-
 func TestDisagreement(t *testing.T) {
 	const minute = id.Timestamp(60_000)
 	for _, c := range []struct {

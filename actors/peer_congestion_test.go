@@ -4,7 +4,6 @@ import (
 	"testing"
 	"time"
 
-	"troupe/partitions/catalog"
 	"troupe/partitions/id"
 )
 
@@ -30,7 +29,7 @@ func TestLinkIsCongestedAfterBulkTraffic(t *testing.T) {
 }
 
 func TestLeaderAllowsForTheMeasuredRoundTrip(t *testing.T) {
-	c := newMixedCluster(t, Limits{}, catalog.NewestLevel, catalog.NewestLevel, catalog.NewestLevel)
+	c := newCluster(t, 3, Limits{NoSleep: true})
 	p := id.Partition{Topic: c.create(c.brokers[0], "orders", 1, c.brokers...).ID}
 	c.delay = 300 * time.Millisecond
 	c.pass(20 * time.Second)

@@ -31,10 +31,9 @@ func (p *peer) prepare(partition id.Partition, q forwarded) (*forward, error) {
 		wait += p.shared.limits.ForwardWait
 	}
 	f.ticks = uint64((wait + tickTime - 1) / tickTime)
-	if limit := p.shared.maxRequestBytes(); len(f.frame) > limit {
+	if len(f.frame) > maxRequestBytes {
 		return nil, fmt.Errorf("%v: cannot forward a request of %d bytes to broker %v: the limit is %d: %w",
-			partition, len(f.frame), p.node, limit,
-			partitions.ErrBatchTooLarge)
+			partition, len(f.frame), p.node, maxRequestBytes, partitions.ErrBatchTooLarge)
 	}
 	return f, nil
 }

@@ -249,11 +249,11 @@ func TestForwardBudgets(t *testing.T) {
 	}
 }
 
-// Large responses arrive complete. A request that exceeds the frame size is rejected without any
+// Large responses arrive complete. A request that exceeds the largest size is rejected without any
 // effect.
 func TestOversize(t *testing.T) {
 	c, near, far, p := remote(t, Limits{})
-	q := partitions.Produce{Batch: make([]byte, MaxFrameBytes), Acks: partitions.AcksQuorum, ExpectEnd: partitions.NoExpectation}
+	q := partitions.Produce{Batch: make([]byte, maxRequestBytes), Acks: partitions.AcksQuorum, ExpectEnd: partitions.NoExpectation}
 	rejected := &responses[partitions.ProduceAnswer]{}
 	near.node.Router().Produce(p, q, rejected.take)
 	if a := rejected.only(t); !errors.Is(a.Err, partitions.ErrBatchTooLarge) {

@@ -44,6 +44,7 @@ func TestBrokersTellEachOtherWhatIsWrong(t *testing.T) {
 	other.node.routing.problem.Store(nil)
 	c.until("that it is over", func() bool { return len(queried.seen(3).Problems) == 0 })
 	c.split(queried, other, true)
+	c.split(c.brokers[1], other, true) // otherwise only a link would be broken
 	c.pass(14 * time.Second)
 	if v := queried.seen(3); v.Alive || v.AgeMillis < 10_000 || len(v.Problems) != 1 || !strings.Contains(v.Problems[0], "no response for 14 s") {
 		t.Errorf("cut off for a while: %+v", v)

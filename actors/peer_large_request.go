@@ -6,25 +6,19 @@ import (
 
 	"troupe/partitions"
 	"troupe/partitions/batch"
-	"troupe/partitions/catalog"
 )
 
-// A request that does not fit into one frame is sent in chunks, from feature level 4 on. Requests
-// must arrive in the order of their numbers, and smaller ones pass it on the way. So it is numbered
-// when its last chunk leaves, and the number comes at the end:
+// A request that does not fit into one frame is sent in chunks. Requests must arrive in the order of
+// their numbers, and smaller ones pass it on the way. So it is numbered when its last chunk leaves,
+// and the number comes at the end:
 //
 //	+------------------------------------------------+------------+
 //	| as in frame_request.go, with 0 as its number   | number u64 |   kind 11
 //	+------------------------------------------------+------------+
 const numberBytes = 8
 
-// maxRequestBytes returns the size of the largest request frame that another broker accepts.
-func (s *shared) maxRequestBytes() int {
-	if s.level() < catalog.KafkaParity {
-		return MaxFrameBytes
-	}
-	return batch.MaxBytes + frameOverheadBytes
-}
+// maxRequestBytes is the size of the largest request frame that another broker accepts.
+const maxRequestBytes = batch.MaxBytes + frameOverheadBytes
 
 // largeRequestFrame converts a request frame, whose memory it takes over. The number is left zero.
 func largeRequestFrame(request []byte) []byte {

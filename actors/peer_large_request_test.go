@@ -8,7 +8,6 @@ import (
 
 	"troupe/partitions"
 	"troupe/partitions/batch"
-	"troupe/partitions/catalog"
 	"troupe/partitions/id"
 )
 
@@ -35,20 +34,17 @@ func TestLargeRequestFrame(t *testing.T) {
 	}
 }
 
-// A large request is sent only if every broker can decode it, and never above the largest batch.
+// A large request is sent, but never above the largest batch.
 func TestLargeRequestLimit(t *testing.T) {
 	for _, tc := range []struct {
-		level id.Level
-		size  int
-		want  error
+		size int
+		want error
 	}{
-		{catalog.Access, MaxFrameBytes, partitions.ErrBatchTooLarge},
-		{catalog.KafkaParity, MaxFrameBytes, partitions.ErrInvalidBatch}, // the leader rejects a batch of zeros
-		{catalog.KafkaParity, batch.MaxBytes + frameOverheadBytes, partitions.ErrBatchTooLarge},
+		{MaxFrameBytes, partitions.ErrInvalidBatch}, // the leader rejects a batch of zeros
+		{batch.MaxBytes + frameOverheadBytes, partitions.ErrBatchTooLarge},
 	} {
-		c := newMixedCluster(t, Limits{}, tc.level, tc.level)
+		c := newCluster(t, 2, Limits{})
 		near := c.brokers[0]
-		c.until("at the level", func() bool { return near.level() == tc.level })
 		p := at(c.create(near, "orders", 1, c.brokers[1]), 0)
 		c.leader(p)
 		got := &responses[partitions.ProduceAnswer]{}
@@ -56,7 +52,7 @@ func TestLargeRequestLimit(t *testing.T) {
 		near.node.Router().Produce(p, q, got.take)
 		c.until("answered", func() bool { return len(got.all) > 0 })
 		if err := got.only(t).Err; !errors.Is(err, tc.want) {
-			t.Errorf("%d bytes at level %d: %v, want %v", tc.size, tc.level, err, tc.want)
+			t.Errorf("%d bytes: %v, want %v", tc.size, err, tc.want)
 		}
 	}
 }

@@ -6,10 +6,7 @@ import (
 
 	"troupe/actors/internal/capacity"
 	"troupe/actors/internal/delta"
-	"troupe/membership"
 	"troupe/partitions"
-	"troupe/partitions/catalog"
-	"troupe/partitions/id"
 )
 
 // peerLists has the lists that this broker and another keep copies of: see frame_changes.go. It is
@@ -34,12 +31,6 @@ type learnedLeaders struct{ digest, edits uint64 }
 func (l *peerLists) linkStarted() {
 	l.ownLeaders.Reset()
 	l.ownReplicas.Reset()
-}
-
-// readsChanges reports whether a broker may be sent the frames of frame_changes.go and
-// leader_bounds.go.
-func readsChanges(m membership.Member, level id.Level) bool {
-	return level >= catalog.Sleep && m.Level >= catalog.Sleep
 }
 
 // receiveList handles the frames that carry a broker's leaderships or its capacity report.

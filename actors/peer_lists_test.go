@@ -27,14 +27,6 @@ func sampleChanges[T comparable](f delta.Format[T], from, to []T) delta.Changes[
 	return s.Send(f, f.Next(delta.List[T]{}, to))
 }
 
-// newClusterAt starts three brokers at a feature level, which is the highest that they support.
-func newClusterAt(t *testing.T, level id.Level) *testCluster {
-	c := newStoppedCluster(t, Limits{}, level, level, level)
-	c.configure = func(_ *testBroker, o *Options) { o.Level = level }
-	c.startAll()
-	return c
-}
-
 // bytesByKind returns the bytes that all brokers send while some time passes.
 func (c *testCluster) bytesByKind(d time.Duration) (bytes [256]int) {
 	c.lose = func(_, _ id.Node, frame []byte) bool {
@@ -51,7 +43,7 @@ const leadersPeriod = 3 * time.Second
 
 func TestIdleListsCostTheSameForAnyNumberOfPartitions(t *testing.T) {
 	cost := func(count int32) int {
-		c := newClusterAt(t, catalog.Sleep)
+		c := newCluster(t, 3, Limits{})
 		c.create(c.brokers[0], "t", count, c.brokers...)
 		c.pass(4 * leadersPeriod)
 		b := c.bytesByKind(2 * leadersPeriod)
@@ -59,15 +51,6 @@ func TestIdleListsCostTheSameForAnyNumberOfPartitions(t *testing.T) {
 	}
 	if few, many := cost(1), cost(40); few == 0 || many != few {
 		t.Errorf("%d bytes with one partition, and %d with 40", few, many)
-	}
-}
-
-func TestChangesWaitForFeatureLevel(t *testing.T) {
-	c := newMixedCluster(t, Limits{RaiseAfter: time.Second}, catalog.Sleep, catalog.Sleep, catalog.Sleep-1)
-	c.pass(8 * time.Second)
-	b := c.bytesByKind(2 * leadersPeriod)
-	if b[frameLeaderChanges]+b[frameCapacityChanges]+b[frameResend] > 0 || b[frameLeaders] == 0 || b[frameCapacity] == 0 {
-		t.Errorf("bytes by kind of frame: %v", b[:frameResend+1])
 	}
 }
 
@@ -87,7 +70,7 @@ func (c *testCluster) createOnFirst(name id.Topic) id.Partition {
 }
 
 func TestLostLeadersAreRepaired(t *testing.T) {
-	c := newClusterAt(t, catalog.Sleep)
+	c := newCluster(t, 3, Limits{})
 	c.createOnFirst("earlier")
 	c.pass(leadersPeriod)
 	c.lose = func(_, to id.Node, frame []byte) bool { return to == 3 && isLeaders(frame) }
@@ -106,7 +89,7 @@ func TestLostLeadersAreRepaired(t *testing.T) {
 }
 
 func TestUnchangedListRestoresAForgottenLeader(t *testing.T) {
-	c := newClusterAt(t, catalog.Sleep)
+	c := newCluster(t, 3, Limits{})
 	p := c.createOnFirst("t")
 	c.pass(5 * leadersPeriod)
 	c.brokers[2].node.shared.leaders.forgetLeader(p, 1)
@@ -142,7 +125,7 @@ func TestCapacityReportsSurviveLossAndRestart(t *testing.T) {
 }
 
 func TestWholeListWithAWrongDigestIsNotRequestedAgain(t *testing.T) {
-	c := newClusterAt(t, catalog.Sleep)
+	c := newCluster(t, 3, Limits{})
 	n, p := c.brokers[0].node, id.Partition{Topic: 99}
 	err := n.receive(n.shared.peers.to(2), leaderChangesFrame(delta.Changes[led]{To: 7, Put: []led{{p, 1}}}))
 	if node, _ := leaderOf(c.brokers[0], p); !errors.Is(err, partitions.ErrMalformed) || node != 0 {

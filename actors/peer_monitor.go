@@ -25,8 +25,7 @@ const (
 )
 
 // peerMonitor measures the other brokers, exchanges reports with them, and publishes which brokers are
-// demoted. It belongs to the ticker. Below feature level 19 it does nothing, because an older broker would
-// hand leadership straight back to a demoted one.
+// demoted. It belongs to the ticker.
 type peerMonitor struct {
 	*shared
 	routing *routingTable
@@ -47,10 +46,11 @@ func (m *peerMonitor) tick() {
 		m.started = m.seams.Clock.Now().Elapsed
 	}
 	m.ticks++
-	if m.seams.Peers == nil || m.level() < catalog.Demotions {
+	state := m.admitted()
+	if m.seams.Peers == nil || state == nil {
 		return
 	}
-	state, view, now := m.newest.Load(), m.members.View(), m.seams.Clock.Now()
+	view, now := m.members.View(), m.seams.Clock.Now()
 	if m.ticks%laggingEvery == 0 {
 		m.findBehind()
 	}
@@ -179,8 +179,7 @@ func (m *peerMonitor) ping(view *membership.View, now time.Duration) {
 	sent := m.sendable(r)
 	for _, p := range m.peers.all() {
 		member, _ := view.Member(p.node)
-		tooOld := member.Alive && member.Level < catalog.Demotions
-		if p.node != m.node && !tooOld && (member.Alive || p.up.Load() || p.link.suspected()) {
+		if p.node != m.node && (member.Alive || p.up.Load() || p.link.suspected()) {
 			p.post(encodedFrame(pingFrame(pingStamp{m.incarnation, now}, &sent)))
 		}
 	}

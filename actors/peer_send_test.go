@@ -135,7 +135,7 @@ func TestCourierBudget(t *testing.T) {
 
 // The heartbeats of many partitions share one frame per tick and direction.
 func TestHeartbeatsTravelTogether(t *testing.T) {
-	c := newCluster(t, 3, Limits{})
+	c := newCluster(t, 3, Limits{NoSleep: true})
 	topic := c.create(c.brokers[0], "orders", 30, c.brokers...)
 	for n := range int32(30) {
 		c.leader(at(topic, n))

@@ -8,7 +8,6 @@ import (
 	"troupe/actors/internal/delta"
 	"troupe/membership"
 	"troupe/partitions"
-	"troupe/partitions/catalog"
 	"troupe/partitions/id"
 )
 
@@ -72,13 +71,13 @@ func (h *statusBroadcast) tick(visited []*address) {
 		p := h.peers.to(m.Node)
 		greets := p.newLink.Swap(false) || !h.greeted[m.Node]
 		if greets || h.ticks%clockTicks == 0 {
-			h.sendTime(m)
+			p.post(encodedFrame(clockFrame(h.clocks.local().Time)))
 		}
 		switch {
 		case greets || fullBroadcast || p.lists.ownLeaders.Requested():
 			h.greeted[m.Node] = true
 			h.sendHealth(p)
-			h.confirmLeaders(m, h.routing.published.Load().addresses())
+			h.confirmLeaders(p, h.routing.published.Load().addresses())
 		default:
 			if problemsChanged || h.ticks%max(1, h.limits.LeadersEvery/2) == 0 { // often enough that no report counts as outdated
 				h.sendHealth(p)
@@ -88,19 +87,12 @@ func (h *statusBroadcast) tick(visited []*address) {
 	}
 }
 
-// confirmLeaders gives a broker all leaderships, as the changes since the last time if it can read
-// those.
-func (h *statusBroadcast) confirmLeaders(m membership.Member, addresses []*address) {
+// confirmLeaders gives a broker all leaderships, as the changes since the last time.
+func (h *statusBroadcast) confirmLeaders(p *peer, addresses []*address) {
 	if h.listedAt != h.ticks {
 		h.listed, h.listedAt = ledFormat.Next(h.listed, h.ledPartitions(addresses)), h.ticks
 	}
-	p := h.peers.to(m.Node)
-	if readsChanges(m, h.level()) {
-		p.post(encodedFrame(leaderChangesFrame(p.lists.ownLeaders.Send(ledFormat, h.listed))))
-		return
-	}
-	p.lists.ownLeaders.Reset()
-	h.sendLeaders(p, h.listed.Items)
+	p.post(encodedFrame(leaderChangesFrame(p.lists.ownLeaders.Send(ledFormat, h.listed))))
 }
 
 // ledPartitions returns the partitions that this broker leads. It adds, with term 0, those whose
@@ -155,20 +147,11 @@ func (h *statusBroadcast) sendHealth(p *peer) {
 	if h.space.err() != nil {
 		p.post(encodedFrame(startFrame(frameFull, 0)))
 	}
-	if near := h.nearLimits(); len(near) > 0 && h.level() >= catalog.Expiry {
+	if near := h.nearLimits(); len(near) > 0 {
 		p.post(encodedFrame(limitsFrame(near)))
 	}
 	p.post(encodedFrame(healthFrame(h.problems)))
-	if h.level() >= catalog.Operations {
-		p.post(encodedFrame(usageFrame(h.usage(h.routing))))
-	}
-}
-
-// sendTime sends the local wall clock to a broker whose version supports that frame.
-func (h *statusBroadcast) sendTime(m membership.Member) {
-	if h.level() >= catalog.Retention && m.Level >= catalog.Retention {
-		h.peers.to(m.Node).post(encodedFrame(clockFrame(h.clocks.local().Time)))
-	}
+	p.post(encodedFrame(usageFrame(h.usage(h.routing))))
 }
 
 // sendLeaders sends leaderships, in as many frames as needed. The next confirmLeaders makes up for

@@ -4,8 +4,8 @@ import (
 	"troupe/partitions"
 )
 
-// From feature level 5 on, a broker sends its usage along with its health, so that any broker can
-// report the disks and the under-replicated partitions of the whole cluster.
+// A broker sends its usage along with its health, so that any broker can report the disks and the
+// under-replicated partitions of the whole cluster.
 //
 //	12 usage   disk free i64 | disk total i64 | disk reserve i64 | under-replicated partitions i64
 //

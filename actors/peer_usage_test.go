@@ -14,7 +14,6 @@ func TestBrokersReportUsage(t *testing.T) {
 	observer, reporter, victim := c.brokers[0], c.brokers[1], c.brokers[2]
 	reporter.disk.space = partitions.Space{Free: 700 << 20, Total: 1000 << 20}
 	c.create(observer, "orders", 6, c.brokers...)
-	c.until("the feature level", func() bool { return observer.node.Router().Catalog().Level >= catalog.Operations })
 	c.pass(5 * time.Second)
 	want := partitions.Usage{DiskFree: 700 << 20, DiskTotal: 1000 << 20, DiskReserve: 50 << 20}
 	if got := observer.seen(reporter.id).Usage; got == nil || *got != want {
@@ -26,16 +25,6 @@ func TestBrokersReportUsage(t *testing.T) {
 		return observer.seen(observer.id).Usage.UnderReplicated+observer.seen(reporter.id).Usage.UnderReplicated == 7
 	})
 	c.until("no usage of the broker that is down", func() bool { return observer.seen(victim.id).Usage == nil })
-}
-
-// An older broker would log the frame as malformed.
-func TestUsageWaitsForFeatureLevel(t *testing.T) {
-	c := newMixedCluster(t, Limits{}, catalog.NewestLevel, catalog.NewestLevel, catalog.KafkaParity)
-	c.pass(20 * time.Second)
-	first := c.brokers[0]
-	if own, other := first.seen(first.id).Usage, first.seen(c.brokers[1].id).Usage; own == nil || other != nil {
-		t.Errorf("own usage %+v, that of another broker %+v; want only the first", own, other)
-	}
 }
 
 func TestNegativeUsageIsMalformed(t *testing.T) {

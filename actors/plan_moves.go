@@ -34,7 +34,7 @@ type planRequest struct {
 func (q *planRequest) begin(c *catalogActor) {
 	switch p := &c.previews; {
 	case c.state == nil:
-		q.reject(fmt.Errorf("the catalog is not loaded yet: %w", partitions.ErrNotReady))
+		q.reject(errNotLoaded)
 	case len(p.waiting) >= c.limits.Proposals:
 		q.reject(fmt.Errorf("too many requests are waiting for the plan: %w", partitions.ErrThrottled))
 	default:

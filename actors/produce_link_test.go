@@ -6,7 +6,6 @@ import (
 
 	"troupe/partitions"
 	"troupe/partitions/batch"
-	"troupe/partitions/catalog"
 	"troupe/partitions/id"
 )
 
@@ -35,16 +34,15 @@ func (b *testBroker) produceLinked(p id.Partition, number, after uint64, sequenc
 }
 
 // forwarding starts a cluster whose first broker forwards to the second, which leads the partition.
-func forwarding(t *testing.T, level id.Level) (near, far *testBroker, p id.Partition) {
-	c := newMixedCluster(t, Limits{}, level, level)
-	c.until("at the level", func() bool { return c.brokers[0].level() == level })
+func forwarding(t *testing.T) (near, far *testBroker, p id.Partition) {
+	c := newCluster(t, 2, Limits{})
 	p = at(c.create(c.brokers[0], "orders", 1, c.brokers[1]), 0)
 	c.until("led", func() bool { node, _ := leaderOf(c.brokers[0], p); return node == 2 })
 	return c.brokers[0], c.brokers[1], p
 }
 
 func TestLinkedBatchNeedsItsPredecessor(t *testing.T) {
-	near, far, p := forwarding(t, catalog.KafkaParity)
+	near, far, p := forwarding(t)
 	for _, step := range []struct {
 		kindNumber    string
 		through       *testBroker
@@ -65,27 +63,8 @@ func TestLinkedBatchNeedsItsPredecessor(t *testing.T) {
 	}
 }
 
-func TestLinksAreNotForwardedToOlderBrokers(t *testing.T) {
-	near, _, p := forwarding(t, catalog.KafkaParity-1)
-	near.cluster.lose = func(_, _ id.Node, frame []byte) bool {
-		if kind, what := kindOf(frame); kind == frameRequest && what == reqLinkedProduce {
-			t.Error("a link was forwarded")
-		}
-		return false
-	}
-	if err := near.produceLinked(p, 1, 0, -1, false); err != nil {
-		t.Errorf("first batch: %v", err)
-	}
-	if err := near.produceLinked(p, 2, 1, -1, false); !errors.Is(err, partitions.ErrPredecessor) {
-		t.Errorf("linked batch without sequence numbers: %v", err)
-	}
-	if err := near.produceLinked(p, 3, 2, 0, false); err != nil {
-		t.Errorf("linked idempotent batch: %v", err)
-	}
-}
-
 func TestUnknownProducerStartsAtAnySequence(t *testing.T) {
-	near, far, p := forwarding(t, catalog.KafkaParity)
+	near, far, p := forwarding(t)
 	if err := near.produceLinked(p, 1, 0, 40, false); !errors.Is(err, partitions.ErrUnknownProducer) {
 		t.Errorf("without AnySequence: %v", err)
 	}

@@ -23,11 +23,12 @@ type expireProducers struct {
 
 // expireProducers sends that message to each leader that has an overdue producer.
 func (t *ticker) expireProducers(all []*address) {
-	if t.level() < catalog.Expiry || !t.clocks.agrees() {
+	state := t.admitted()
+	if state == nil || !t.clocks.agrees() {
 		return
 	}
 	now := t.seams.Clock.Now().Time
-	idle, chosen := t.newest.Load().ClusterDuration(catalog.ProducerIDExpiration)
+	idle, chosen := state.ClusterDuration(catalog.ProducerIDExpiration)
 	if !chosen {
 		idle = min(idle, affordableIdleTime(all, t.limits.Producers, now))
 	}

@@ -50,7 +50,7 @@ func (q *quarantines) pending(r id.Replica) (partitions.StoredQuarantine, bool) 
 // save writes a replica's quarantine, if it has one that is not on disk. It runs on the pool.
 func (q *quarantines) save(p id.Partition, r id.Replica) error {
 	stored, found := q.pending(r)
-	if !found || q.level() < catalog.Integrity {
+	if !found || q.level() < catalog.Integrity { // the catalog's replica can fail before the levelGate
 		return nil
 	}
 	if err := q.seams.Disk.SaveQuarantine(p, r, stored); err != nil {

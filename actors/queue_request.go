@@ -27,10 +27,6 @@ func (r *Router) Queue(p id.Partition, q queues.Request, done func(queues.Answer
 		call.reject(err)
 		return func() {}
 	}
-	if state := r.Catalog(); len(q.Zones) > 0 && state.Level < catalog.Scheduling {
-		call.reject(r.PlannerInput(state).Below("scheduled records need", catalog.Scheduling))
-		return func() {}
-	}
 	if state := r.Catalog(); (len(q.Kept)+len(q.Delays) > 0 || q.Op >= queues.OpListKept) && state.Level < catalog.SafeDefaults {
 		call.reject(r.PlannerInput(state).Below("keeping dead records or restoring delays needs", catalog.SafeDefaults))
 		return func() {}
@@ -56,28 +52,16 @@ func (r *Router) checkQueueRequest(p id.Partition, op queues.Op) error {
 	switch {
 	case p.Topic < catalog.FirstUserTopic:
 		return fmt.Errorf("partition %v belongs to an internal topic: %w", p, catalog.ErrInvalidName)
+	case r.Catalog().Cluster == 0:
+		return errNotLoaded
 	case onlyDescribes(op):
-	case r.shared.fence.err() != nil:
-		return r.shared.fence.err()
-	}
-	return r.CheckQueueLevel()
-}
-
-// CheckQueueLevel returns an error unless every broker knows queues.
-// CheckQueueLevel returns an error unless the cluster supports queues.
-func (r *Router) CheckQueueLevel() error {
-	switch state := r.Catalog(); {
-	case state.Level >= catalog.Queues:
 		return nil
-	case state.Cluster == 0:
-		return fmt.Errorf("the catalog is not loaded yet: %w", partitions.ErrNotReady)
-	default:
-		return r.PlannerInput(state).Below("queues need", catalog.Queues)
 	}
+	return r.shared.fence.err()
 }
 
 var queueKind = requestKind{
-	number: reqQueue, level: catalog.Queues, parks: true, largeResponse: true,
+	number: reqQueue, parks: true, largeResponse: true,
 	decode: func(in inbound, r frameReader) (forwarded, error) {
 		req, err := r.queueRequest(in.now)
 		return &queueRequest{req: req, done: func(a queues.Answer) { in.respondExcerpt(&req, a) }}, err

@@ -537,18 +537,13 @@ func TestQueueDrainsOnAFullDisk(t *testing.T) {
 
 func TestRefusedQueueRequests(t *testing.T) {
 	t.Parallel()
-	c := newMixedCluster(t, Limits{}, catalog.NewestLevel, catalog.Queues-1)
+	c := newMixedCluster(t, Limits{}, catalog.NewestLevel, catalog.SafeDefaults-1)
 	b := c.brokers[0]
-	c.until("the level is raised", func() bool { return b.level() == catalog.Queues-1 })
 	q := &testQueue{testCluster: c, name: "mail", p: at(c.createPinned("jobs", 1, c.brokers[1]), 0), id: 1}
 	sent := c.requestCount(reqQueue)
-	for _, err := range []error{
-		b.changeQueues(catalog.OpenQueue{Name: q.name, Topics: []id.TopicID{q.p.Topic}}),
-		q.submit(b, queues.Request{Op: queues.OpDescribe}).Err,
-	} {
-		if !errors.Is(err, catalog.ErrLevel) || !strings.Contains(err.Error(), "broker-2") || *sent != 0 {
-			t.Errorf("with an older broker: %v, and %d requests were sent", err, *sent)
-		}
+	err := q.submit(b, queues.Request{Op: queues.OpListKept}).Err
+	if !errors.Is(err, catalog.ErrLevel) || !strings.Contains(err.Error(), "broker-2") || *sent != 0 {
+		t.Errorf("with an older broker: %v, and %d requests were sent", err, *sent)
 	}
 	c.brokers[1].upgrade(catalog.NewestLevel)
 	c.until("the level is raised", func() bool { return b.level() == catalog.NewestLevel })

@@ -19,7 +19,7 @@ type aheadWorld struct{ *segmentedWorld }
 const aheadFetchBytes = 100 << 10
 
 func newAheadWorld(t *testing.T) aheadWorld {
-	w := aheadWorld{newSegmentedWorld(t, catalog.SegmentIndexes)}
+	w := aheadWorld{newSegmentedWorld(t, catalog.MinLevel)}
 	w.fill(12, 40<<10)
 	w.end()
 	w.start()

@@ -57,10 +57,14 @@ func (s *shared) afterTermSkip(p id.Partition) func() []byte {
 		return nil
 	}
 	return func() []byte {
-		if s.level() < catalog.Integrity {
+		switch now := s.seams.Clock.Now().Time; { // this may run before the levelGate
+		case s.level() < catalog.Integrity:
 			return nil
+		case s.level() < catalog.SafeDeletion:
+			return catalog.Batch(s.skipIDs(), now)
+		default:
+			return catalog.Batch(s.skipIDs(), now, s.restartDeleted())
 		}
-		return catalog.Batch(s.skipIDs(), s.seams.Clock.Now().Time, s.restartDeleted(s.level())...)
 	}
 }
 
@@ -70,13 +74,9 @@ func (s *shared) skipIDs() catalog.Command {
 	return catalog.SkipIDs{Count: catalog.MinSkippedIDs + int64(s.incarnation%catalog.MinSkippedIDs)}
 }
 
-// restartDeleted returns the command that goes with skipIDs, if the feature level has it. The
-// forgotten history may have undeleted topics.
-func (s *shared) restartDeleted(level id.Level) []catalog.Command {
-	if level < catalog.SafeDeletion {
-		return nil
-	}
-	return []catalog.Command{catalog.RestartDeleted{At: s.seams.Clock.Now().Time}}
+// restartDeleted returns the command that goes with skipIDs. The forgotten history may have undeleted topics.
+func (s *shared) restartDeleted() catalog.Command {
+	return catalog.RestartDeleted{At: s.seams.Clock.Now().Time}
 }
 
 // hasOpened reports whether a broker is this one, or is up and no longer opens its logs. That can take
@@ -111,7 +111,7 @@ type rejoining struct {
 	restart  func(error) // Options.Restart
 
 	proposing bool
-	restarts  bool        // the proposal includes catalog.RestartDeleted, from a confirmed clock
+	restarts  bool        // the proposal's catalog.RestartDeleted is from a confirmed clock
 	skipped   bool        // step 1 is complete
 	finishing atomic.Bool // the job of step 3 is queued or running
 }
@@ -165,13 +165,8 @@ func (r *rejoining) propose(c *catalogActor) {
 	if !r.blocks(c) || r.proposing {
 		return
 	}
-	r.proposing = true
-	command := c.skipIDs()
-	if c.state.Level < catalog.Integrity {
-		command = catalog.ReserveProducers{Count: catalog.MaxReserveAtOnce}
-	}
-	r.restarts = c.state.Level >= catalog.SafeDeletion && c.clocks.agrees()
-	c.proposeAt(partitions.NoExpectation, r, command, c.restartDeleted(c.state.Level)...)
+	r.proposing, r.restarts = true, c.clocks.agrees()
+	c.proposeAt(partitions.NoExpectation, r, c.skipIDs(), c.restartDeleted())
 }
 
 func (r *rejoining) conclude(c *catalogActor, _ catalog.Result, err error) {
@@ -194,11 +189,7 @@ func (r *rejoining) round(c *catalogActor) {
 	if c.erasures > 0 || r.finishing.Swap(true) {
 		return
 	}
-	var strays map[id.Replica]id.Partition
-	if c.state.Level >= catalog.Integrity {
-		strays = c.unlistedReplicas()
-	}
-	s := c.shared
+	s, strays := c.shared, c.unlistedReplicas()
 	s.seams.Pool.Run(env.WorkOpen, func() {
 		defer r.finishing.Store(false)
 		defer s.RecoverPanic("rejoin", func(error) {})

@@ -66,7 +66,7 @@ func realCluster(tb testing.TB, disks ...Disk) []*Node {
 	p := &pipes{nodes: map[id.Node]*Node{}, lanes: map[[2]id.Node]chan []byte{}}
 	var members []membership.Member
 	for i := range disks {
-		members = append(members, membership.Member{Node: id.Node(i + 1), Incarnation: 1, Gateway: fmt.Sprint("broker:", i), Alive: true})
+		members = append(members, membership.Member{Node: id.Node(i + 1), Incarnation: 1, Gateway: fmt.Sprint("broker:", i), Alive: true, Level: catalog.MinLevel})
 	}
 	p.view = membership.NewView(1, members)
 	var all []*Node

@@ -116,11 +116,3 @@ func TestRecoverAgainFromAReplacedReplica(t *testing.T) {
 	c.must(b.recover(p, c.brokers[2].id))
 	c.expectRecovered(p, 4+2*partitions.InheritedOffsets, "a", "b", "c", "d")
 }
-
-func TestDamagedRecoveryNeedsItsFeatureLevel(t *testing.T) {
-	c, p := replicated(t)
-	c.loseJournal(p, c.brokers...)
-	if err := c.brokers[0].recover(p, 0); err == nil || !strings.Contains(err.Error(), "needs feature level 10") {
-		t.Errorf("at level %d: %v", c.brokers[0].level(), err)
-	}
-}

@@ -1,7 +1,6 @@
 package actors
 
 import (
-	"errors"
 	"fmt"
 	"slices"
 	"sync/atomic"
@@ -21,8 +20,8 @@ import (
 // other brokers cannot be checked: the operator asserts that they are lost, and not merely cut off.
 // See catalog.Recovery for how their replicas are stopped if that was wrong.
 //
-// From catalog.DamagedRecovery on, a partition without an intact replica continues with the most
-// complete damaged one: see partitions.PlanRecovery.
+// A partition without an intact replica continues with the most complete damaged one: see
+// partitions.PlanRecovery.
 //
 // Errors: partitions.ErrNotRecoverable, ErrUnknownTopic, catalog.ErrAssignmentChanged, and those of
 // a produce to the catalog's partition.
@@ -56,7 +55,7 @@ type recoverRequest struct {
 
 func (o *recoverRequest) begin(c *catalogActor) {
 	if c.state == nil {
-		o.reject(fmt.Errorf("the catalog is not loaded yet: %w", partitions.ErrNotReady))
+		o.reject(errNotLoaded)
 		return
 	}
 	if err := c.state.RecoverableIfDamaged(o.partition); err != nil {
@@ -78,12 +77,8 @@ func (o *recoverRequest) begin(c *catalogActor) {
 	if o.missing == 0 {
 		o.decide(c)
 	}
-	describe := c.describe
-	if c.state.Level >= catalog.DamagedRecovery {
-		describe = c.inspectReplica
-	}
 	for _, p := range here {
-		describe(o.partition, p, func(s partitions.Status) {
+		c.inspectReplica(o.partition, p, func(s partitions.Status) {
 			h := statusReceived{recovery: o, status: s}
 			if err := c.requests.pushAlways(h); err != nil {
 				h.reject(err)
@@ -105,24 +100,8 @@ func statusRequest(at id.Partition, p partitions.Placed, done func(partitions.St
 	}}
 }
 
-// describe requests a replica's status from its broker. If that fails, the replica is described as
-// stopped, with the reason.
-func (c *catalogActor) describe(at id.Partition, p partitions.Placed, done func(partitions.Status)) {
-	q := statusRequest(at, p, done)
-	if p.Node == c.shared.node {
-		t := c.hosted[p.Replica]
-		if t == nil || t.leaving {
-			q.reject(errors.New("the replica is not running on this broker"))
-			return
-		}
-		q.renumber(t.address.next())
-		t.address.submit(q)
-		return
-	}
-	c.peers.to(p.Node).request(at, q)
-}
-
-// inspectReplica is describe with reqInspect.
+// inspectReplica requests a replica's status from its broker, with reqInspect. If that fails, the replica is
+// described as stopped, with the reason.
 func (c *catalogActor) inspectReplica(at id.Partition, p partitions.Placed, done func(partitions.Status)) {
 	q := statusRequest(at, p, done)
 	q.inspect = true
@@ -161,7 +140,7 @@ func (o *recoverRequest) decide(c *catalogActor) {
 	o.plan.Available = slices.ContainsFunc(o.statuses, func(s partitions.Status) bool {
 		return s.Role == partitions.RoleLeader && s.Ready
 	})
-	if err == nil && !o.dryRun && o.from == 0 && plan.Fuller != 0 && o.state.Level >= catalog.DamagedRecovery {
+	if err == nil && !o.dryRun && o.from == 0 && plan.Fuller != 0 {
 		err = fmt.Errorf("the damaged replica on broker %v has more entries than the intact one on broker %v; name "+
 			"the broker to recover from: %w", plan.Fuller, plan.Survivor.Node, partitions.ErrNotRecoverable)
 	}
@@ -179,25 +158,18 @@ func (o *recoverRequest) choose(a catalog.Assignment) (plan partitions.RecoveryP
 	if err := o.state.Recoverable(o.partition); err != nil && !damaged {
 		return plan, err
 	}
-	if o.state.Level < catalog.DamagedRecovery {
-		if plan.Survivor, err = partitions.Survivor(o.statuses, o.from); err != nil && damaged {
-			err = fmt.Errorf("recovery from a damaged replica needs feature level %d, but the cluster is at level %d; %w",
-				catalog.DamagedRecovery, o.state.Level, err)
+	var members, replaced []partitions.Status
+	for _, s := range o.statuses {
+		// The heir of an earlier recovery may be unable to copy its survivor. The operator can name another.
+		stuck := a.Moving() && len(a.Replicas) == 1 && a.Inherits(s.Replica) != 0 &&
+			s.Role == partitions.RoleOpening && s.Problem != ""
+		if slices.Contains(a.Ruined, s.Replica) {
+			replaced = append(replaced, s)
+		} else if !stuck || o.from == 0 {
+			members = append(members, s)
 		}
-	} else {
-		var members, replaced []partitions.Status
-		for _, s := range o.statuses {
-			// The heir of an earlier recovery may be unable to copy its survivor. The operator can name another.
-			stuck := a.Moving() && len(a.Replicas) == 1 && a.Inherits(s.Replica) != 0 &&
-				s.Role == partitions.RoleOpening && s.Problem != ""
-			if slices.Contains(a.Ruined, s.Replica) {
-				replaced = append(replaced, s)
-			} else if !stuck || o.from == 0 {
-				members = append(members, s)
-			}
-		}
-		plan, err = partitions.PlanRecovery(members, replaced, o.from)
 	}
+	plan, err = partitions.PlanRecovery(members, replaced, o.from)
 	if err != nil {
 		err = fmt.Errorf("partition %v: %w", o.partition, err)
 	}

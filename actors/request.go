@@ -5,7 +5,6 @@ import (
 	"time"
 
 	"troupe/partitions"
-	"troupe/partitions/batch"
 	"troupe/partitions/id"
 	"troupe/partitions/replica"
 )
@@ -45,18 +44,6 @@ func (q *produceRequest) renumber(n partitions.Request) { q.Request = n }
 func (q *produceRequest) passTo(r *replica.Replica, now partitions.Moment) {
 	q.taken = now.Elapsed
 	r.Produce(q.Produce, now)
-}
-
-// unlink prepares the request for a broker that may not know partitions.Link. It returns false if
-// nothing else keeps the batch from overtaking its predecessor, which must then complete first.
-func (q *produceRequest) unlink() bool {
-	if q.Link.After != 0 {
-		if h, err := batch.ParseHeader(q.Batch); err != nil || !h.Idempotent() {
-			return false
-		}
-	}
-	q.Link = partitions.Link{}
-	return true
 }
 
 func (q *produceRequest) respond(a partitions.ProduceAnswer) {

@@ -58,9 +58,6 @@ var (
 type requestKind struct {
 	// number identifies the kind in frames. It never changes once it is released.
 	number byte
-	// level is the feature level that introduced the kind. Older brokers drop the request, so the
-	// sender must not use it below that level.
-	level id.Level
 
 	// decode parses a request's body. The returned request passes its response to in.respond. The
 	// reader is passed by value so that it does not escape to the heap.

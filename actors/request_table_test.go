@@ -70,9 +70,6 @@ func TestEveryRequestKindRoundTrips(t *testing.T) {
 			if request == nil || response == nil {
 				t.Fatal("sampleFrames needs a request and a response of this kind")
 			}
-			if kind.level < catalog.FirstLevel || kind.level > catalog.NewestLevel {
-				t.Errorf("invalid feature level %d", kind.level)
-			}
 			if got, err := reencode(request); err != nil || !bytes.Equal(got, request) {
 				t.Errorf("request: got %x, %v, want %x", got, err, request)
 			}

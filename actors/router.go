@@ -65,12 +65,6 @@ func (r *Router) CreateTopic(c catalog.CreateTopic, done func(*catalog.Topic, er
 		done(nil, err)
 		return
 	}
-	if c.Origin != nil {
-		if err := r.canCreateFrom(c.Origin); err != nil {
-			done(nil, err)
-			return
-		}
-	}
 	var existing *catalog.Topic
 	r.place(func(state *catalog.State) ([][]id.Node, error) {
 		existing = state.Topic(c.Name)
@@ -92,8 +86,7 @@ func (r *Router) CreateTopic(c catalog.CreateTopic, done func(*catalog.Topic, er
 // does.
 //
 // Errors: those of CreateTopic that do not concern the name, partitions.ErrUnknownTopic, and
-// catalog.ErrInvalidPartitions if the count is below the current one or the feature level does not
-// allow adding partitions.
+// catalog.ErrInvalidPartitions if the count is below the current one.
 func (r *Router) AddPartitions(c catalog.AddPartitions, done func(*catalog.Topic, error)) {
 	r.place(func(state *catalog.State) ([][]id.Node, error) {
 		return r.PlacePartitions(state, c)
@@ -166,7 +159,6 @@ func (r *Router) produce(p id.Partition, q partitions.Produce, g guard, done fun
 
 // Fetch reads from a partition. Calling stop ends the wait of a parked fetch. stop may be called at any time, more than once.
 func (r *Router) Fetch(p id.Partition, q partitions.Fetch, done func(partitions.FetchAnswer)) (stop func()) {
-	q.Isolation = r.isolation(q.Isolation)
 	a := r.find(p)
 	if q.Follower && a.following() {
 		return r.fetchFromFollower(a, q, done)

@@ -26,7 +26,7 @@ type commandRequest struct {
 	done      resultCompletion[*catalog.Topic]
 }
 
-func (o *commandRequest) begin(c *catalogActor) { c.propose(o.command, o) }
+func (o *commandRequest) begin(c *catalogActor) { c.proposeIfLoaded(o.command, o) }
 
 func (o *commandRequest) conclude(c *catalogActor, r catalog.Result, err error) {
 	if err == nil && o.committed != nil {
@@ -71,27 +71,6 @@ func (r *Router) CheckDrainable(n id.Node) error {
 		return fmt.Errorf("%d other brokers are down: %w", all-here, err)
 	}
 	return err
-}
-
-// CheckRestoreLevel returns catalog.ErrLevel if some broker may not know the commands of a restore.
-func (r *Router) CheckRestoreLevel() error {
-	if state := r.Catalog(); state.Level < catalog.Operations {
-		return r.PlannerInput(state).Below("restoring a backup needs", catalog.Operations)
-	}
-	return nil
-}
-
-// canCreateFrom returns catalog.ErrLevel if some broker may not know a topic with this origin.
-func (r *Router) canCreateFrom(o *catalog.Origin) error {
-	if state := r.Catalog(); o.Mirror && state.Level < catalog.Mirrors {
-		return r.PlannerInput(state).Below("mirroring a topic needs", catalog.Mirrors)
-	}
-	return r.CheckRestoreLevel()
-}
-
-// CatalogMayLag reports whether Refresh could show a newer catalog.
-func (r *Router) CatalogMayLag() bool {
-	return r.shared.seams.Peers != nil && r.shared.fence.err() == nil
 }
 
 // Logger returns the broker's logger.

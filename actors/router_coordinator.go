@@ -30,9 +30,7 @@ func (k *coordinatorKind[Q, A]) sendGuarded(r *Router, req Q, g guard, done func
 			w.send(q)
 		}
 	case state.Cluster == 0:
-		q.reject(fmt.Errorf("the catalog is not loaded yet: %w", partitions.ErrNotReady))
-	case state.Level < k.level:
-		q.reject(k.levelError(state.Level))
+		q.reject(errNotLoaded)
 	case k.createsTopic(req):
 		creation.await(r, q, w)
 	default:

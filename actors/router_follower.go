@@ -6,7 +6,6 @@ import (
 	"sync/atomic"
 
 	"troupe/partitions"
-	"troupe/partitions/catalog"
 	"troupe/partitions/id"
 	"troupe/partitions/replica"
 )
@@ -32,10 +31,11 @@ type followerState struct {
 
 // followerReads reports whether this broker's followers ask for read leases.
 func (s *shared) followerReads() bool {
-	if s.level() < catalog.FollowerReads {
+	state := s.admitted()
+	if state == nil {
 		return false
 	}
-	self := s.newest.Load().Nodes[s.node]
+	self := state.Nodes[s.node]
 	return self != nil && self.Rack != "" && self.Demotion.Cause == partitions.NotDemoted && !s.ownStartup().Delayed
 }
 

@@ -70,15 +70,7 @@ func (w *routedRequest) send(q forwarded) {
 		w.submitCancelable(func() { _ = a.queue.pushAlways(giveUp{of: n}) }, func() { a.submit(q) })
 		return
 	}
-	if produce, ok := q.(*produceRequest); ok && r.shared.level() < linkedProduceKind.level && !produce.unlink() {
-		q.reject(partitions.ErrPredecessor)
-		return
-	}
 	q = forPeer(q)
-	if q.kindNumber() == reqTransactionalProduce && r.shared.level() < transactionalProduceKind.level {
-		q.reject(fmt.Errorf("transactions need feature level %d: %w", transactionalProduceKind.level, catalog.ErrLevel))
-		return
-	}
 	p := r.shared.peers.to(target)
 	f, err := p.prepare(w.partition, q)
 	if err != nil {

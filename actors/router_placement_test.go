@@ -5,7 +5,6 @@ import (
 	"testing"
 
 	"troupe/partitions/catalog"
-	"troupe/partitions/id"
 )
 
 func TestPlacementRefreshesAStaleCatalog(t *testing.T) {
@@ -19,10 +18,7 @@ func TestPlacementRefreshesAStaleCatalog(t *testing.T) {
 	t.Run("an unknown broker", func(t *testing.T) {
 		c, b, _ := behind(t)
 		first := c.brokers[0].node.Router()
-		enlist := catalog.Enlist{Node: id.Node(3)}
-		if first.Catalog().Level >= catalog.NodeLevels {
-			enlist.Level = catalog.NewestLevel
-		}
+		enlist := catalog.Enlist{Node: 3, Level: catalog.MinLevel}
 		var enlisted responses[error]
 		first.Propose(enlist, nil, func(_ *catalog.Topic, err error) { enlisted.take(err) })
 		c.run()

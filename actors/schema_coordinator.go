@@ -4,17 +4,15 @@ import (
 	"time"
 
 	"troupe/partitions"
-	"troupe/partitions/catalog"
 	"troupe/partitions/schemas"
 )
 
-// reqSchemas is the number of requests to the schema registry's coordinator, from feature level 12 on.
+// reqSchemas is the number of requests to the schema registry's coordinator.
 const reqSchemas = 48
 
 // Schemas sends a request to the schema registry's coordinator. The first write creates its topic.
 //
-// A response's error is one of package schemas, one of a produce, or catalog.ErrLevel if the
-// cluster's feature level is too low.
+// A response's error is one of package schemas or one of a produce.
 func (r *Router) Schemas(req schemas.Request, done func(schemas.Response)) {
 	if err := schemas.CheckRequest(req); err != nil {
 		done(req.Refuse(err))
@@ -25,7 +23,7 @@ func (r *Router) Schemas(req schemas.Request, done func(schemas.Response)) {
 
 var schemaKind = coordinatorKind[schemas.Request, schemas.Response]{
 	coordinatorTopic: coordinatorTopic{
-		topic: schemas.TopicID, name: schemas.TopicName, partitions: 1, level: catalog.Schemas,
+		topic: schemas.TopicID, name: schemas.TopicName, partitions: 1,
 		settingsFor:     func(l *Limits) map[string]string { return l.Schemas.TopicSettings() },
 		newStateMachine: func(*Limits) partitions.StateMachine { return schemas.NewStateMachine() },
 

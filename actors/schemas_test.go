@@ -7,14 +7,13 @@ import (
 	"strings"
 	"testing"
 
-	"troupe/partitions/catalog"
 	"troupe/partitions/id"
 	"troupe/partitions/schemas"
 )
 
 // schemaFrames returns a sample request and response.
 func schemaFrames() []namedFrame {
-	head := peerRequest{incarnation: 3, number: 0x31, kindNumber: reqSchemas, level: catalog.Schemas}
+	head := peerRequest{incarnation: 3, number: 0x31, kindNumber: reqSchemas}
 	q := &coordinatorCall[schemas.Request, schemas.Response]{kind: &schemaKind, req: &schemas.Delete{Subject: "s"}}
 	request := requestFrame(head.incarnation, q.req.At(), q, 0)
 	setNumber(request, head.number)
@@ -68,12 +67,5 @@ func TestSchemasSurviveFailover(t *testing.T) {
 		if len(resp.Schemas) != 1 || resp.Schemas[0].Text != large || !resp.More {
 			t.Errorf("broker %d returned %d schemas, more %v, error %v", b.id, len(resp.Schemas), resp.More, resp.Err)
 		}
-	}
-}
-
-func TestSchemasNeedTheirFeatureLevel(t *testing.T) {
-	c := newMixedCluster(t, Limits{}, catalog.Schemas-1, catalog.NewestLevel, catalog.NewestLevel)
-	if err := c.brokers[1].sendSchemas(registration("a", "x")).Err; !errors.Is(err, catalog.ErrLevel) {
-		t.Errorf("got %v, want %v", err, catalog.ErrLevel)
 	}
 }

@@ -30,12 +30,11 @@ type scrubWorld struct {
 	*testWorld
 	stored *progressDisk
 	limits Limits
-	level  id.Level
 	topic  *catalog.Topic
 }
 
-func newScrubWorld(t *testing.T, limits Limits, level id.Level) *scrubWorld {
-	w := &scrubWorld{testWorld: &testWorld{t: t, disk: newMemoryDisk(), now: 1_000_000}, limits: limits, level: level}
+func newScrubWorld(t *testing.T, limits Limits) *scrubWorld {
+	w := &scrubWorld{testWorld: &testWorld{t: t, disk: newMemoryDisk(), now: 1_000_000}, limits: limits}
 	w.stored = &progressDisk{memoryDisk: w.disk}
 	w.start()
 	w.topic = w.create("orders", 2)
@@ -46,7 +45,7 @@ func newScrubWorld(t *testing.T, limits Limits, level id.Level) *scrubWorld {
 }
 
 func (w *scrubWorld) start() {
-	err := w.boot(func(o *Options) { o.Seams.Disk, o.Limits, o.Level, o.Knows = w.stored, w.limits, w.level, w.level })
+	err := w.boot(func(o *Options) { o.Seams.Disk, o.Limits = w.stored, w.limits })
 	if err != nil {
 		w.t.Fatal(err)
 	}
@@ -64,7 +63,7 @@ func TestScrubResumes(t *testing.T) {
 		"stop":  (*scrubWorld).stop,
 	} {
 		t.Run(name, func(t *testing.T) {
-			w := newScrubWorld(t, Limits{ScrubBytes: 100}, catalog.SteadyState)
+			w := newScrubWorld(t, Limits{ScrubBytes: 100})
 			for runs := 0; w.stored.progress.Completed == 0; runs++ {
 				if runs == 8 {
 					t.Fatalf("the pass is only at %+v", w.stored.progress)
@@ -86,7 +85,7 @@ func TestScrubResumes(t *testing.T) {
 }
 
 func TestScrubFindingsOutlastRestarts(t *testing.T) {
-	w := newScrubWorld(t, Limits{ScrubBytes: 100}, catalog.SteadyState)
+	w := newScrubWorld(t, Limits{ScrubBytes: 100})
 	w.memory(w.topic, 0).bad[10], w.memory(w.topic, 1).bad[10] = true, true
 	w.pass(DefaultLimits.RestAfter + 40*time.Second)
 	for repaired, want := range []int{2, 1, 0} {
@@ -103,14 +102,14 @@ func TestScrubFindingsOutlastRestarts(t *testing.T) {
 }
 
 func TestAutomaticScrubRunsByItself(t *testing.T) {
-	w := newScrubWorld(t, Limits{ScrubBytes: -1}, catalog.SteadyState)
+	w := newScrubWorld(t, Limits{ScrubBytes: -1})
 	if w.pass(DefaultLimits.RestAfter + time.Second); !w.completed() || !w.node.shared.limits.ScrubAuto {
 		t.Errorf("the pass is only at %+v", w.stored.progress)
 	}
 }
 
 func TestScrubWaitsForAnOpeningPartition(t *testing.T) {
-	w := newScrubWorld(t, Limits{ScrubBytes: 1000}, catalog.SteadyState)
+	w := newScrubWorld(t, Limits{ScrubBytes: 1000})
 	all := w.node.routing.published.Load().addresses()
 	all[len(all)-1].opens.Store(1)
 	if w.pass(time.Minute); w.completed() {
@@ -122,7 +121,7 @@ func TestScrubWaitsForAnOpeningPartition(t *testing.T) {
 }
 
 func TestScrubDoesNotChaseAGrowingLog(t *testing.T) {
-	w := newScrubWorld(t, Limits{ScrubBytes: 100}, catalog.SteadyState)
+	w := newScrubWorld(t, Limits{ScrubBytes: 100})
 	for range 300 {
 		w.produce(at(w.topic, 0), "x")
 		w.pass(time.Second / 2)
@@ -134,7 +133,7 @@ func TestScrubDoesNotChaseAGrowingLog(t *testing.T) {
 
 func TestScrubFitsItsPeriod(t *testing.T) {
 	const period = 4 * time.Minute // a quarter of what the lowest rate needs
-	w := newScrubWorld(t, Limits{ScrubBytes: 5, ScrubAuto: true, ScrubEvery: period}, catalog.SteadyState)
+	w := newScrubWorld(t, Limits{ScrubBytes: 5, ScrubAuto: true, ScrubEvery: period})
 	if w.pass(DefaultLimits.RestAfter + period/2); w.completed() {
 		t.Error("the pass was faster than necessary")
 	}
@@ -144,7 +143,7 @@ func TestScrubFitsItsPeriod(t *testing.T) {
 }
 
 func TestOverdueScrubIsReported(t *testing.T) {
-	w := newScrubWorld(t, Limits{ScrubBytes: 100, ScrubEvery: 20 * time.Second}, catalog.SteadyState)
+	w := newScrubWorld(t, Limits{ScrubBytes: 100, ScrubEvery: 20 * time.Second})
 	expect := func(when string, want bool) {
 		_, overdue := w.node.ScrubStatus()
 		sent := slices.ContainsFunc(w.node.shared.nearLimits(), func(u partitions.LimitUsage) bool {
@@ -164,18 +163,26 @@ func TestOverdueScrubIsReported(t *testing.T) {
 	expect("after the pass", false)
 }
 
-func TestScrubProgressWaitsForItsFeatureLevel(t *testing.T) {
-	w := newScrubWorld(t, Limits{ScrubBytes: 100, ScrubEvery: time.Second}, catalog.SteadyState-1)
-	w.pass(DefaultLimits.RestAfter + 10*time.Second)
-	if near := w.node.shared.nearLimits(); w.stored.progress != (partitions.ScrubProgress{}) || len(near) > 0 {
-		t.Errorf("saved %+v, and reported %+v", w.stored.progress, near)
+// The release that wrote the directory must be able to open it, unless the level has been raised.
+func TestScrubWaitsForTheMinLevel(t *testing.T) {
+	for _, holds := range []bool{false, true} {
+		c := newStoppedCluster(t, Limits{ScrubBytes: 100, ScrubEvery: time.Second}, catalog.NewestLevel)
+		b := c.brokers[0]
+		stored := &progressDisk{memoryDisk: b.disk}
+		c.configure = func(_ *testBroker, o *Options) { o.Seams.Disk, o.Level = stored, catalog.SteadyState-1 }
+		b.holds = holds
+		b.start()
+		c.pass(DefaultLimits.RestAfter + 10*time.Second)
+		if saved := stored.progress != (partitions.ScrubProgress{}); saved == holds {
+			t.Errorf("the level is held: %v; progress was saved: %v", holds, saved)
+		}
 	}
 }
 
 func TestScrubYieldsToABusyDisk(t *testing.T) {
 	const read, observed = 100 * time.Millisecond, 2 * time.Second
 	for congested, want := range map[bool]int{false: 10, true: 1} {
-		w := newScrubWorld(t, Limits{ScrubBytes: 1 << 30}, catalog.SteadyState)
+		w := newScrubWorld(t, Limits{ScrubBytes: 1 << 30})
 		w.stored.congested = congested
 		log := w.memory(w.topic, 0)
 		log.onScrub = func() error {

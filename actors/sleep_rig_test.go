@@ -39,7 +39,6 @@ type sentMessage struct {
 }
 
 type sleepSetup struct {
-	level    id.Level // 0: the newest
 	settings map[string]string
 	racks    bool
 	options  func(*testBroker, *Options)
@@ -74,15 +73,12 @@ func (r *sleepRig) View() *membership.View {
 
 // newAwakeRig returns as soon as the record is acknowledged.
 func newAwakeRig(t *testing.T, s sleepSetup) *sleepRig {
-	if s.level == 0 {
-		s.level = catalog.NewestLevel
-	}
 	r := &sleepRig{
-		testCluster: newStoppedCluster(t, Limits{}, slices.Repeat([]id.Level{s.level}, 5)...), racks: s.racks,
+		testCluster: newStoppedCluster(t, Limits{}, slices.Repeat([]id.Level{catalog.NewestLevel}, 5)...), racks: s.racks,
 		replicas: map[id.Node]*replica.Replica{}, turns: map[id.Node]int{}, paused: map[id.Node]*[]func(){},
 	}
 	r.configure = func(b *testBroker, o *Options) {
-		o.Level, o.Members, o.Seams.Clock = s.level, r, pausableClock{b.instance, r}
+		o.Level, o.Members, o.Seams.Clock = catalog.NewestLevel, r, pausableClock{b.instance, r}
 		o.Watch = func(replica *replica.Replica) {
 			if replica.StateMachine() == nil {
 				r.replicas[b.id] = replica

@@ -7,7 +7,6 @@ import (
 	"time"
 
 	"troupe/partitions"
-	"troupe/partitions/catalog"
 	"troupe/partitions/id"
 	"troupe/partitions/replica"
 )
@@ -81,23 +80,17 @@ func TestRetentionIsOnTimeInSleep(t *testing.T) {
 	r.within(2500*time.Millisecond, "expired", func() bool { return r.replicas[r.lead.id].Reads().Bounds().LogStart == 1 })
 }
 
-func TestSleepNeedsTheLevelAndEveryBrokersConsent(t *testing.T) {
+func TestSleepNeedsEveryBrokersConsent(t *testing.T) {
 	off := func(node id.Node) func(*testBroker, *Options) {
 		return func(b *testBroker, o *Options) { o.Limits.NoSleep = b.id == node }
 	}
 	for name, s := range map[string]sleepSetup{
-		"below the level": {level: catalog.Sleep - 1}, "off at the leader": {options: off(2)}, "off at a follower": {options: off(3)},
+		"off at the leader": {options: off(2)}, "off at a follower": {options: off(3)},
 	} {
 		t.Run(name, func(t *testing.T) {
 			r := newAwakeRig(t, s)
 			r.pass(5 * time.Second)
 			r.forget()
-			r.drop = func(_, _ id.Node, kind byte, messages []replica.Message) bool {
-				if s.level != 0 && (kind == frameBeat || slices.ContainsFunc(messages, marked)) {
-					t.Fatal("an older broker could not read a frame")
-				}
-				return false
-			}
 			if r.pass(3 * time.Second); r.count(replica.KindHeartbeat) != 40 {
 				t.Errorf("%d heartbeats in 3 s, want 40", r.count(replica.KindHeartbeat))
 			}

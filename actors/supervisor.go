@@ -168,11 +168,11 @@ func (l *Limits) delay(n int) time.Duration {
 }
 
 // level returns the cluster's feature level as known here. It never decreases, so other brokers can
-// only be ahead. Check it before sending another broker anything that the first release cannot
-// read: a new kind of frame or request, a new field, or a new error number (sentinelSince). A
-// broker drops what it cannot read, and never responds to it.
+// only be ahead. It is below catalog.MinLevel only before the levelGate, where it decides what may be stored.
 //
-//	if s.level() >= catalog.NodeLevels { // every broker supports what that level added
+// Check it before sending another broker anything that a release at catalog.MinLevel cannot read: a
+// new kind of frame or request, a new field, or a new error number. A broker drops what it cannot
+// read, and never responds to it.
 func (s *shared) level() id.Level {
 	if s.newest != nil {
 		if known := s.newest.Load(); known != nil {
@@ -180,4 +180,12 @@ func (s *shared) level() id.Level {
 		}
 	}
 	return catalog.FirstLevel
+}
+
+// admitted returns the newest known state, or nil until there is one that passes the levelGate.
+func (s *shared) admitted() *catalog.State {
+	if s.level() < catalog.MinLevel {
+		return nil
+	}
+	return s.newest.Load()
 }

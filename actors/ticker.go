@@ -8,7 +8,6 @@ import (
 	"troupe/actors/internal/queueing"
 	"troupe/actors/internal/tiering"
 	"troupe/partitions"
-	"troupe/partitions/catalog"
 	"troupe/partitions/id"
 )
 
@@ -138,7 +137,7 @@ func (t *ticker) tick() {
 func (t *ticker) tickLinks() int {
 	before := t.last
 	ticks := t.replicaTicks()
-	allowed := t.level() < catalog.Sleep || t.pacer.allows(t.last, t.last-before)
+	allowed := t.pacer.allows(t.last, t.last-before)
 	t.links.tick(ticks, t.pacer.pace)
 	if !allowed {
 		return 0

@@ -2,11 +2,10 @@ package actors
 
 import (
 	"troupe/partitions"
-	"troupe/partitions/catalog"
 	"troupe/partitions/id"
 )
 
-// A request to check or repair a partition's objects, and its response, from feature level 16 on:
+// A request to check or repair a partition's objects, and its response:
 //
 //	56 repair tier   id u64 | action u8 | bucket: length u32, bytes
 //	                 term u64 | done u8 | changes, problem: length u32, bytes
@@ -17,8 +16,6 @@ func (r *Router) RepairTier(p id.Partition, q partitions.TierRepair, done func(p
 	call := tierRepairKind.newCall(q, done)
 	if err := r.shared.fence.err(); err != nil {
 		call.reject(err)
-	} else if state := r.Catalog(); state.Level < tierRepairKind.level {
-		call.reject(r.PlannerInput(state).Below("repairs of tiered storage need", tierRepairKind.level))
 	} else {
 		r.send(p, call)
 	}
@@ -28,7 +25,7 @@ type tierRepairRequest = replicaCall[partitions.TierRepair, partitions.TierRepai
 
 // tierRepairKind has no passTo, because the Runner serves the request.
 var tierRepairKind = callKind[partitions.TierRepair, partitions.TierRepairAnswer]{
-	requestKind: requestKind{number: reqRepairTier, level: catalog.Safeguards},
+	requestKind: requestKind{number: reqRepairTier},
 
 	requestNumber: func(req *partitions.TierRepair) *partitions.Request { return &req.Request },
 	errorResponse: func(err error) partitions.TierRepairAnswer { return partitions.TierRepairAnswer{Err: err} },

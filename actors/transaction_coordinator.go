@@ -5,18 +5,16 @@ import (
 	"time"
 
 	"troupe/partitions"
-	"troupe/partitions/catalog"
 	"troupe/partitions/transactions"
 )
 
-// reqTransact is the number of requests to transaction coordinators, from feature level 7 on.
+// reqTransact is the number of requests to transaction coordinators.
 const reqTransact = 28
 
 // Transact sends a request to the coordinator of a transactional id. The first Init creates the
 // coordinators' topic.
 //
-// A response's error is one of package transactions, one of a produce, or catalog.ErrLevel if the
-// cluster's feature level is too low.
+// A response's error is one of package transactions or one of a produce.
 func (r *Router) Transact(q transactions.Request, done func(transactions.Answer)) {
 	transactionKind.send(r, q, done)
 }
@@ -24,7 +22,6 @@ func (r *Router) Transact(q transactions.Request, done func(transactions.Answer)
 var transactionKind = coordinatorKind[transactions.Request, transactions.Answer]{
 	coordinatorTopic: coordinatorTopic{
 		topic: transactions.TopicID, name: transactions.TopicName, partitions: transactions.Partitions,
-		level: catalog.Transactions,
 		// The state is stored in checkpoints, so the log holds only what a restart or a lagging replica
 		// needs.
 		settingsFor: coordinatorSettings,

@@ -20,7 +20,7 @@ func transactionFrames(p id.Partition) []namedFrame {
 		return frame
 	}
 	head := func(what byte) peerRequest {
-		return peerRequest{incarnation: 3, number: 0x31, kindNumber: what, level: catalog.Transactions}
+		return peerRequest{incarnation: 3, number: 0x31, kindNumber: what}
 	}
 	end := &transactions.End{ID: "t", Writer: transactions.Writer{Producer: 1, Epoch: 2}, Commit: true, Stamp: 3}
 	ended := transactions.EncodeAnswer(&transactions.Ended{Writer: transactions.NoWriter, Number: 4})
@@ -78,7 +78,6 @@ func (b *testBroker) writeInTransaction(w transactions.Writer, topic *catalog.To
 
 func TestTransactionsSurviveTheirCoordinator(t *testing.T) {
 	c, topic := newGroupsCluster(t)
-	c.until("every broker knows transactions", func() bool { return c.brokers[0].level() >= catalog.Transactions })
 	if err := c.brokers[0].sendTransaction(&transactions.Describe{ID: "t"}).Refused(); !errors.Is(err, transactions.ErrUnknownID) {
 		t.Fatalf("before the first Init: %v", err)
 	}
@@ -111,23 +110,5 @@ func TestTransactionsSurviveTheirCoordinator(t *testing.T) {
 		}
 		dead.start()
 		c.until("restarted", func() bool { return len(dead.ready) == 1 })
-	}
-}
-
-func TestTransactionsNeedTheirLevel(t *testing.T) {
-	c := newMixedCluster(t, Limits{}, catalog.NewestLevel, catalog.NewestLevel, catalog.Compaction)
-	b := c.brokers[0]
-	c.until("the level is raised", func() bool { return b.level() == catalog.Compaction })
-	topic := c.create(b, "orders", 1, c.brokers...)
-	marked := &responses[partitions.MarkerAnswer]{}
-	b.node.Router().Mark(at(topic, 0), partitions.Marker{Producer: 1, Number: 1}, marked.take)
-	for _, err := range []error{
-		b.sendTransaction(&transactions.Init{ID: "t", TimeoutMillis: 1, Writer: transactions.NoWriter}).Refused(),
-		submit[*groups.Committed](b, &groups.CommitInTransaction{CommitOffsets: *commitTo("g", topic, 1)}).Err,
-		marked.only(t).Err,
-	} {
-		if !errors.Is(err, catalog.ErrLevel) {
-			t.Errorf("got %v, want %v", err, catalog.ErrLevel)
-		}
 	}
 }

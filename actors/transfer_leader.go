@@ -1,16 +1,14 @@
 package actors
 
 import (
-	"fmt"
 	"time"
 
 	"troupe/partitions"
-	"troupe/partitions/catalog"
 	"troupe/partitions/id"
 	"troupe/partitions/replica"
 )
 
-// A request to transfer leadership, and its response, from feature level 4 on:
+// A request to transfer leadership, and its response:
 //
 //	20 transfer   replica u64
 //	              leads u8 | term u64
@@ -19,25 +17,12 @@ const reqTransfer = 20
 // TransferLeader asks a partition's leader to transfer leadership to a replica, and reports whether
 // that replica already leads. The caller repeats the call until it does. See
 // replica.Replica.TransferTo for the errors.
-//
-// Below feature level 4 it only reports. A leader transfers leadership to the preferred replica
-// automatically within seconds.
 func (r *Router) TransferLeader(p id.Partition, to id.Replica, done func(leads bool, err error)) {
-	if r.Catalog().Level >= transferKind.level {
-		r.send(p, &transferRequest{to: to, done: func(a transferResponse) { done(a.leads, a.err) }})
-		return
-	}
-	r.Describe(p, func(s partitions.Status) {
-		if !s.Ready {
-			done(false, fmt.Errorf("%v has no leader: %w", p, partitions.ErrNotReady))
-			return
-		}
-		done(s.Replica == to, nil)
-	})
+	r.send(p, &transferRequest{to: to, done: func(a transferResponse) { done(a.leads, a.err) }})
 }
 
 var transferKind = requestKind{
-	number: reqTransfer, level: catalog.KafkaParity,
+	number: reqTransfer,
 	decode: func(in inbound, r frameReader) (forwarded, error) {
 		done := func(resp transferResponse) { in.respond(in.transferred(resp)) }
 		return &transferRequest{to: id.Replica(r.u64()), done: done}, r.end("transfer")

@@ -31,7 +31,7 @@ func (b balance) settle(movable []*placed) {
 	for before := 0; b.left != before && b.left > 0; {
 		before = b.left
 		for _, ofTopic := range topics {
-			if b.topic = ofTopic[0].topic; b.topic.counts != nil && (b.exact || !b.scope.TotalsOnly) {
+			if b.topic = ofTopic[0].topic; b.topic.counts != nil {
 				b.level(ofTopic)
 			}
 		}
@@ -62,8 +62,6 @@ func (b *balance) uneven(high, low int) bool {
 	switch {
 	case b.topic != nil || b.exact:
 		tolerance = 0
-	case b.scope.TotalsOnly:
-		tolerance = 2 * ((max(high, 1) - 1) / 20)
 	case b.copies && low > 0 && len(b.sites) > manySites:
 		tolerance = max(tolerance, 1)
 	}

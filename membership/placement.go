@@ -70,9 +70,6 @@ type Changes struct {
 // Scope limits a plan. The zero value is no limit.
 type Scope struct {
 	RequiredOnly bool
-	// TotalsOnly starts no change for space, topics or traffic, and lets totals differ by 10%. A
-	// placement that was balanced by totals alone then stays as it is.
-	TotalsOnly bool
 	// Limit ends the search for evenness after about this many changes of leaders, and as many moves.
 	Limit int
 }

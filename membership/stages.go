@@ -137,9 +137,7 @@ func (l *layout) moveReplicas() {
 	movable := l.filter(func(p *placed) bool { return !p.given.Pinned })
 	l.left = cmp.Or(l.scope.Limit, math.MaxInt)
 	l.separateRacks(movable)
-	if !l.scope.TotalsOnly {
-		l.freeSpace(movable)
-	}
+	l.freeSpace(movable)
 	balance{layout: l, role: asReplica, copies: true}.settle(movable)
 	l.leadChanged()
 }
@@ -157,7 +155,7 @@ func (l *layout) moveLeaders() {
 	l.left = cmp.Or(l.scope.Limit, math.MaxInt)
 	movable := l.filter(func(p *placed) bool { return !p.busy && !p.given.Pinned && len(p.at) > 1 })
 	older, b := withoutNewest(movable), balance{layout: l, role: asLeader}
-	for again := true; again; again = !l.scope.TotalsOnly && l.spreadTraffic(older) {
+	for again := true; again; again = l.spreadTraffic(older) {
 		if len(older) < len(movable) {
 			b.settle(older)
 		}

@@ -26,7 +26,7 @@ var plantedInRollbacks = []bug{
 	{
 		name: "a restore does not start the period of deleted topics again",
 		changes: []change{
-			{"actors/readmission.go", "if level < catalog.SafeDeletion {", "if true {"},
+			{"actors/readmission.go", "return catalog.RestartDeleted{At: s.seams.Clock.Now().Time}", "return catalog.ReserveProducers{Count: 1}"},
 			{"actors/catalog_deleted.go", "if t.restartOwed && !t.restarting &&", "if false && !t.restarting &&"}, // the later attempt
 		},
 		found: []string{"purged-early"}, workloads: "undelete tiering",

@@ -45,13 +45,9 @@ func (r Requests) dismiss(c catalog.Dismiss, wait time.Duration, done func(error
 // Demote proposes that a broker leads only what no other can, and sets At. With On false, it ends the
 // demotion. It completes when the catalog has recorded it; the transfers follow.
 //
-// Errors: catalog.ErrLevel, ErrUnknownNode, ErrNodeInUse if every other broker is demoted, and those of
-// a produce to the catalog's partition.
+// Errors: catalog.ErrUnknownNode, ErrNodeInUse if every other broker is demoted, and those of a
+// produce to the catalog's partition.
 func (r Requests) Demote(c catalog.Demote, done func(error)) {
-	if state := r.host.Catalog(); state.Level < catalog.Demotions {
-		done(r.host.PlannerInput(state).Below("demoting or promoting a broker needs", catalog.Demotions))
-		return
-	}
 	what := "broker promoted"
 	if c.On {
 		what = "broker demoted"

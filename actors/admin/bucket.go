@@ -9,13 +9,9 @@ import (
 // ChangeBucket tests a bucket, claims it, and makes it the cluster's bucket for tiered storage. It deletes
 // no record. It takes Limits.TierClaimWait if another cluster may be using the bucket.
 //
-// Errors: catalog.ErrInvalidSetting if the bucket is refused, catalog.ErrLevel, and those of a produce to
-// the catalog's partition.
+// Errors: catalog.ErrInvalidSetting if the bucket is refused, and those of a produce to the catalog's
+// partition.
 func (r Requests) ChangeBucket(c partitions.BucketChange, done func(error)) {
-	if state := r.host.Catalog(); state.Level < catalog.Safeguards {
-		done(r.host.PlannerInput(state).Below("claims to a bucket need", catalog.Safeguards))
-		return
-	}
 	r.host.ClaimBucket(c, done)
 }
 

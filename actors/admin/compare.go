@@ -143,7 +143,7 @@ func (c *comparing) surveyed(all []partitions.Status) {
 	case c.req.Scope == partitions.CompareCompacted:
 		a.From, a.Through, a.End = 0, 0, 0
 		compacted := &compactedComparison{comparing: c}
-		if a.CompactedEnd == 0 { // the replicas may be below the feature level of compaction
+		if a.CompactedEnd == 0 { // there is no compacted data to probe
 			compacted.first()
 			return
 		}

@@ -15,7 +15,6 @@ import (
 type Host interface {
 	Catalog() *catalog.State
 	Refresh(done func(error))
-	CatalogMayLag() bool
 	Now() partitions.Moment
 	After(d time.Duration, f func())
 	Logger() *slog.Logger
@@ -23,8 +22,6 @@ type Host interface {
 
 	PlannerInput(*catalog.State) *planner.Input
 	CheckDrainable(n id.Node) error
-	CheckQueueLevel() error
-	CheckRestoreLevel() error
 
 	Propose(c catalog.Command, committed func(catalog.Result), done func(*catalog.Topic, error))
 	ProposeTopic(c catalog.Command, logMessage string, done func(*catalog.Topic, error))

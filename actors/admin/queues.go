@@ -7,11 +7,5 @@ import "troupe/partitions/catalog"
 //
 // Errors: those of the command's Check, and those of a produce to the catalog's partition.
 func (r Requests) ChangeQueues(c catalog.QueueCommand, done func(error)) {
-	// An older broker would stop at a command that it cannot decode. The catalog's leader checks the
-	// rest, because this broker's copy may lag.
-	if err := r.host.CheckQueueLevel(); err != nil {
-		done(err)
-		return
-	}
 	r.propose(c, done, func(catalog.Result) { r.host.Logger().Info("queues changed", "change", c.String()) })
 }

@@ -12,7 +12,6 @@ func TestDeletedTopicIsDrainedButNotBalanced(t *testing.T) {
 	w.settle()
 	w.create("orders", 8, nil)
 	w.bringUp(4)
-	w.apply(catalog.Raise{Level: catalog.Undo})
 	w.must(catalog.KeepDeletedTopics{})
 	w.must(catalog.HideTopic{Topic: catalog.FirstUserTopic})
 	if w.settle(); len(w.input().State.DeletedOn(4)) > 0 {
@@ -27,7 +26,6 @@ func TestDeletedTopicIsDrainedButNotBalanced(t *testing.T) {
 func TestStuckMovesOfADeletedTopicDoNotBlockADrain(t *testing.T) {
 	w := newModelCluster(t, 1, 2, 3, 4)
 	w.settle()
-	w.apply(catalog.Raise{Level: catalog.Undo})
 	w.must(catalog.KeepDeletedTopics{})
 	w.create("damaged", 64, nil)
 	w.create("orders", 16, nil)
@@ -52,7 +50,6 @@ func TestStuckMovesOfADeletedTopicDoNotBlockADrain(t *testing.T) {
 func withDeleted(t *testing.T, brokers ...id.Node) *modelCluster {
 	w := newModelCluster(t, brokers...)
 	w.settle()
-	w.apply(catalog.Raise{Level: catalog.Undo})
 	w.must(catalog.KeepDeletedTopics{})
 	return w
 }

@@ -45,7 +45,7 @@ func TestDrainPassesByFullDisks(t *testing.T) {
 	w.create("t", 12, nil)
 	w.settle()
 	before, _ := w.holds()
-	for _, c := range []catalog.Command{catalog.Enlist{Node: 5}, catalog.Drain{Node: 6, On: true}} {
+	for _, c := range []catalog.Command{catalog.Enlist{Node: 5, Level: catalog.NewestLevel}, catalog.Drain{Node: 6, On: true}} {
 		if r := w.apply(c); r.Err != nil {
 			t.Fatal(r.Err)
 		}

@@ -10,6 +10,7 @@ import (
 
 // Brokers that are away block a level, depending on what the catalog records about them.
 func TestWhoHoldsALevelBack(t *testing.T) {
+	const next = catalog.MinLevel + 1
 	w := newModelCluster(t, 1, 2, 3)
 	say := func(n id.Node, l id.Level) {
 		m := w.members[n]
@@ -17,21 +18,23 @@ func TestWhoHoldsALevelBack(t *testing.T) {
 		w.members[n] = m
 	}
 	for _, n := range []id.Node{1, 2, 3} {
-		say(n, 2)
+		say(n, next)
 	}
 	w.settle()
-	if l := w.input().AttainableLevel(); l != 2 {
-		t.Errorf("all know 2, attainable is %d", l)
+	if l := w.input().AttainableLevel(); l != next {
+		t.Errorf("all know %d, attainable is %d", next, l)
 	}
-	say(3, 0)
-	if behind := w.input().blockers(2); len(behind) != 1 || !strings.Contains(behind[0], "runs an older version that only supports feature levels up to 1") {
+	say(3, catalog.MinLevel)
+	w.settle()
+	if behind := w.input().blockers(next); len(behind) != 1 || !strings.Contains(behind[0], "runs an older version that only supports feature levels up to 30") {
 		t.Errorf("held back by %q", behind)
 	}
 	w.takeDown(3)
-	if behind := w.input().blockers(2); len(behind) != 1 || !strings.Contains(behind[0], "is down") {
+	if behind := w.input().blockers(next); len(behind) != 1 || !strings.Contains(behind[0], "is down") {
 		t.Errorf("held back by %q", behind)
 	}
 	w.bringUp(3)
+	say(3, next)
 	w.apply(catalog.Drain{Node: 3, On: true})
 	w.settle()
 	if r := w.apply(catalog.Dismiss{Node: 3}); r.Err != nil {
@@ -39,15 +42,15 @@ func TestWhoHoldsALevelBack(t *testing.T) {
 	}
 	w.bringUp(4) // not enlisted yet, and says nothing
 	say(4, 0)
-	if behind := w.input().blockers(2); len(behind) != 1 || !strings.Contains(behind[0], "0000000000000004") {
+	if behind := w.input().blockers(next); len(behind) != 1 || !strings.Contains(behind[0], "0000000000000004") {
 		t.Errorf("held back by %q", behind)
 	}
-	say(4, 2)
-	w.apply(catalog.Raise{Level: 2})
-	say(2, 3)
+	say(4, next)
+	w.apply(catalog.Raise{Level: next})
+	say(2, next+1)
 	w.settle()
 	w.takeDown(2)
-	if behind := w.input().blockers(3); len(behind) != 2 || strings.Contains(strings.Join(behind, ""), "0000000000000002") {
+	if behind := w.input().blockers(next + 1); len(behind) != 2 || strings.Contains(strings.Join(behind, ""), "0000000000000002") {
 		t.Errorf("the catalog remembers what broker 2 knows; held back by %q", behind)
 	}
 	w.bringUp(5) // an older program

@@ -87,10 +87,8 @@ func (p *Planner) enlist(in *Input) []Step {
 		if !in.available(m.Node) || in.TooOld(m) {
 			continue
 		}
-		known, command := in.State.Nodes[m.Node], catalog.Enlist{Node: m.Node, Rack: m.Rack}
-		if in.State.Level >= catalog.NodeLevels {
-			command.Level = highestLevel(m, in.State.Level)
-		}
+		known := in.State.Nodes[m.Node]
+		command := catalog.Enlist{Node: m.Node, Rack: m.Rack, Level: highestLevel(m, in.State.Level)}
 		if known == nil || known.State != catalog.Gone && (known.Rack != command.Rack || known.Level != command.Level) {
 			all = append(all, Step{command, fmt.Sprintf("register broker %v", m.Node)})
 		}

@@ -38,6 +38,7 @@ func newModelCluster(t testing.TB, brokers ...id.Node) *modelCluster {
 		planner: Planner{Moves: 4, CancelAfter: 15 * time.Second, ReplaceAfter: time.Minute},
 	}
 	w.apply(catalog.Bootstrap{Cluster: 1, Node: brokers[0]})
+	w.apply(catalog.Raise{Level: catalog.MinLevel})
 	w.bringUp(brokers...)
 	return w
 }
@@ -258,7 +259,6 @@ func TestNothingIsRebuiltWhileATooLargePartIsGone(t *testing.T) {
 func TestGroupsGrowAndShrinkWithTheCluster(t *testing.T) {
 	w := newModelCluster(t, 1)
 	w.settle()
-	w.apply(catalog.Raise{Level: catalog.Groups})
 	placements, err := w.input().Place(groups.TopicName, groups.TopicID, 0, groups.Partitions, 0)
 	if err != nil {
 		t.Fatal(err)
@@ -294,7 +294,7 @@ func TestRacksAreKeptApart(t *testing.T) {
 	w := newModelCluster(t, 1, 2, 3, 4, 5, 6)
 	stand := func(racks map[id.Node]string) {
 		for n, rack := range racks {
-			w.members[n] = membership.Member{Node: n, Alive: true, Rack: rack}
+			w.members[n] = membership.Member{Node: n, Alive: true, Level: catalog.NewestLevel, Rack: rack}
 		}
 	}
 	apart := func(when string) {
@@ -431,7 +431,7 @@ func TestDrainDoesNotWaitForWhoIsAway(t *testing.T) {
 	w.settle()
 	w.create("t", 12, nil)
 	w.settle()
-	for _, c := range []catalog.Command{catalog.Enlist{Node: 5}, catalog.Drain{Node: 6, On: true}} {
+	for _, c := range []catalog.Command{catalog.Enlist{Node: 5, Level: catalog.NewestLevel}, catalog.Drain{Node: 6, On: true}} {
 		if r := w.apply(c); r.Err != nil {
 			t.Fatal(r.Err)
 		}
@@ -454,7 +454,7 @@ func TestDrainBesideADeadBroker(t *testing.T) {
 	w.settle()
 	w.create("t", 24, map[string]string{"replicas": "3"})
 	w.settle()
-	for _, c := range []catalog.Command{catalog.Enlist{Node: 5}, catalog.Drain{Node: 2, On: true}} {
+	for _, c := range []catalog.Command{catalog.Enlist{Node: 5, Level: catalog.NewestLevel}, catalog.Drain{Node: 2, On: true}} {
 		if r := w.apply(c); r.Err != nil {
 			t.Fatal(r.Err)
 		}

@@ -37,8 +37,6 @@ func (p *Planner) holdsBalance(in *Input) bool {
 func (p *Planner) rearrange(in *Input, scope membership.Scope) arrangement {
 	dead := p.dead(in)
 	sites := in.targets(dead)
-	// An older broker may still come to lead the catalog, and would work against the other aims.
-	scope.TotalsOnly = in.State.Level < catalog.Capacity
 	changes := membership.Plan(sites, p.current(in, sites, dead), scope)
 	all := arrangement{crowded: changes.Crowded}
 	var resize, deleted []Step

@@ -168,21 +168,16 @@ func TestNewPartitionsAreSpreadBesideAnEmptyBroker(t *testing.T) {
 }
 
 // The totals are even, but each topic is on three of four brokers, and has one leader.
-func TestUnevenTopicsAreSpreadAfterTheUpgradeLeadersFirst(t *testing.T) {
+func TestUnevenTopicsAreSpreadLeadersFirst(t *testing.T) {
 	w := newModelCluster(t, 1, 2, 3, 4)
 	w.settle()
-	w.must(catalog.Raise{Level: catalog.Capacity - 1})
 	for n := range id.Node(4) {
-		partitions := int32(48 + n) // totals that older versions tolerate
+		partitions := int32(48 + n)
 		w.must(catalog.CreateTopic{
 			Name: id.Topic(fmt.Sprint("t", int(n))), Partitions: partitions,
 			Placements: catalog.PlaceOn(partitions, 1+n, 1+(n+1)%4, 1+(n+2)%4),
 		})
 	}
-	if n := w.settle(); n > 0 {
-		t.Fatalf("%d assignments before all brokers are upgraded", n)
-	}
-	w.must(catalog.Raise{Level: catalog.Capacity})
 	for countMoving(w.fold.State()) == 0 && w.round() != "" {
 	}
 	led := 0

@@ -81,8 +81,6 @@ func IsPending(err error) bool { return err == errUnconfirmed || err == errFroze
 func (a *Access) MayChange() (Tenure, error) {
 	state, g := a.catalog(), a.grant.Load()
 	switch t := TenureOf(state); {
-	case state.Level < catalog.Safeguards:
-		return t, nil
 	case g == nil || g.Tenure != t:
 		return t, errUnconfirmed
 	case a.broker.Now().Elapsed >= g.until:

@@ -75,7 +75,6 @@ type keeper struct {
 
 	revision uint64    // of the ownership at the last listing
 	polling  bool      // the last listing has granted access, so a poll can extend that
-	hasSite  bool      // recordsSite at that listing
 	held     heldClaim // the last one that has granted access
 	frozen   uint64    // the last Ownership.Frozen, which may last until thawAt
 	thawAt   time.Duration
@@ -102,9 +101,6 @@ type heldClaim struct {
 // keepBucket makes the keeper follow the catalog.
 func (c *Controller) keepBucket() {
 	url := c.host.State().TierBucket()
-	if c.host.State().Level < catalog.Safeguards {
-		return
-	}
 	if k := c.keeper; k != nil && k.url == url {
 		if k.revision != c.host.State().Ownership.Revision {
 			k.check()
@@ -127,7 +123,6 @@ func (k *keeper) check() {
 		return
 	}
 	k.busy, k.checkStart = true, k.now()
-	k.polling = k.polling && k.hasSite == k.recordsSite()
 	if o := k.c.host.State().Ownership; !k.polling || o.Revision != k.revision || o.Frozen != 0 || k.renewalDue() {
 		k.list()
 		return
@@ -218,7 +213,7 @@ func (k *keeper) decide(s tier.Standing) {
 	case k.recordsSite() && !slices.Contains(s.Sites, k.c.access.site):
 		k.put(k.c.access.site.Key(k.c.cluster), k.then(k.list))
 	default:
-		if k.polling, k.hasSite = true, k.recordsSite(); k.held.Claim != last {
+		if k.polling = true; k.held.Claim != last {
 			k.held = heldClaim{last, k.now(), k.c.host.State().Version, k.c.access.uploaded.Load()}
 		}
 		k.followDeferral(s.Deferral)

@@ -40,9 +40,7 @@ func (t *Access) hasMoved(s tier.Standing) bool {
 }
 
 // recordsSite reports whether the bucket must have this broker's site.
-func (k *keeper) recordsSite() bool {
-	return k.c.host.State().Level >= catalog.Integrity && k.c.access.site != tier.Site{}
-}
+func (k *keeper) recordsSite() bool { return k.c.access.site != tier.Site{} }
 
 // obsoleteSites returns the keys of this broker's earlier sites, and of those of removed brokers.
 func (k *keeper) obsoleteSites(s tier.Standing) (keys []string) {

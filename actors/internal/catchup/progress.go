@@ -86,8 +86,7 @@ func (c *Progress) stuck(now time.Duration) (progressSample, bool) {
 type Link struct {
 	Node      id.Node
 	RoundTrip time.Duration
-	Full      bool     // its disk
-	Level     id.Level // the cluster's
+	Full      bool // its disk
 }
 
 // Problem returns a message for operators if the other broker cannot catch up, and otherwise "".
@@ -119,8 +118,6 @@ func (l Link) bottleneck(s progressSample) string {
 		return "it responds, but takes no entries; check the problems and logs of both brokers"
 	case starved:
 		return "this broker reads its logs too slowly" + remedy + "give this broker a faster disk"
-	case l.Level < catalog.Capacity:
-		return "its disk or the network is too slow" + remedy + "add capacity"
 	case 2*s.inTransit > s.unacked:
 		return "the network between the two is too slow" + remedy + "add bandwidth"
 	}

@@ -4,8 +4,6 @@ import (
 	"strings"
 	"testing"
 	"time"
-
-	"troupe/partitions/catalog"
 )
 
 func TestCatchUpProgress(t *testing.T) {
@@ -38,7 +36,7 @@ func TestCatchUpProgress(t *testing.T) {
 }
 
 func TestCatchUpBottleneck(t *testing.T) {
-	link := Link{Level: catalog.Capacity}
+	var link Link
 	for want, s := range map[string]progressSample{
 		"the replication throttle": {acked: 1000, unacked: 10, advanced: true, throttled: true},
 		"this broker reads":        {acked: 1000, unacked: 10, advanced: true},

@@ -193,7 +193,7 @@ var _ replica.ThrottledQuota = partitionQuota{}
 // eachLimit calls f with each bucket that limits the partition, under the throttle's lock.
 func (q partitionQuota) eachLimit(f func(*rateBucket)) {
 	s := q.flow
-	if s.broker.Level() < catalog.KafkaParity {
+	if s.broker.Newest() == nil {
 		return
 	}
 	s.throttle.mu.Lock()

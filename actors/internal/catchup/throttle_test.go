@@ -15,7 +15,7 @@ import (
 func throttledCatalog(t *testing.T, sending, receiving string) *catalog.State {
 	machine := catalog.NewStateMachine()
 	commands := []catalog.Command{
-		catalog.Bootstrap{Cluster: 1, Node: 1}, catalog.Enlist{Node: 2}, catalog.Enlist{Node: 3}, catalog.Raise{Level: catalog.KafkaParity},
+		catalog.Bootstrap{Cluster: 1, Node: 1}, catalog.Enlist{Node: 2}, catalog.Enlist{Node: 3}, catalog.Raise{Level: catalog.MinLevel},
 		catalog.CreateTopic{Name: "t", Partitions: 4, Placements: [][]id.Node{{1}, {2}, {1}, {1}}, Settings: map[string]string{
 			leaderThrottledReplicas: sending, followerThrottledReplicas: receiving,
 		}},

@@ -26,7 +26,7 @@ type cluster struct {
 func newCluster(n id.Node) *cluster {
 	c := &cluster{
 		detector: Detector{DemoteAfter: 5 * time.Second, PromoteAfter: 30 * time.Second},
-		state:    &catalog.State{Level: catalog.Demotions, Nodes: map[id.Node]*catalog.Node{}}, now: 24 * time.Hour,
+		state:    &catalog.State{Level: catalog.MinLevel, Nodes: map[id.Node]*catalog.Node{}}, now: 24 * time.Hour,
 		delay: map[id.Node]time.Duration{}, disk: map[id.Node]time.Duration{}, started: map[id.Node]time.Duration{},
 	}
 	for i := range n {

@@ -25,8 +25,6 @@ type Broker interface {
 	Now() partitions.Moment
 	// Newest returns the newest state of the catalog that is known here, or nil.
 	Newest() *catalog.State
-	// Level returns the cluster's feature level as known here.
-	Level() id.Level
 	// Title returns a partition's display name, such as orders/3.
 	Title(id.Partition) string
 	Send(to *actor.PID, message any)

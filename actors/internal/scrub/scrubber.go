@@ -8,7 +8,6 @@ import (
 
 	"troupe/actors/internal/env"
 	"troupe/partitions"
-	"troupe/partitions/catalog"
 	"troupe/partitions/id"
 )
 
@@ -243,7 +242,7 @@ func (s *scrubber[R]) finish(now partitions.Moment) {
 
 // save stores the progress on the pool.
 func (s *scrubber[R]) save() {
-	if s.unsaved = s.saving; s.saving || s.broker.Level() < catalog.SteadyState {
+	if s.unsaved = s.saving; s.saving {
 		return
 	}
 	s.saving = true

@@ -21,7 +21,7 @@ type State struct {
 // NoteStart wraps the callback of Node.Start.
 func (s *State) NoteStart(ready func(error)) func(error) {
 	return func(err error) {
-		s.started.Store(true)
+		s.started.Store(err == nil)
 		ready(err)
 	}
 }
