@@ -13,10 +13,10 @@ import (
 // Two files record every topic that a cluster has ever had: the catalog's log, and each broker's
 // register of replicas. Both drop their old records.
 
-// replicaSettings returns the settings of a topic's partitions in a state.
-func replicaSettings(s *catalog.State, t *catalog.Topic, limits *Limits) partitions.Settings {
+// replicaSettings returns the settings of a topic's partitions.
+func replicaSettings(t *catalog.Topic, limits *Limits) partitions.Settings {
 	settings := t.Effective()
-	if t.ID == catalog.TopicID && s.Level >= catalog.BoundedHistory {
+	if t.ID == catalog.TopicID {
 		settings.Retention = partitions.Retention{BySize: true, Bytes: limits.InternalLogBytes}
 	}
 	return settings

@@ -36,7 +36,6 @@ func (c *catalogActor) reconcile() {
 		return
 	}
 	before := cmp.Or(c.state, &catalog.State{})
-	raised := c.state != nil && s.Level > c.state.Level
 	c.state = s
 	var unwanted []id.Replica
 	onlyCreated := true // all changes are new topics
@@ -47,9 +46,6 @@ func (c *catalogActor) reconcile() {
 		was := before.StoredTopic(topic)
 		onlyCreated = onlyCreated && was == nil && before.Topics.Len() > 0
 		unwanted = append(unwanted, c.hostTopic(was, s.StoredTopic(topic))...)
-	}
-	if raised {
-		c.hostTopic(nil, s.Topics.At(catalog.TopicID)) // its settings depend on the level
 	}
 	if own, _ := s.Assignment(catalog.Partition()); c.own != nil && !slices.Contains(c.localReplicas(own), c.own.replica) {
 		unwanted = append(unwanted, c.own.replica) // it may have started before any state listed it
@@ -213,7 +209,7 @@ func assignmentOf(a catalog.Assignment) replica.Assignment {
 
 // configure sends a partition its topic's settings and its assignment, if they have changed.
 func (c *catalogActor) configure(t *hostedReplica, topic *catalog.Topic, number int32) {
-	settings, a := replicaSettings(c.state, topic, &c.limits), topic.Partitions[number]
+	settings, a := replicaSettings(topic, &c.limits), topic.Partitions[number]
 	if t.settings == settings && t.assignment == a.Version {
 		return
 	}

@@ -121,9 +121,6 @@ func TestDeletingTheLastUserKeepsLoginsOn(t *testing.T) {
 	}
 	s.want(create, nil)
 	before := s.machine.State().Security
-	if !remove.DeletesLastUser(before) || (DeleteCredentials{User: "ben"}).DeletesLastUser(before) {
-		t.Error("DeletesLastUser is wrong")
-	}
 	s.want(remove, nil)
 	if !restoredSecurity(s).RequiresLogin() || before.LastUserDeleted {
 		t.Error("deleting the last user turned logins off, or changed an earlier state")

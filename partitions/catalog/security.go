@@ -207,12 +207,6 @@ func (c DeleteCredentials) change(s *Security, _ id.Offset) (*Security, error) {
 	return &next, nil
 }
 
-// DeletesLastUser reports whether the command would leave s without users.
-func (c DeleteCredentials) DeletesLastUser(s *Security) bool {
-	next, err := c.change(s, 0)
-	return err == nil && next.Users.Len() == 0
-}
-
 // applySecurity validates and applies a SecurityCommand.
 func applySecurity(c SecurityCommand, next *State) (Result, error) {
 	if err := c.Validate(); err != nil {
