@@ -51,7 +51,7 @@ func (f *flags) processes(p printer, seeded bool, length time.Duration, run func
 	context.AfterFunc(ctx, stop) // a second signal kills the process, and its brokers with it
 	if f.upgrade || f.released {
 		level := f.fromLevel
-		if f.fromLast {
+		if f.fromLast || f.released {
 			level = lastReleaseLevel
 		}
 		release := releases[level]

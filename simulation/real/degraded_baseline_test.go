@@ -33,20 +33,6 @@ func baselineBinary(t *testing.T) string {
 	return path
 }
 
-// countMixedElections slows a broker of a cluster in which only broker 1 is not upgraded yet.
-func countMixedElections(t *testing.T, victim int) {
-	d := slowLinks(150 * time.Millisecond)
-	c := warmCluster(t, d, currentBinary(), baselineBinary(t))
-	terms, start := c.terms(), c.chronicle.now()
-	defer d.inject(c, c.brokers[victim])()
-	sleep(c.ctx, *benchLength)
-	c.logLatency(start)
-	elections, led := c.terms()-terms, c.leaders(c.brokers[victim])
-	if t.Logf("%d elections; the slow broker leads %d partitions", elections, led); elections != 0 || led <= 0 {
-		t.Error("no leadership may move")
-	}
-}
-
 // compareFailover runs `troupe bench failover` of both binaries in turns. It compares means: the times
 // fall into clusters, between which the median of an unchanged binary jumps by 40 %.
 func compareFailover(t *testing.T) {

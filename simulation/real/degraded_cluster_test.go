@@ -36,12 +36,9 @@ type degradation struct {
 	inject func(*benchCluster, *broker) (heal func())
 }
 
-// startCluster starts three brokers that can suffer a fault, with the given binaries in rotation.
-func startCluster(t *testing.T, d degradation, binaries ...string) *benchCluster {
-	s := shape{places: brokers, partitions: 12, kafka: true, hostDisk: true}
-	for _, path := range binaries {
-		s.programs = append(s.programs, Config{Binary: path}.withKafka())
-	}
+// startCluster starts three brokers that can suffer a fault, with the given binary.
+func startCluster(t *testing.T, d degradation, binary string) *benchCluster {
+	s := shape{places: brokers, partitions: 12, kafka: true, hostDisk: true, programs: []program{Config{Binary: binary}.withKafka()}}
 	if d.volumes {
 		s.devices = &Devices{Program: filepath.Join(*benchBinaries, "volume"), FileSystem: "xfs", Brokers: brokers}
 	}

@@ -58,8 +58,6 @@ func TestDegraded(t *testing.T) {
 	row("even-disks-overload", func(t *testing.T) { countDemotions(t, slowDisk, diskOverload, false) })
 	row("even-links", func(t *testing.T) { countDemotions(t, slowLinks(70*ms), lightLoad, false) })
 	row("even-restarts", func(t *testing.T) { countDemotions(t, noFault, lightLoad, true) })
-	row("mixed-new", func(t *testing.T) { countMixedElections(t, 0) })
-	row("mixed-old", func(t *testing.T) { countMixedElections(t, 1) })
 	row("baseline-failover", compareFailover)
 	row("baseline-idle", compareIdleCPU)
 	if !ran {
@@ -68,8 +66,8 @@ func TestDegraded(t *testing.T) {
 }
 
 // warmCluster returns a cluster that has been under a light load for warmUp.
-func warmCluster(t *testing.T, d degradation, binaries ...string) *benchCluster {
-	c := startCluster(t, d, binaries...)
+func warmCluster(t *testing.T, d degradation) *benchCluster {
+	c := startCluster(t, d, currentBinary())
 	c.produce(lightLoad)
 	sleep(c.ctx, warmUp)
 	return c
@@ -86,7 +84,7 @@ func (c *benchCluster) awaitHandover(b *broker, since time.Duration) time.Durati
 
 // measureRecovery measures latency around a lasting fault of one broker.
 func measureRecovery(t *testing.T, d degradation, leadsCatalog bool) {
-	c := warmCluster(t, d, currentBinary())
+	c := warmCluster(t, d)
 	victim, terms := c.pick(leadsCatalog), c.terms()
 	start := c.chronicle.now()
 	defer d.inject(c, victim)()
@@ -115,7 +113,7 @@ func measureRecovery(t *testing.T, d degradation, leadsCatalog bool) {
 
 // measureReturn measures when a broker leads again after its fault has ended.
 func measureReturn(t *testing.T) {
-	c := warmCluster(t, slowDisk, currentBinary())
+	c := warmCluster(t, slowDisk)
 	victim := c.pick(false)
 	led := c.leaders(victim)
 	heal := slowDisk.inject(c, victim)
@@ -147,7 +145,7 @@ func (c *benchCluster) logLatency(start time.Duration) (longest time.Duration) {
 
 // measureFailover kills the catalog's healthy leader while another broker is demoted.
 func measureFailover(t *testing.T, d degradation) {
-	c := warmCluster(t, d, currentBinary())
+	c := warmCluster(t, d)
 	demoted := c.pick(false)
 	defer d.inject(c, demoted)()
 	c.awaitHandover(demoted, c.chronicle.now())

@@ -196,8 +196,7 @@ func (r *run) uneven(ctx context.Context, c *client.Client) string {
 		if err != nil {
 			return err.Error()
 		}
-		// Topics are spread only once all brokers are upgraded.
-		if excess := unevenTopic(topic, r.nodes()); excess != "" && r.config.Released == "" {
+		if excess := unevenTopic(topic, r.nodes()); excess != "" {
 			return excess
 		}
 	}

@@ -2,6 +2,7 @@ package real
 
 import (
 	"fmt"
+	"slices"
 
 	"troupe/partitions/catalog"
 	"troupe/partitions/id"
@@ -12,10 +13,14 @@ func (c Config) withKafka() program {
 	return program{path: c.Binary, arguments: []string{"--registry", ""}}
 }
 
-// current returns the program under test, with additional arguments. Like the released one, it has
-// no Kafka listener.
-func (c Config) current(more ...string) program {
-	return program{path: c.Binary, arguments: append([]string{"--kafka", "", "--registry", ""}, more...)}
+// current returns the program under test. Like the released one, it has no Kafka listener.
+func (c Config) current() program {
+	return program{path: c.Binary, arguments: []string{"--kafka", "", "--registry", ""}}
+}
+
+// holding returns the program with the feature level held, so that a downgrade stays possible.
+func (p program) holding() program {
+	return program{p.path, append(slices.Clip(p.arguments), "--set", "cluster.hold_feature_level=true")}
 }
 
 // released returns the released program, without a Kafka listener.
@@ -41,5 +46,5 @@ func (c Config) fromFlag() string {
 
 // both returns the programs of a half-upgraded cluster.
 func (c Config) both() []program {
-	return []program{c.current(holdLevel...), c.released()}
+	return []program{c.current().holding(), c.released()}
 }

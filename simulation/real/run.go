@@ -30,7 +30,7 @@ type Config struct {
 	Binary string
 	// Released is the path of an earlier release's broker, or "". Upgrade requires it. If it is
 	// set, Run and Grow start with brokers of both versions, and each switches version at every
-	// start.
+	// start. They need a release of catalog.MinLevel or above.
 	Released string
 	// FromLast is set if Released is not the oldest release, so it has a Kafka port, groups and
 	// retention.
@@ -251,8 +251,11 @@ func (r *run) begin(ctx context.Context) error {
 			return err
 		}
 	}
-	err := concurrently(r.brokers, func(b *broker) error { return b.start(ctx, r.bootstrapArguments()...) })
-	if err != nil {
+	arguments := r.bootstrapArguments()
+	if len(r.shape.programs) > 1 { // a release would found a held cluster at level 1
+		arguments = append(arguments, "--set", "cluster.hold_feature_level=false")
+	}
+	if err := concurrently(r.brokers, func(b *broker) error { return b.start(ctx, arguments...) }); err != nil {
 		return err
 	}
 	return r.create(ctx)

@@ -12,14 +12,11 @@ import (
 	"troupe/partitions/id"
 )
 
-// upgrades is how often the oldest release is upgraded, with a downgrade in between.
-const upgrades = 3
-
 // Upgrade runs three brokers of a release under load, and upgrades them in place as an operator
-// would: one at a time, each once the cluster reports that it is healthy. It then downgrades and
-// upgrades them again. At the end it lets the feature level rise, and the release's commands read a
-// large batch. While both versions run, the commands of each are tested against the brokers of
-// each, and a produce and a consume of the outgoing version run throughout. No record may be lost
+// would. From catalog.MinLevel on, that is one at a time, each once the cluster reports that it is
+// healthy. It then downgrades and upgrades them again, and lets the feature level rise. The brokers
+// of an older release are all stopped first. The commands of both versions are tested against each
+// broker, and a produce and a consume of the outgoing version run throughout. No record may be lost
 // or duplicated. Config.Length is the duration of the quiet stage before the first upgrade.
 func Upgrade(ctx context.Context, c Config) (*Report, error) {
 	s := shape{replayFlags: "--upgrade" + c.fromFlag(), places: brokers, partitions: 12, rate: 1000, filling: 500, programs: []program{c.released()}}
@@ -33,50 +30,81 @@ func Upgrade(ctx context.Context, c Config) (*Report, error) {
 			return c.run(ctx, s, (*run).upgradePlatform)
 		}
 		s.programs = []program{{path: c.Released}}
-		return c.run(ctx, s, (*run).upgradeAllFeatures)
 	}
 	return c.run(ctx, s, (*run).upgrade)
 }
 
-// upgradeAllFeatures upgrades, downgrades and upgrades again a release that has compaction,
-// transactions and queues, while the workloads of all three run.
-func (r *run) upgradeAllFeatures(ctx context.Context) {
-	released, current := r.shape.programs[0], program{path: r.config.Binary}
-	holding := program{path: current.path, arguments: holdLevel}
-	r.runStages(ctx, []stagePlan{
-		{"released", (*run).writeKept},
-		{"upgrade", relayed(released, replacing(holding, (*run).runOperatorCommands))},
-		{"back", relayed(holding, replacing(released))},
-		{"let go", replacing(current)},
+// upgrade runs the stages of Upgrade for a release without tiered storage.
+func (r *run) upgrade(ctx context.Context) {
+	begin, current := []stagePlan{{"released", (*run).wait}}, r.config.current()
+	end := []stagePlan{{"large", (*run).readLarge}, {"compacted", (*run).readCompacted}}
+	if r.shape.kafka {
+		current, end = r.config.withKafka(), end[1:]
+	}
+	if r.config.FromLast {
+		begin, end = []stagePlan{{"released", (*run).writeKept}}, append(end, stagePlan{"kept", (*run).readKept})
+	}
+	r.runStages(ctx, slices.Concat(begin, upgradeAtOnce(r.shape.programs[0], current), end))
+}
+
+// upgradeAtOnce returns the stages that upgrade a release below catalog.MinLevel. A first attempt holds
+// the level, and must leave the directories to the release.
+func upgradeAtOnce(released, current program) []stagePlan {
+	return []stagePlan{
+		{"held", refusing(current.holding())},
+		{"back", replacingAll(released)},
+		{"upgrade", relayed(released, replacingAll(current))},
+		{"commands", (*run).runOperatorCommands},
 		{"raised", (*run).raised},
-		{"compacted", (*run).readCompacted},
-		{"kept", (*run).readKept},
+	}
+}
+
+// replacingAll returns a stage that stops all brokers, and then starts them with another program.
+func replacingAll(p program) func(*run, context.Context) error {
+	return func(r *run, ctx context.Context) error {
+		if err := r.respawnAll(p); err != nil {
+			return err
+		}
+		if err := concurrently(r.brokers, func(b *broker) error { return b.await(ctx) }); err != nil {
+			return err
+		}
+		_, err := r.command(ctx, p, "", r.gateways(), whenHealthy)
+		return err
+	}
+}
+
+// refusing is like replacingAll for a program that holds too low a level. Each broker must exit, and say why.
+func refusing(p program) func(*run, context.Context) error {
+	return func(r *run, _ context.Context) error {
+		if err := r.respawnAll(p); err != nil {
+			return err
+		}
+		return concurrently(r.brokers, func(b *broker) error {
+			b.allowExit()
+			select {
+			case <-b.gone():
+				if tail := b.logTail(); !b.process.ProcessState.Success() && strings.Contains(tail, "without cluster.hold_feature_level") {
+					return nil
+				}
+			case <-time.After(startTimeout):
+			}
+			return fmt.Errorf("%s must fail, and name cluster.hold_feature_level; end of its log: %s", b.name, b.logTail())
+		})
+	}
+}
+
+// respawnAll stops all brokers, and then spawns them with another program.
+func (r *run) respawnAll(p program) error {
+	if err := concurrently(r.brokers, (*broker).stop); err != nil {
+		return err
+	}
+	return concurrently(r.brokers, func(b *broker) error {
+		b.programs = []program{p}
+		return b.spawn(r.bootstrapArguments()...)
 	})
 }
 
-// upgrade runs the stages of Upgrade.
-func (r *run) upgrade(ctx context.Context) {
-	released, current := r.shape.programs[0], r.config.current(holdLevel...)
-	forward, back := relayed(released, replacing(current, (*run).runOperatorCommands)), relayed(current, replacing(released))
-	end := []stagePlan{{"let go", replacing(r.config.current())}, {"raised", (*run).raised}, {"large", (*run).readLarge},
-		{"compacted", (*run).readCompacted}}
-	if r.config.FromLast { // upgrade and downgrade once, then upgrade without holding the level
-		begin := []stagePlan{{"released", (*run).writeKept}, {"upgrade", forward}, {"held", (*run).checkLargeRejected}, {"back", back}}
-		r.runStages(ctx, slices.Concat(begin, end, []stagePlan{{"kept", (*run).readKept}}))
-		return
-	}
-	parts := []stagePlan{{"released", (*run).wait}}
-	for n := range upgrades {
-		if n > 0 {
-			parts = append(parts, stagePlan{fmt.Sprintf("back %d", n), back})
-		}
-		parts = append(parts, stagePlan{fmt.Sprintf("upgrade %d", n+1), forward})
-	}
-	r.runStages(ctx, append(parts, end...))
-}
-
-// holdLevel holds the feature level, so that a downgrade stays possible.
-var holdLevel = []string{"--set", "cluster.hold_feature_level=true"}
+const whenHealthy = "cluster status --exit-when-healthy --interval 100ms --timeout 60s"
 
 // raised waits until every broker reports the newest feature level.
 func (r *run) raised(ctx context.Context) error { return r.awaitLevel(ctx, catalog.NewestLevel) }
@@ -125,7 +153,7 @@ func replacing(p program, between ...func(*run, context.Context) error) func(*ru
 			if err := b.start(ctx, r.bootstrapArguments()...); err != nil { // an operator would keep the command line
 				return err
 			}
-			if _, err := r.command(ctx, p, "", r.gateways(), "cluster status --exit-when-healthy --interval 100ms --timeout 60s"); err != nil {
+			if _, err := r.command(ctx, p, "", r.gateways(), whenHealthy); err != nil {
 				return err
 			}
 			for _, action := range between {

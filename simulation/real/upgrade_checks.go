@@ -88,21 +88,11 @@ func (r *run) readCompacted(ctx context.Context) error {
 	return nil
 }
 
-const createLarge = "topic create large --replicas 3 --set max.message.bytes=33MiB"
-
-// checkLargeRejected checks that large batches are not allowed while a downgrade is still possible.
-func (r *run) checkLargeRejected(ctx context.Context) error {
-	_, err := r.command(ctx, program{path: r.config.Binary}, "", r.gateways(), createLarge)
-	if err == nil || !strings.Contains(err.Error(), "feature level") {
-		return fmt.Errorf("`%s` must fail with a feature level error: %w", createLarge, err)
-	}
-	return nil
-}
-
 // readLarge writes a record of 32 MiB, and reads it with the released program.
 func (r *run) readLarge(ctx context.Context) error {
 	line := strings.Repeat("0123456789abcde ", 2<<20) + "\n"
-	if err := r.script(ctx, r.config.Binary, r.brokers[0], step{line: createLarge}, step{line: "produce large", in: line}); err != nil {
+	create := step{line: "topic create large --replicas 3 --set max.message.bytes=33MiB"}
+	if err := r.script(ctx, r.config.Binary, r.brokers[0], create, step{line: "produce large", in: line}); err != nil {
 		return err
 	}
 	return r.script(ctx, r.config.Released, r.brokers[1],

@@ -9,10 +9,11 @@ import (
 	"strings"
 
 	"troupe/gateway/client"
+	"troupe/partitions/catalog"
 	"troupe/simulation/seaweed"
 )
 
-// platformChecks is how often an upgrade calls platform.check.
+// platformChecks is how often a rolling upgrade calls platform.check.
 const platformChecks = 3
 
 // errNotExpired means that the bucket keeps segments beyond their topic's retention.
@@ -26,11 +27,9 @@ type platform struct {
 	records string // of all rounds so far
 }
 
-// upgradePlatform is upgradeAllFeatures for a release that also has tiered storage, schemas, quotas
-// and mirrors.
+// upgradePlatform runs the stages of Upgrade for a release that has tiered storage, schemas, quotas and mirrors.
 func (r *run) upgradePlatform(ctx context.Context) {
 	released, current := r.shape.programs[0], r.config.withKafka()
-	holding := program{path: current.path, arguments: slices.Concat(current.arguments, holdLevel)}
 	source, err := r.broker(brokers, "source")
 	if err == nil {
 		err = source.allowFounding(ctx)
@@ -44,18 +43,18 @@ func (r *run) upgradePlatform(ctx context.Context) {
 	}
 	defer source.kill()
 	p := &platform{source: source}
-	r.runStages(ctx, []stagePlan{
-		{"released", (*run).writeKept},
-		{"platform", p.write},
-		{"upgrade", relayed(released, replacing(holding, (*run).runOperatorCommands, p.check))},
+	upgrade := []stagePlan{
+		{"upgrade", relayed(released, replacing(current.holding(), (*run).runOperatorCommands, p.check))},
 		{"held", p.check},
-		{"back", relayed(holding, replacing(released))},
+		{"back", relayed(current.holding(), replacing(released))},
 		{"let go", replacing(current)},
 		{"raised", (*run).raised},
-		{"continued", p.check},
-		{"compacted", (*run).readCompacted},
-		{"kept", (*run).readKept},
-	})
+	}
+	if r.config.releasedLevel() < catalog.MinLevel {
+		upgrade = upgradeAtOnce(released, current)
+	}
+	r.runStages(ctx, slices.Concat([]stagePlan{{"released", (*run).writeKept}, {"platform", p.write}}, upgrade,
+		[]stagePlan{{"continued", p.check}, {"compacted", (*run).readCompacted}, {"kept", (*run).readKept}}))
 }
 
 // write creates everything with the release.
