@@ -208,8 +208,7 @@ func (a *Admin) Start() {
 // maxPartitions limits a topic's partitions, because each adds records for the oracle to check.
 const maxPartitions = 6
 
-// addPartition adds one partition to a topic. It retries until that succeeds or is rejected because
-// the feature level is too low.
+// addPartition adds one partition to a topic. It retries until that succeeds or is rejected.
 func (a *Admin) addPartition(t *Topic, done func()) {
 	t.Wanted = t.Partitions + 1
 	a.world.replicas.placements.request(t.Name)

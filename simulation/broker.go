@@ -220,6 +220,7 @@ func (b *Broker) begin() error {
 			return
 		}
 		w.trace.Event(b.name, "ready", "start number %d", b.starts)
+		b.checkGate("completed its start")
 		b.cluster.founded, b.ready = true, true
 	})
 }

@@ -153,8 +153,7 @@ func (w *World) leaderTime(p id.Partition) (t leaderTime) {
 	}
 	first, _ := r.TimeRange()
 	t.ahead = max(0, time.Duration(first-now)*time.Millisecond+clockTolerance)
-	t.repairs = t.ahead > clockTolerance && t.lag == 0 && !b.hasNoPeer() &&
-		b.node.Router().Catalog().Level >= catalog.Integrity
+	t.repairs = t.ahead > clockTolerance && t.lag == 0 && !b.hasNoPeer()
 	return t
 }
 

@@ -8,7 +8,6 @@ import (
 
 	"troupe/gateway/protocol"
 	"troupe/partitions"
-	"troupe/partitions/catalog"
 	"troupe/partitions/id"
 	"troupe/simulation/internal/engine"
 	"troupe/simulation/oracle"
@@ -147,10 +146,10 @@ func (a *compactionAdmin) next() {
 	})
 }
 
-// setPolicy makes one attempt to turn compaction on or off. It waits for the feature level.
+// setPolicy makes one attempt to turn compaction on or off.
 func (a *compactionAdmin) setPolicy(t *Topic, on bool, done func(ok bool)) {
 	w := a.world
-	if s := w.operator.catalog(); s == nil || s.Level < catalog.Compaction {
+	if w.operator.catalog() == nil {
 		done(false)
 		return
 	}

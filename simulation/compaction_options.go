@@ -34,7 +34,6 @@ var compactionEntry = &Workload{
 	attach: func(w *World, h *hooks) {
 		w.compaction, w.requested = newCompactionChecker(w), map[string]requestedCompaction{}
 		h.startShared.add(w.startCompactionClients)
-		h.upgraded.add(w.unblockCompaction)
 		h.finish.add(w.finishCompaction)
 		h.describe.add(w.compaction.describe)
 		h.opened.add(w.compaction.opened)
@@ -95,15 +94,14 @@ func (w *World) drawCompaction(topic string, r *rand.Rand) requestedCompaction {
 	if engine.Chance(r, 50) {
 		a.maxLag = a.minLag + millis(1000, 5000)
 	}
-	steady, upgrades := strings.HasPrefix(topic, "steady-"), w.cluster.initialLevel() < catalog.Compaction
 	switch {
-	case topic == "steady-1" && w.cluster.initialLevel() == catalog.Access:
+	case topic == "steady-1" && w.topicLevel(topic) == catalog.Access:
 		a.legacy = true
 	case topic == "steady-1" && w.options.Tiering.enabled(): // it is tiered instead
-	case topic != "steady-0" && engine.Chance(r, 30), upgrades && !steady:
+	case topic != "steady-0" && engine.Chance(r, 30):
 	default:
 		a.policy = []string{policyCompact, policyCompact, policyCompactDelete}[r.IntN(3)]
-		a.switched = upgrades || steady && engine.Chance(r, 40)
+		a.switched = w.topicLevel(topic) < catalog.Compaction || strings.HasPrefix(topic, "steady-") && engine.Chance(r, 40)
 	}
 	return a
 }
@@ -166,7 +164,7 @@ func (o *Options) enableCompaction(r *rand.Rand) {
 		o.ScrubBytes = 1 << engine.Between(r, 14, 18)
 	}
 	if len(o.Earlier) > 0 {
-		o.UpgradeEvery /= 8 // compaction starts after the last upgrade
+		o.UpgradeEvery /= 8 // most of the run is at the newest level
 		if engine.Chance(r, 60) {
 			o.EarlierLevel, o.Topics = catalog.Access, 2
 		}

@@ -64,7 +64,8 @@ func (m Mark) expectedOf(r *Report) bool {
 		m == MarkDiverged && o.Tiering.enabled(),
 		m == MarkMovedForSpace && !o.hasSmallDisks(),
 		m == MarkDismissed && o.Nodes <= 3,
-		// Workloads that need a new feature level hurry the upgrade, so it ends before the faults do.
+		m == MarkOldRaised && o.OldLevel == 0,
+		// Some workloads hurry the upgrade, so it ends before the faults do.
 		m == MarkHalfUpgraded && o.UpgradeEvery < r.Length/4:
 		return false
 	}

@@ -159,18 +159,6 @@ func TestAnHourHasFewDemotions(t *testing.T) {
 	}
 }
 
-func TestHalfUpgradedClusterKeepsItsLeaders(t *testing.T) {
-	testenv.Long(t)
-	c := newDegradedCluster(t, 3, func(w *World) {
-		w.options.Earlier, w.options.EarlierLevel, w.cluster.brokers[1].maxLevel = []int{1}, catalog.Tiering, catalog.Tiering
-	})
-	before := c.elections()
-	c.do("slow a disk 100ms", "partition a from c")
-	if c.run(time.Minute); c.elections() != before || c.demotions() != 0 {
-		t.Errorf("%d elections and %d demotions", c.elections()-before, c.demotions())
-	}
-}
-
 func TestBrokenLinkIsNamedAndAvoided(t *testing.T) {
 	testenv.Long(t)
 	for _, cut := range []string{"partition a from b", "partition a to b"} {

@@ -7,7 +7,6 @@ import (
 	"troupe/partitions"
 	"troupe/partitions/id"
 	"troupe/simulation/internal/disk"
-	"troupe/wal"
 )
 
 // Abandon sets a replica's log aside if the disk has real files, and otherwise deletes it.
@@ -86,15 +85,10 @@ func (d *logRecorder) Congested() bool {
 
 // SetFeatureLevel implements actors.Disk.
 func (d *logRecorder) SetFeatureLevel(level id.Level) {
-	disk, ok := d.Logs.(*disk.RealDisk)
-	if !ok {
-		return
-	}
-	if w := d.broker.world; w.load && d.level != 0 && d.level < wal.JournalLevel && level >= wal.JournalLevel {
-		w.marks.count(MarkJournalUpgraded)
-	}
 	d.level = max(d.level, level)
-	disk.SetFeatureLevel(level)
+	if disk, ok := d.Logs.(*disk.RealDisk); ok {
+		disk.SetFeatureLevel(level)
+	}
 }
 
 // UseJournal implements actors.Disk.

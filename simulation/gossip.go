@@ -67,7 +67,7 @@ func (f *feed) update(m membership.Member) {
 func (b *Broker) member(alive bool) membership.Member {
 	return membership.Member{
 		Node: b.identity, Incarnation: uint64(b.starts), Gateway: b.gateway(), Peer: b.name + ":2", Version: "simulated", Alive: alive,
-		Level: b.gossipLevel(), Rack: b.rack(),
+		Level: b.maxLevel, Rack: b.rack(),
 	}
 }
 

@@ -161,8 +161,6 @@ func (m *Member) handleClassicError(err error, again func()) {
 		m.restart(err)
 	case errors.Is(err, groups.ErrRebalancing), errors.Is(err, groups.ErrStaleEpoch):
 		m.again(m.rejoin)
-	case errors.Is(err, groups.ErrOtherProtocol) && m.mixed: // the coordinator may not know the feature level yet
-		m.again(again)
 	case errors.Is(err, groups.ErrInvalidRequest), errors.Is(err, groups.ErrOtherProtocol), errors.Is(err, groups.ErrInvalidSession):
 		m.world.violate(oracle.NewViolation("refused", "a valid request from %s to %s failed: %v",
 			m.member, m.group, err))

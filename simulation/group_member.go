@@ -134,8 +134,8 @@ func (m *Member) join() {
 	m.starts++
 	m.member, m.epoch, m.lastHeartbeat, m.shares = fmt.Sprintf("%s-%d", m.client.name, m.starts), 0, m.world.scheduler.Now(), nil
 	m.classic, m.incremental = nil, nil
-	switch s := m.world.operator.catalog(); {
-	case (m.mixed || m.group != classicGroup) && s != nil && s.Level >= catalog.KafkaParity && engine.Chance(m.random, 60):
+	switch {
+	case (m.mixed || m.group != classicGroup) && m.world.operator.catalog() != nil && engine.Chance(m.random, 60):
 		m.incremental = &incremental{full: true}
 	case m.group == classicGroup:
 		m.classic = &classic{}
@@ -394,7 +394,7 @@ func (m *Member) commit(then func()) {
 // groupsSettled reports whether every partition has exactly one owner in each group, and is read
 // and committed to its end.
 func (w *World) groupsSettled(ends *Consumer) bool {
-	if s := w.operator.catalog(); len(w.members) == 0 || s == nil || s.Level < catalog.Groups {
+	if s := w.operator.catalog(); len(w.members) == 0 || s == nil {
 		return s != nil
 	}
 	known := len(ends.positions)

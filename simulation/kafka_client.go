@@ -35,8 +35,7 @@ type kafkaCall struct {
 	cancel  func()
 }
 
-// Bootstrap returns the current listener of a random broker. Brokers that run the first release
-// have none.
+// Bootstrap returns the current listener of a random broker.
 func (c *KafkaClient) Bootstrap() catalog.Listener {
 	brokers := c.world.cluster.brokers
 	return brokers[c.random.IntN(len(brokers))].listener()

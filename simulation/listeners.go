@@ -14,14 +14,14 @@ func (b *Broker) gateway() string {
 }
 
 // listener returns the broker's advertised Kafka listener. Each instance has another port, as if it
-// had moved. The first release has no listener. In runs without an earlier release, every third
-// instance of the third broker has none either, as if it were misconfigured: clients must then
-// reach its partitions through the others. A hosted cluster has fixed addresses instead.
+// had moved. In runs without an earlier release, every third instance of the third broker has none,
+// as if it were misconfigured: clients must then reach its partitions through the others. A hosted
+// cluster has fixed addresses instead.
 func (b *Broker) listener() catalog.Listener {
 	if h := b.world.host; h != nil {
 		return h.listeners[b.number]
 	}
-	if b.maxLevel == catalog.FirstLevel || !b.keepsListener() && b.starts%3 == 2 {
+	if !b.keepsListener() && b.starts%3 == 2 {
 		return catalog.Listener{}
 	}
 	return catalog.Listener{Host: b.name, Port: uint16(9000 + b.starts%1000), Advertised: true}
@@ -45,7 +45,7 @@ func (c *Cluster) advertised() bool {
 		state := b.node.Router().Catalog()
 		for _, other := range c.present() {
 			known := state.Nodes[other.identity]
-			if other.dark || state.Level < catalog.NodeLevels || known != nil && known.State == catalog.Gone {
+			if other.dark || known != nil && known.State == catalog.Gone {
 				continue
 			}
 			if known == nil || known.Kafka != other.listener() {

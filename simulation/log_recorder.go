@@ -8,6 +8,7 @@ import (
 
 	"troupe/partitions"
 	"troupe/partitions/batch"
+	"troupe/partitions/catalog"
 	"troupe/partitions/id"
 	"troupe/partitions/replica"
 	"troupe/simulation/internal/disk"
@@ -104,6 +105,9 @@ func (d *logRecorder) Create(p id.Partition, r id.Replica, initial *partitions.C
 
 // Open implements actors.Disk.
 func (d *logRecorder) Open(p id.Partition, r id.Replica) (partitions.Log, error) {
+	if p != catalog.Partition() {
+		d.broker.checkGate("opened a partition")
+	}
 	log, err := d.Logs.Open(p, r)
 	if err != nil {
 		return nil, err

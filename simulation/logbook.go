@@ -75,8 +75,7 @@ func (l logbook) Handle(_ context.Context, r slog.Record) error {
 	return nil
 }
 
-// checkLogged fails the run if a broker logs a quarantine without a cause. Below feature level 20, that
-// is the only sign of one.
+// checkLogged fails the run if a broker logs a quarantine without a cause.
 func (b *Broker) checkLogged(text string) {
 	switch w := b.world; {
 	case w.rollback != nil:

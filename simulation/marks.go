@@ -121,13 +121,13 @@ const (
 	MarkDismissed       // a broker was decommissioned
 	MarkSpareless       // a broker could not be removed, because too few would remain
 	MarkHalfUpgraded    // a cluster had two versions after the faults ended, and was then upgraded
+	MarkOldRaised       // a leader proposed to raise an old catalog to catalog.MinLevel
 	MarkRedirected      // a Kafka consumer was sent to a follower in its rack
 	MarkFollowerRead    // a follower served records
 
 	// The marks of runs with queues and several brokers.
 	MarkQueueLockInherited // a leader accepted an acknowledgement for a lock of an earlier term
 	MarkQueueInstalled     // a snapshot with the state of queues replaced a log
-	MarkQueueUpgraded      // queues started under load, after the feature level had risen
 
 	// The marks of runs with the schema registry and several brokers.
 	MarkSchemaInstalled // a snapshot with schemas replaced a log
@@ -136,8 +136,7 @@ const (
 	MarkTierInstalled // a snapshot that refers to tiered records replaced a log
 
 	// The marks of runs with real files and several brokers.
-	MarkJournalLost     // a journal was damaged beyond use, or removed
-	MarkJournalUpgraded // a broker began to use the journal under load, after the feature level had risen
+	MarkJournalLost // a journal was damaged beyond use, or removed
 
 	// The marks of runs with compaction.
 	MarkCompacted        // a replica installed a manifest with a higher compacted end
@@ -218,11 +217,11 @@ var markNames = [markKinds]string{
 	"journal-commit", "journal-full", "journal-reused", "journal-replayed", "journal-obsolete", "journal-crash",
 	"journal-damaged",
 	"installed", "install-finished", "stale-answer", "replaced", "hole-filled", "caught-up", "withheld",
-	"moved", "led-on-moving", "dismissed", "spareless", "half-upgraded", "redirected", "follower-read",
-	"queue-lock-inherited", "queue-installed", "queue-upgraded",
+	"moved", "led-on-moving", "dismissed", "spareless", "half-upgraded", "old-raised", "redirected", "follower-read",
+	"queue-lock-inherited", "queue-installed",
 	"schema-installed",
 	"tier-installed",
-	"journal-lost", "journal-upgraded",
+	"journal-lost",
 	"compacted", "spilled", "segment-kept", "segments-merged", "purged", "keyless-kept", "keyless-refused",
 	"policy-switched", "pass-forced", "table-read", "compacted-damaged", "compacted-at-rest", "queue-compacted",
 	"pulled", "compacted-repaired",
@@ -263,7 +262,7 @@ func (m Mark) tiered() bool { return strings.HasPrefix(m.String(), "tier-") }
 
 // journaled reports whether the mark needs the journal, which only wal has.
 func (m Mark) journaled() bool {
-	return m >= MarkJournalCommit && m <= MarkJournalDamaged || m == MarkJournalLost || m == MarkJournalUpgraded
+	return m >= MarkJournalCommit && m <= MarkJournalDamaged || m == MarkJournalLost
 }
 
 // Marks counts how often each mark was reached.

@@ -72,7 +72,7 @@ func (x *migrationWorkload) timeout() time.Duration {
 	return x.world.options.Patience + 200*time.Millisecond
 }
 
-// start starts the clients. They are idle until the feature level allows a mirror.
+// start starts the clients.
 func (x *migrationWorkload) start() {
 	w := x.world
 	if !w.options.Mirrors {

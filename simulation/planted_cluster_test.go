@@ -68,6 +68,27 @@ var plantedAmongSeveral = []bug{
 		nodes:   "3",
 	},
 	{
+		name: "a broker serves from an old catalog",
+		changes: []change{
+			{"actors/catalog_min_level.go", "if state.Level >= catalog.MinLevel {", "if true {"},
+			{"actors/catalog_replicas.go", "s == nil || s.Level < catalog.MinLevel ||", "s == nil ||"},
+		},
+		found: []string{"below-min-level"},
+		nodes: "3", length: "1ms",
+	},
+	{
+		name: "the raise of an old catalog waits for a lost broker",
+		changes: []change{{"actors/catalog_min_level.go", "len(blockers) > 0 {", `len(blockers) > 0 || func() (down bool) {
+		for n := range state.Nodes {
+			m, _ := view.Member(n)
+			down = down || !m.Alive
+		}
+		return down
+	}() {`}},
+		found: []string{"not-live"},
+		nodes: "3", length: "1ms",
+	},
+	{
 		name:    "a pace of catching up that is never renewed",
 		changes: []change{{"actors/internal/catchup/quota.go", "p.left.Store(left)", "p.left.Store(min(left, 0))"}},
 		found:   []string{"not-live"},

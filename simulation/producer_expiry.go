@@ -19,7 +19,7 @@ func (w *World) expireProducers(admin *Admin) {
 	}
 	w.trace.Event("run", "expire", "idle producers")
 	req := &protocol.ClusterSettingsRequest{Settings: map[string]string{catalog.ProducerIDExpiration: "1"}}
-	admin.client.Call(req, time.Second, func(protocol.Message, error) {}) // it fails below feature level 10
+	admin.client.Call(req, time.Second, func(protocol.Message, error) {})
 	w.scheduler.Run(w.scheduler.Now()+2*time.Second, w.over)
 	for _, p := range w.livePartitions() {
 		w.compareProducers(p)

@@ -5,13 +5,11 @@ import (
 	"maps"
 	"slices"
 	"strconv"
-	"strings"
 	"time"
 
 	"github.com/twmb/franz-go/pkg/kmsg"
 
 	"troupe/gateway/protocol"
-	"troupe/partitions/catalog"
 	"troupe/partitions/id"
 	"troupe/simulation/internal/engine"
 	"troupe/simulation/oracle"
@@ -23,9 +21,6 @@ type queueAdmin struct {
 	queue    *simulatedQueue
 	client   *Client
 	kafka    *KafkaClient
-	// unattributed is set once the catalog was seen without the user that chose the dead-letter topic.
-	unattributed bool
-	choosing     bool // it is choosing that topic again
 }
 
 func (x *queueWorkload) newQueueAdmin(q *simulatedQueue) *queueAdmin {
@@ -121,48 +116,6 @@ func (a *queueAdmin) setNatively(settings map[string]string, done func()) {
 			return
 		}
 		finish(m, err)
-	})
-}
-
-// unknownChooser is part of the refusal of a topic by a queue whose dead-letter topic was chosen below
-// feature level QueueKeys. Both protocols report it as an invalid request.
-const unknownChooser = "does not know who chose its dead-letter topic"
-
-// handlesRefusal reports whether an error message is that refusal, and justified. The administrator then
-// follows its advice, after which the queue must get its topics.
-func (a *queueAdmin) handlesRefusal(message string) bool {
-	x, w := a.workload, a.workload.world
-	if !strings.Contains(message, unknownChooser) || len(w.options.Earlier) == 0 || w.options.EarlierLevel >= catalog.QueueKeys {
-		return false
-	}
-	w.compaction.topic(x.jobs.ID) // keeps the newest catalog
-	a.unattributed = a.unattributed || lacksChooser(w.compaction.catalog, a.queue.name)
-	if a.unattributed && !a.choosing {
-		a.choosing = true
-		x.busy++
-		a.chooseDeadLetters()
-	}
-	return a.unattributed
-}
-
-// lacksChooser reports whether a queue has a dead-letter topic without the user that chose it, at a feature
-// level that requires one.
-func lacksChooser(s *catalog.State, queue string) bool {
-	return s != nil && s.Level >= catalog.SafeDefaults && s.DeadLetterUsers.At(queue) == nil &&
-		s.GroupSettings.At(queue)[catalog.QueueDeadLetterTopic] != ""
-}
-
-// chooseDeadLetters names the queue's dead-letter topic again, which ends a busy period. It waits for that
-// topic, which the request would otherwise create.
-func (a *queueAdmin) chooseDeadLetters() {
-	x := a.workload
-	if x.dead == nil {
-		x.after(retryWithin, a.chooseDeadLetters)
-		return
-	}
-	a.setNatively(map[string]string{catalog.QueueDeadLetterTopic: deadLetterTopic}, func() {
-		x.world.trace.Event(a.client.name, "chooses", "the dead-letter topic of %s again", a.queue.name)
-		x.busy, a.choosing = x.busy-1, false
 	})
 }
 

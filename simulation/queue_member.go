@@ -129,9 +129,8 @@ func (m *shareMember) heartbeat(at catalog.Listener) {
 			w.marks.count(MarkQueueMemberExpired)
 			m.epoch = openingEpoch
 		case errKafkaInvalidRequest, errKafkaServer:
-			if why := *cmp.Or(r.(*kmsg.ShareGroupHeartbeatResponse).ErrorMessage, new("")); !m.queue.admin.handlesRefusal(why) {
-				w.violate(oracle.NewViolation("refused", "a valid heartbeat from %s failed: %v: %s", m.name, err, why))
-			}
+			why := *cmp.Or(r.(*kmsg.ShareGroupHeartbeatResponse).ErrorMessage, new(""))
+			w.violate(oracle.NewViolation("refused", "a valid heartbeat from %s failed: %v: %s", m.name, err, why))
 		}
 		x.after(200*time.Millisecond, func() { m.heartbeat(m.heartbeats.Bootstrap()) })
 	})

@@ -89,9 +89,7 @@ func (k *nativeWorker) acknowledge(acks []pendingAck) {
 
 // failed records the error of a whole request.
 func (k *nativeWorker) failed(acks []pendingAck, err error) {
-	if !k.queue.admin.handlesRefusal(err.Error()) {
-		k.workload.world.checkError(k.workload.jobs, err)
-	}
+	k.workload.world.checkError(k.workload.jobs, err)
 	outcome := oracle.OutcomeUnknown
 	if outcomeOf(err) == protocol.NotDone {
 		outcome = oracle.OutcomeFailed
@@ -157,9 +155,7 @@ func (k *nativeWorker) acquire(acks []pendingAck) {
 func (k *nativeWorker) delivered(d *protocol.Delivery, invoked time.Duration) {
 	x, p := k.workload, id.Partition{Topic: d.TopicID, Number: d.Partition}
 	if d.Err != nil {
-		if !k.queue.admin.handlesRefusal(d.Err.Error()) {
-			x.world.checkPartitionError(p, x.jobs, d.Err)
-		}
+		x.world.checkPartitionError(p, x.jobs, d.Err)
 		k.client.moveOn()
 	}
 	for _, a := range d.Acquired {

@@ -58,7 +58,7 @@ func (o *Options) enableQueues(r *rand.Rand) {
 	if !o.Compaction && o.Transactions.Producers == 0 {
 		// Every delivery and acknowledgement is a write, which multiplies the storage steps.
 		o.DiskCrash, o.DiskError = o.DiskCrash/3, o.DiskError/3
-		o.UpgradeEvery /= 8 // queues start after the last upgrade
+		o.UpgradeEvery /= 8 // most of the run is at the newest level
 	}
 }
 

@@ -17,7 +17,7 @@ import (
 // inheritInSomeRuns gives the jobs topic of half the runs the cluster's retention, which is shorter than
 // many of their locks and delays.
 func (w *World) inheritInSomeRuns(topic string, a *requestedRetention) {
-	if topic != jobsTopic || w.host != nil || w.cluster.initialLevel() < catalog.KafkaParity {
+	if topic != jobsTopic || w.host != nil {
 		return
 	}
 	if r := w.streams.Named("inherited retention"); engine.Chance(r, 50) {

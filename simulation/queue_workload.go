@@ -35,7 +35,7 @@ type queueWorkload struct {
 	// states has the state of all queues of a partition after each entry.
 	states map[appliedEntry]queueTableCopy
 
-	started  bool // the feature level allows queues, and the clients run
+	started  bool // the clients run
 	draining bool // workers accept every record that can succeed
 	stopped  bool
 	busy     int // unfinished operations of administrators, and stalled members
@@ -110,31 +110,22 @@ func (x *queueWorkload) timeout() time.Duration {
 	return x.world.options.Patience + 500*time.Millisecond
 }
 
-// start starts the producer, and the other clients as soon as the feature level allows queues.
+// start starts the producer, and the other clients as soon as a broker is up.
 func (x *queueWorkload) start() {
 	if x.enabled() {
 		x.produce(x.world.newClient("job-producer"))
 		x.trim(&Trimmer{world: x.world, client: x.admin.client, random: x.random})
-		x.awaitLevel(false)
+		x.startQueues()
 	}
 }
 
-func (x *queueWorkload) awaitLevel(waited bool) {
-	w := x.world
-	s := w.operator.catalog()
-	if s == nil || s.Level < catalog.Queues {
-		// This request must not produce data that a broker of an earlier release cannot read.
-		req := &protocol.AcquireRequest{Queue: "premature", Topics: []string{jobsTopic}, MaxRecords: 1}
-		x.admin.client.Call(req, x.timeout(), func(protocol.Message, error) {
-			x.after(400*time.Millisecond, func() { x.awaitLevel(waited || s != nil) })
-		})
+func (x *queueWorkload) startQueues() {
+	s := x.world.operator.catalog()
+	if s == nil {
+		x.after(400*time.Millisecond, x.startQueues)
 		return
 	}
-	x.schedule.enabled = x.schedule.enabled && s.Level >= catalog.Scheduling
 	x.started = true
-	if waited && w.load && w.several() {
-		w.marks.count(MarkQueueUpgraded)
-	}
 	x.startQueue("steady", steadyQueue, s.Level)
 	if engine.Chance(x.random, 60) {
 		x.startQueue("rewound", rewoundQueue, s.Level)
@@ -241,7 +232,7 @@ const queueTimeout = settleTimeout
 // finish runs after the faults. The workers must drain every queue, and all histories must be valid.
 func (x *queueWorkload) finish() bool {
 	w := x.world
-	if !x.enabled() || w.cluster.newestLevel() < catalog.Queues {
+	if !x.enabled() {
 		return true
 	}
 	w.trace.Event("run", "drain", "all queues")
@@ -266,14 +257,6 @@ func (x *queueWorkload) finish() bool {
 	x.stopped = true
 	w.violate(x.check())
 	return !w.over()
-}
-
-// newestLevel returns the highest feature level that a broker knows of.
-func (c *Cluster) newestLevel() id.Level {
-	if s := c.world.operator.catalog(); s != nil {
-		return s.Level
-	}
-	return 0
 }
 
 // undrained asks for the status of every partition that is not drained yet. It returns their last

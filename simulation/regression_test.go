@@ -23,9 +23,6 @@ func wantPass(t *testing.T, seed uint64, nodes int) {
 // sound one.
 func TestCompactionEndsAtAStuckTransaction(t *testing.T) { wantPass(t, 113400176, 1) }
 
-// A queue gets its dead-letter topic at feature level 9, and its first topic only at level 31, with an ACL.
-func TestDeadLetterTopicIsChosenAgainAfterAnUpgrade(t *testing.T) { wantPass(t, 113300360, 4) }
-
 // A restored catalog leader commits a reassignment that the abandoned history had replaced.
 func TestRestoredTailReassignsWithAUsedID(t *testing.T) { wantPass(t, 113300137, 5) }
 

@@ -60,7 +60,7 @@ func (x *renameWorkload) repeat(client string, within time.Duration, turn func()
 		if !w.load || x.excused() {
 			return
 		}
-		if x.catalog.Level >= catalog.SafeDeletion && x.catalog.DeletedRetention() > 0 && w.plan.Turn(client) {
+		if x.catalog.DeletedRetention() > 0 && w.plan.Turn(client) {
 			turn()
 		}
 		x.repeat(client, within, turn)

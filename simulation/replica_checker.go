@@ -429,6 +429,9 @@ func (l *ReplicaChecker) leads(log *recordedLog, term id.Term) {
 	}
 	g.leaders[term], g.leader, g.inheriting = r, r, false
 	l.world.recordElection(p, r, term)
+	if p == catalog.Partition() {
+		l.world.cluster.disturbRaise(200 * time.Millisecond)
+	}
 	for later := range g.leaders { // any order: only existence matters
 		if later > term {
 			return // elected by late votes, so it may lack what later terms have committed

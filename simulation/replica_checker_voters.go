@@ -54,17 +54,19 @@ func (l *ReplicaChecker) recordReplicationFactor(p id.Partition, replicas int) {
 // commandTime is longer than a catalog command can stay in flight before it is decided.
 const commandTime = 15 * time.Second
 
-// recordCommands records the replicas that the catalog commands in a batch remove.
+// recordCommands records the replicas that the catalog commands in a batch remove, and reports a raise.
 func (l *ReplicaChecker) recordCommands(b []byte) {
 	records, _ := batch.Decode(nil, b, 1<<20)
 	for _, record := range records {
-		if c, err := catalog.Decode(record.Value); err == nil {
-			if assign, ok := c.(catalog.Assign); ok {
-				l.recordReplicationFactor(assign.Partition, len(assign.Nodes))
-				for _, r := range assign.Replace {
-					l.world.damageMap.writeOff(assign.Partition, r)
-				}
+		command, _ := catalog.Decode(record.Value)
+		switch c := command.(type) {
+		case catalog.Assign:
+			l.recordReplicationFactor(c.Partition, len(c.Nodes))
+			for _, r := range c.Replace {
+				l.world.damageMap.writeOff(c.Partition, r)
 			}
+		case catalog.Raise:
+			l.world.cluster.raiseProposed(c.Level)
 		}
 	}
 }

@@ -33,13 +33,13 @@ func (w *World) requestedRetention(topic string) requestedRetention {
 	compaction := w.requestedCompaction(topic)
 	// The first release has no retention, and scenarios need their records to stay. A topic that
 	// switches between compact and delete has no limits, which would apply only part of the time.
-	if w.cluster.initialLevel() < catalog.Retention || w.options.TrimEvery == 0 || compaction.legacy || topic == inputTopic ||
+	if w.topicLevel(topic) < catalog.Retention || w.options.TrimEvery == 0 || compaction.legacy || topic == inputTopic ||
 		topic == deadLetterTopic || w.isMirrorTopic(topic) || isContested(topic) ||
 		compaction.switched && compaction.policy == policyCompact {
 		return a
 	}
 	r := w.streams.Named("retention of " + topic)
-	a.viaKafka = strings.HasPrefix(topic, "steady-") && engine.Chance(r, 50) && w.cluster.initialLevel() >= catalog.KafkaParity
+	a.viaKafka = strings.HasPrefix(topic, "steady-") && engine.Chance(r, 50) && w.topicLevel(topic) >= catalog.KafkaParity
 	kind := r.IntN(100)
 	if kind < 30 {
 		a.millis = int64(engine.Between(r, 1000, 8000))
@@ -47,7 +47,7 @@ func (w *World) requestedRetention(topic string) requestedRetention {
 	if kind >= 25 && kind < 45 {
 		a.bytes = int64(engine.Between(r, 1<<12, 1<<17))
 	}
-	if w.cluster.initialLevel() >= catalog.KafkaParity && engine.Chance(r, 5) {
+	if w.topicLevel(topic) >= catalog.KafkaParity && engine.Chance(r, 5) {
 		a.millis, a.bytes = min(a.millis, 0), min(a.bytes, 0)
 	}
 	w.inheritInSomeRuns(topic, &a)

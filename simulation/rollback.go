@@ -77,7 +77,7 @@ func newRollback(w *World, random *rand.Rand) *rollback {
 func (w *World) isWhole() bool {
 	s := w.operator.catalog()
 	damaged := func(p id.Partition) bool { return w.damageMap.unhealthy(p) > 0 }
-	return w.long == nil && s != nil && s.Level >= catalog.Integrity && len(w.cluster.lostNodes(s)) == 0 &&
+	return w.long == nil && s != nil && len(w.cluster.lostNodes(s)) == 0 &&
 		w.operator.activeBrokers() == len(w.cluster.present()) && !slices.ContainsFunc(w.livePartitions(), damaged)
 }
 

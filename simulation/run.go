@@ -7,6 +7,7 @@ import (
 	"strconv"
 	"time"
 
+	"troupe/partitions/catalog"
 	"troupe/partitions/id"
 	"troupe/simulation/internal/engine"
 	"troupe/simulation/internal/fault"
@@ -164,6 +165,9 @@ func newWorld(c Config) *World {
 	if c.calm {
 		w.options.calm()
 	}
+	if o := &w.options; len(o.Earlier) > 0 && o.EarlierLevel < catalog.MinLevel {
+		o.OldLevel, o.Earlier = o.EarlierLevel, nil
+	}
 	w.replicas, w.damageMap, w.operator = newReplicaChecker(w), newDamageMap(w), newOperator(w)
 	w.cluster = newCluster(w)
 	for _, x := range workloads {
@@ -178,6 +182,9 @@ func newWorld(c Config) *World {
 func (w *World) runPhases(length time.Duration) {
 	w.long = newLongRun(w, length)
 	w.trace.Event("run", "setup", "%+v", w.options)
+	if w.options.OldLevel != 0 {
+		w.cluster.storeOldCatalog()
+	}
 	if w.options.RoughBirth {
 		w.injecting = true
 		w.cluster.Trouble()

@@ -13,6 +13,7 @@ import (
 
 	"troupe/gateway/access"
 	"troupe/partitions/catalog"
+	"troupe/partitions/id"
 	"troupe/simulation/internal/fault"
 	"troupe/simulation/leaks"
 	"troupe/simulation/oracle"
@@ -51,17 +52,23 @@ func everyPromiseIsKept(t *testing.T, seeds uint64, realDisk bool) {
 	}
 }
 
-// TestCompactionAfterABrokerIsLostDuringAnUpgrade replays a seed in which a broker loses its disk
-// before the feature level has risen. Its former node ID holds the level back until it is removed.
-func TestCompactionAfterABrokerIsLostDuringAnUpgrade(t *testing.T) {
+// TestOldCatalogsAreRaised runs the first seed that starts from the catalog of each old release.
+func TestOldCatalogsAreRaised(t *testing.T) {
 	testenv.Long(t)
 	if !apart(t) {
 		return
 	}
-	c := Config{Seed: 37200853, Nodes: 4, Mirrors: MirrorsNever, Tiering: TieringNever}
-	must(t, streamsEntry.SetMode(&c, "never"))
-	if r := Run(c); r.Violation != nil {
-		t.Errorf("%v\nreplay: %s", r.Violation, r.Replay())
+	c := Config{Nodes: 3, Length: time.Second, Compaction: CompactionNever}
+	options := drawnOptions(c, 400)
+	for _, level := range []id.Level{1, 3, 9, 15, 19, 25} {
+		seed := slices.IndexFunc(options, func(o Options) bool { return o.OldLevel == level })
+		if seed < 0 {
+			t.Fatalf("no seed starts from level %d", level)
+		}
+		c.Seed = uint64(seed)
+		if r := Run(c); r.Violation != nil || r.Marks[MarkOldRaised] == 0 {
+			t.Errorf("%d raises: %v\nreplay: %s", r.Marks[MarkOldRaised], r.Violation, r.Replay())
+		}
 	}
 }
 

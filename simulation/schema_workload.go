@@ -56,8 +56,7 @@ func (o *Options) enableSchemas(r *rand.Rand) {
 	o.Schemas = SchemaOptions{Clients: engine.Between(r, 4, 8), LogBytes: 1 << engine.Between(r, 9, 12)}
 	// The registry's log must be trimmed often, so that restarts and lagging replicas need snapshots.
 	o.SegmentBytes, o.Checkpoint = min(o.SegmentBytes, 8<<10), min(o.Checkpoint, 16<<10)
-	// The registry starts only after the last upgrade.
-	o.UpgradeEvery = min(o.UpgradeEvery, time.Second)
+	o.UpgradeEvery = min(o.UpgradeEvery, time.Second) // most of the run is at the newest level
 	if engine.Chance(r, 50) {
 		o.Earlier = nil
 	}
@@ -112,7 +111,7 @@ func (x *schemaWorkload) after(limit time.Duration, f func()) {
 	x.world.scheduler.At(x.scope, time.Duration(x.random.Int64N(int64(limit))), f)
 }
 
-// start starts the clients. Their requests fail until the feature level allows the registry.
+// start starts the clients.
 func (x *schemaWorkload) start() {
 	for i := range x.world.options.Schemas.Clients {
 		c := &schemaClient{schemaWorkload: x, name: "schema-client-" + strconv.Itoa(i)}

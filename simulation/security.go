@@ -163,13 +163,8 @@ func (g guest) may(s *catalog.Security) bool {
 }
 
 // Test logs two users in at every broker, and then deletes one user and the other's ACL. Soon
-// after, neither may have access on its existing connections. The test is skipped if a lost broker
-// keeps the feature level too low for users.
+// after, neither may have access on its existing connections.
 func (a *securityAdmin) Test() {
-	if a.world.operator.catalog().Level < catalog.Access {
-		a.tested = true
-		return
-	}
 	salted := access.SaltedPassword(catalog.ScramSHA256, guestPassword, guestSalt, catalog.MinIterations)
 	deleted, ruled := userGrant("deleted", salted), ruleGrant("ruled")
 	all := []*grant{deleted, ruleGrant("deleted"), userGrant("ruled", salted), ruled}

@@ -44,7 +44,6 @@ type streamsMember struct {
 const (
 	kafkaUnknownTopic       = 3
 	kafkaCoordinatorLoading = 14
-	kafkaUnsupportedVersion = 35
 	kafkaStaleEpoch         = 113
 )
 
@@ -136,7 +135,7 @@ func (m *streamsMember) beat() {
 		req.ActiveTasks, req.StandbyTasks = encodeTasks(m.current.active), encodeTasks(m.current.standby)
 		req.WarmupTasks = encodeTasks(nil)
 	}
-	sent, available := m.world.scheduler.Now(), p.workload.available
+	sent := m.world.scheduler.Now()
 	m.inFlight, m.listed = true, false
 	m.client.Ask(m.coordinator, req, memberTimeout, func(r kmsg.Response, err error) {
 		switch resp, _ := r.(*kmsg.StreamsGroupHeartbeatResponse); {
@@ -149,7 +148,7 @@ func (m *streamsMember) beat() {
 		case resp.ErrorCode == 0:
 			m.succeeded(sent, resp)
 		default:
-			m.failed(sent, available, resp)
+			m.failed(sent, resp)
 		}
 	})
 }
@@ -187,9 +186,8 @@ func (m *streamsMember) beatAfter(wait time.Duration) {
 }
 
 // failed handles an error code. Kafka Streams stops at all that it neither retries nor rejoins
-// after, so these need a cause. available says whether the cluster had streams groups before the
-// request.
-func (m *streamsMember) failed(sent time.Duration, available bool, resp *kmsg.StreamsGroupHeartbeatResponse) {
+// after, so these need a cause.
+func (m *streamsMember) failed(sent time.Duration, resp *kmsg.StreamsGroupHeartbeatResponse) {
 	p, code := m.process, resp.ErrorCode
 	switch {
 	case code == kafkaNotCoordinator, code == kafkaCoordinatorLoading:
@@ -203,10 +201,8 @@ func (m *streamsMember) failed(sent time.Duration, available bool, resp *kmsg.St
 		m.epoch, m.target, m.current, m.closing, m.closed = 0, taskAssignment{}, taskAssignment{}, false, false
 		m.stay = m.stay.next()
 		m.after(m.world.options.Pace, m.beat)
-	case code == kafkaUnsupportedVersion && !available,
-		// An earlier member with its instance id may still seem alive, or its join may have been
-		// delayed.
-		(code == kafkaUnreleasedInstance || code == kafkaFencedInstance) && p.static && p.starts > 1:
+	case (code == kafkaUnreleasedInstance || code == kafkaFencedInstance) && p.static && p.starts > 1:
+		// An earlier member with its instance id may still seem alive, or its join may have been delayed.
 		m.world.trace.Event(p.name, "fails", "with error code %d", code)
 		p.crash(2 * time.Second)
 	default:

@@ -24,7 +24,7 @@ var streamsEntry = &Workload{
 		x := newStreamsWorkload(w)
 		h.owners.add(topicOwner{isStreamsTopic, &x.topics})
 		h.start.add(x.start)
-		h.upgraded.add(x.upgraded)
+		h.upgraded.add(x.awaitRest)
 		h.finish.add(x.finish)
 		h.describe.add(x.describe)
 	},
@@ -44,7 +44,7 @@ func (o *Options) enableStreams(r *rand.Rand) {
 		Processes: engine.Between(r, 2, 4), Sources: engine.Between(r, 1, o.Topics),
 		Stateful: int32(engine.Between(r, 1, 3)),
 	}
-	o.UpgradeEvery = min(o.UpgradeEvery, 2*time.Second) // members can join only after the last upgrade
+	o.UpgradeEvery = min(o.UpgradeEvery, 2*time.Second) // most of the run is at the newest level
 }
 
 // The application has two subtopologies. The first reads shared topics, which may grow or be
@@ -64,14 +64,12 @@ func isStreamsTopic(name string) bool { return name == repartitionTopic || name 
 // streamsWorkload runs a Kafka Streams application with group.protocol=streams, and its
 // administrator.
 type streamsWorkload struct {
-	world     *World
-	random    *rand.Rand
-	admin     *Admin
-	history   *taskHistory
-	processes []*streamsProcess
-	topics    []*Topic // the internal topics that brokers have created
-	// available is set once a broker has had the feature level of streams groups.
-	available  bool
+	world      *World
+	random     *rand.Rand
+	admin      *Admin
+	history    *taskHistory
+	processes  []*streamsProcess
+	topics     []*Topic // the internal topics that brokers have created
 	configured bool
 	stopped    bool
 	// restAwaited is when the run last began to wait for the group to settle.
@@ -121,7 +119,7 @@ func (x *streamsWorkload) after(limit time.Duration, f func()) {
 	})
 }
 
-// start starts the processes. They fail and restart until the feature level allows streams groups.
+// start starts the processes.
 func (x *streamsWorkload) start() {
 	w, name := x.world, "streams-admin"
 	x.admin = &Admin{world: w, client: w.newClient(name), kafka: w.newKafkaClient(name), random: x.random}
@@ -135,14 +133,13 @@ func (x *streamsWorkload) start() {
 	}
 }
 
-// watchCatalog follows the feature level, and tells the other checkers of new internal topics.
+// watchCatalog tells the other checkers of new internal topics.
 func (x *streamsWorkload) watchCatalog() {
 	x.after(200*time.Millisecond, x.watchCatalog)
 	w, s := x.world, x.world.operator.catalog()
-	if s == nil || s.Level < catalog.StreamsGroups {
+	if s == nil {
 		return
 	}
-	x.available = true
 	for _, name := range []string{repartitionTopic, changelogTopic} {
 		switch t := s.Topic(id.Topic(name)); {
 		case t == nil && s.DefaultReplicas() == 1:
@@ -169,7 +166,7 @@ func (x *streamsWorkload) allowShortSessions() {
 		return
 	}
 	brokers := x.world.cluster.brokers
-	if b := brokers[x.random.IntN(len(brokers))]; x.available && b.Up() {
+	if b := brokers[x.random.IntN(len(brokers))]; b.Up() {
 		set := map[string]string{catalog.StreamsMinSessionTimeout: strconv.Itoa(minStreamsSession)}
 		b.router().AlterSettings(catalog.AlterSettings{Scope: catalog.ScopeCluster, Set: set}, func(error) {})
 	}
@@ -222,21 +219,9 @@ func (x *streamsWorkload) administer() {
 	})
 }
 
-// upgraded runs after the faults. The group must settle, unless a lost broker holds the level back.
-func (x *streamsWorkload) upgraded() bool {
-	if !x.available && x.world.cluster.newestLevel() < catalog.StreamsGroups {
-		x.stop()
-		return true
-	}
-	return x.awaitRest()
-}
-
 // finish runs after brokers may have been lost for good. The group must replace a restarted
 // process.
 func (x *streamsWorkload) finish() bool {
-	if x.stopped {
-		return true
-	}
 	defer x.stop()
 	x.processes[x.random.IntN(len(x.processes))].close(0)
 	return x.awaitRest()

@@ -14,13 +14,13 @@ import (
 // firstColdReader is the number of the first of two consumers that only runs with tiering have.
 const firstColdReader = firstTableReader - 2
 
-// setBucket sets the cluster's bucket as soon as the feature level allows it.
+// setBucket sets the cluster's bucket as soon as a broker accepts it.
 func (c *tieringChecker) setBucket() {
 	w := c.world
 	if !w.options.Tiering.enabled() || c.hasBucket() {
 		return
 	}
-	if b := w.cluster.brokers[c.random.IntN(len(w.cluster.brokers))]; b.Up() && c.catalog.Level >= catalog.Tiering {
+	if b := w.cluster.brokers[c.random.IntN(len(w.cluster.brokers))]; b.Up() {
 		set := map[string]string{catalog.RemoteStorageURL: simulatedBucket}
 		b.router().AlterSettings(catalog.AlterSettings{Scope: catalog.ScopeCluster, Set: set}, func(error) {})
 	}

@@ -68,8 +68,7 @@ func (o *Options) enableTiering(r *rand.Rand) {
 		// An upload needs a partition's leader and the catalog's to stay up for many steps.
 		o.DiskCrash, o.DiskError = o.DiskCrash/2, o.DiskError/2
 	}
-	// Uploads start only after the last upgrade.
-	o.UpgradeEvery = min(o.UpgradeEvery, time.Second)
+	o.UpgradeEvery = min(o.UpgradeEvery, time.Second) // most of the run is at the newest level
 	if engine.Chance(r, 50) {
 		o.Earlier = nil
 	}

@@ -81,9 +81,7 @@ func (c *tieringChecker) whyUnfinished() string {
 				return fmt.Sprintf("%v %s (log start %d, %+v, settings %v)", p, why, h.start, h.tiered().State, t.Settings)
 			}
 			listed := h.tiered().keys(p)
-			orphans = slices.DeleteFunc(orphans, func(key string) bool {
-				return slices.Contains(listed, key) || c.predatesOwner(p, key, h.tiered().State.Name)
-			})
+			orphans = slices.DeleteFunc(orphans, func(key string) bool { return slices.Contains(listed, key) })
 		}
 	}
 	if len(orphans) > 0 {
@@ -108,14 +106,6 @@ func (c *tieringChecker) mayBeBehindBucket() bool {
 		}
 	}
 	return false
-}
-
-// predatesOwner reports whether an object was uploaded before the upgrade that gave the bucket an owner.
-// No leader can prove that it is this cluster's, so only the operator may delete it. A manifest still has
-// to go once a newer one is committed.
-func (c *tieringChecker) predatesOwner(p id.Partition, key string, committed tier.Name) bool {
-	name, manifest, ok := tierLocation(p).ParseKey(key)
-	return ok && (!manifest || name.After(committed)) && name.Owner() == 0 && c.catalog.Ownership.Last().Owner > 0
 }
 
 // outlivedPurge reports whether an object appeared after its deleted topic's prefix was empty, and the

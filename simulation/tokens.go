@@ -32,7 +32,7 @@ const tokenTestTime = 9 * time.Second
 // phase, so it changes no earlier event of a seed.
 func (w *World) testTokens() {
 	random := w.streams.Named("tokens")
-	if w.over() || !engine.Chance(random, 20) || w.operator.catalog().Level < catalog.OIDC {
+	if w.over() || !engine.Chance(random, 20) {
 		return
 	}
 	w.trace.Event("run", "tokens", "clients log in with tokens")

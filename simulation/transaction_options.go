@@ -61,7 +61,7 @@ func (o *Options) enableTransactions(r *rand.Rand) {
 	// steps. Most transactions would fail at the usual rates.
 	o.DiskCrash, o.DiskError, o.SlowDisk = o.DiskCrash/4, o.DiskError/4, o.SlowDisk/2
 	if !o.Compaction {
-		o.UpgradeEvery /= 8 // transactions start after the last upgrade
+		o.UpgradeEvery /= 8 // most of the run is at the newest level
 	}
 }
 

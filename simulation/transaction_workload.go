@@ -10,7 +10,6 @@ import (
 	"troupe/gateway/protocol"
 	"troupe/partitions"
 	"troupe/partitions/batch"
-	"troupe/partitions/catalog"
 	"troupe/partitions/groups"
 	"troupe/partitions/id"
 	"troupe/simulation/internal/engine"
@@ -34,7 +33,7 @@ type transactionWorkload struct {
 	batches map[string]*sentBatch         // by their encoded records
 	copies  map[oracle.Value]*transaction // the transaction that has committed each input's copy
 
-	started  bool // the feature level allows transactions, and the clients run
+	started  bool // the clients run
 	draining bool // each producer commits one last transaction
 	stopped  bool
 }
@@ -67,13 +66,13 @@ func (x *transactionWorkload) after(limit time.Duration, f func()) {
 	x.world.scheduler.At(x.admin.client.instance, time.Duration(x.random.Int64N(int64(limit))), f)
 }
 
-// start starts the clients as soon as the feature level allows transactions.
+// start starts the clients as soon as a broker is up.
 func (x *transactionWorkload) start() {
 	w := x.world
 	if !x.enabled() || x.started {
 		return
 	}
-	if s := w.operator.catalog(); s == nil || s.Level < catalog.Transactions {
+	if w.operator.catalog() == nil {
 		x.after(200*time.Millisecond, x.start)
 		return
 	}

@@ -61,7 +61,7 @@ func (x *undeleteWorkload) administer() {
 	}
 	w.scheduler.At(x.scope, time.Duration(engine.Between(x.random, 20, 800))*time.Millisecond, x.administer)
 	b := w.cluster.brokers[x.random.IntN(len(w.cluster.brokers))]
-	if !b.Up() || x.catalog.Level < catalog.Undo {
+	if !b.Up() {
 		return
 	}
 	if x.catalog.DeletedRetention() == 0 && w.load {

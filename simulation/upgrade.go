@@ -11,10 +11,10 @@ import (
 	"troupe/simulation/internal/fault"
 )
 
-// In some runs, some brokers run an earlier release when the cluster is created, and reject what
+// In some runs, some brokers run the last release when the cluster is created, and reject what
 // that release rejects. They are upgraded one by one, under load and at the end. No broker may
 // encounter data that requires a newer version (see logbook). Once all are upgraded, the cluster's
-// feature level rises.
+// feature level rises. An older release is represented only by its catalog: see old_catalog.go.
 
 // drawEarlier draws the brokers that start with an earlier release.
 func drawEarlier(r *rand.Rand, nodes int) []int {
@@ -48,14 +48,6 @@ func (c *Cluster) initialLevel() id.Level {
 		return c.world.options.EarlierLevel
 	}
 	return catalog.NewestLevel
-}
-
-// gossipLevel returns the feature level that a broker announces. The first release announces none.
-func (b *Broker) gossipLevel() id.Level {
-	if b.maxLevel == catalog.FirstLevel {
-		return 0
-	}
-	return b.maxLevel
 }
 
 // upgrade upgrades one broker that runs an earlier release, if any is left. A running broker is
@@ -109,24 +101,6 @@ func (c *Cluster) raised() bool {
 		return true
 	}
 	return !slices.ContainsFunc(c.present(), func(b *Broker) bool { return b.node.Router().Catalog().Level != catalog.NewestLevel })
-}
-
-// unblockCompaction decommissions the lost brokers that keep the feature level too low for
-// compaction, as an operator would, and waits for the level to rise. The level rightly waits for a
-// broker that is down unless the catalog has recorded that the broker supports it.
-func (w *World) unblockCompaction() bool {
-	s := w.operator.catalog()
-	if !w.options.Compaction || s == nil || s.Level >= catalog.Compaction {
-		return true
-	}
-	blocking := slices.DeleteFunc(w.cluster.lostNodes(s), func(n id.Node) bool { return s.Nodes[n].Level >= catalog.Compaction })
-	if len(blocking) == 0 {
-		return true
-	}
-	for _, n := range blocking {
-		w.operator.start(&drainTask{node: n, retries: true})
-	}
-	return w.reach("decommission", func() bool { return w.cluster.newestLevel() >= catalog.Compaction && w.cluster.raised() })
 }
 
 // lostNodes returns the node IDs that are still in the cluster although no broker has them any more.

@@ -140,6 +140,7 @@ type Options struct {
 	Late             int             // brokers that join later
 	Earlier          []int           // brokers that start with an earlier release
 	EarlierLevel     id.Level        // the feature level of that release
+	OldLevel         id.Level        // of the catalog that the brokers start from instead; 0: none
 	UpgradeEvery     time.Duration   // mean time between two broker upgrades
 	Weather          network.Weather // of the network between brokers
 	ScrubBytes       int64           // of old segments verified in a second; 0: none

@@ -76,6 +76,9 @@ func clusterOf(r *simulation.Report) []string {
 	if len(o.Earlier) > 0 {
 		items = append(items, fmt.Sprintf("%d on an earlier release", len(o.Earlier)))
 	}
+	if o.OldLevel != 0 {
+		items = append(items, fmt.Sprintf("a catalog of feature level %d", o.OldLevel))
+	}
 	if o.Journal.Bytes > 0 {
 		return append(items, "logs in real files")
 	}

@@ -175,7 +175,7 @@ var faultTable = [faultKinds]struct{ name, meaning string }{
 	Drain:        {"drain", "a broker is drained, and later the drain is undone"},
 	Decommission: {"decommission", "a broker is decommissioned, either while running or after losing its disk"},
 	Join:         {"join", "a broker with an empty disk joins"},
-	Upgrade:      {"upgrade", "a broker is upgraded from the first release to the current version"},
+	Upgrade:      {"upgrade", "a broker is upgraded from the last release to the current version"},
 	Dark:         {"dark", "a broker stays down or unreachable permanently"},
 
 	DegradedDisk:    {"degraded-disk", "all storage operations of a broker are slow for many seconds"},
