@@ -200,7 +200,7 @@ func (c *Coordinator) admitJoin(g *activeGroup, q *ClassicJoin) (*memberSession,
 	stored, a := c.machine.Group(q.Group), g.members[q.Member]
 	holder := g.instances[q.Instance]
 	if stored.coordinatorAssigns() {
-		if err := c.mayMix(stored, q.Type); err != nil {
+		if err := c.mayMix(q.Type); err != nil {
 			return nil, fmt.Errorf("group %q is a %v group: %w", q.Group, stored.Kind, err)
 		}
 	}

@@ -52,10 +52,9 @@ type (
 		Offsets       []Commit
 	}
 	// commitAny is commit, except that a member at its newest epoch may commit for partitions that
-	// another member owns. It needs feature level catalog.KafkaParity.
+	// another member owns.
 	commitAny commit
-	// convert changes the kind of a group with members, within its epoch: see migration.go. It needs
-	// feature level catalog.KafkaParity.
+	// convert changes the kind of a group with members, within its epoch: see migration.go.
 	convert struct {
 		Group    string
 		Epoch    int32

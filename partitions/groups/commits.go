@@ -6,7 +6,6 @@ import (
 	"slices"
 
 	"troupe/partitions"
-	"troupe/partitions/catalog"
 	"troupe/partitions/id"
 )
 
@@ -146,7 +145,7 @@ func (c *Coordinator) commitOffsets(req *pendingRequest, q *CommitOffsets) {
 		return
 	}
 	c.propose(c.commitCommand(k), func(err error) {
-		if errors.Is(err, ErrStaleEpoch) && c.machine.Group(q.Group) == nil && c.atLevel(catalog.KafkaParity) {
+		if errors.Is(err, ErrStaleEpoch) && c.machine.Group(q.Group) == nil {
 			err = fmt.Errorf("%w: %w", err, ErrUnknownGroup)
 		}
 		if err != nil {
@@ -198,8 +197,7 @@ func (c *Coordinator) commitCommand(k *commit) command {
 // such exception.
 func (c *Coordinator) commitsAnyPartition(group, member string) bool {
 	g := c.groups[group]
-	return g != nil && g.streams == nil && c.atLevel(catalog.KafkaParity) && g.members[member] != nil &&
-		g.members[member].reader.incremental
+	return g != nil && g.streams == nil && g.members[member] != nil && g.members[member].reader.incremental
 }
 
 // atLevel reports whether the cluster is known to be at a feature level.
@@ -211,9 +209,6 @@ func (c *Coordinator) committable(o *Commit) error {
 	case len(o.Metadata) > c.limits.MetadataBytes:
 		return fmt.Errorf("the commit metadata has %d bytes: must be at most %d: %w",
 			len(o.Metadata), c.limits.MetadataBytes, ErrMetadataTooLong)
-	case o.Offset < 0 && !c.atLevel(catalog.KafkaParity): // older brokers would pass it to native clients
-		return fmt.Errorf("committing the negative offset %d needs feature level %d: %w", o.Offset,
-			catalog.KafkaParity, ErrInvalidRequest)
 	case !c.exists(o.Partition):
 		return fmt.Errorf("%v: %w", o.Partition, partitions.ErrUnknownTopic)
 	}

@@ -75,9 +75,9 @@ func TestCommitsOfToolsOutliveTheLeader(t *testing.T) {
 func TestBadCommits(t *testing.T) {
 	h := newHost(t, Limits{Groups: 2, GroupBytes: 10_000})
 	h.c.Know(topics(17, 16))
-	a := ask[*Committed](h, committing("g", Commit{Partition: first, Offset: 5}, Commit{Partition: other}, Commit{Partition: second, Offset: -3},
+	a := ask[*Committed](h, committing("g", Commit{Partition: first, Offset: 5}, Commit{Partition: other},
 		Commit{Partition: second, Metadata: strings.Repeat("x", 4097)}, Commit{Partition: id.Partition{Topic: 16, Number: 2}}))
-	for i, want := range []error{nil, partitions.ErrUnknownTopic, ErrInvalidRequest, ErrMetadataTooLong, partitions.ErrUnknownTopic} {
+	for i, want := range []error{nil, partitions.ErrUnknownTopic, ErrMetadataTooLong, partitions.ErrUnknownTopic} {
 		if !errors.Is(a.Errors[i], want) {
 			t.Errorf("commit %d: %v, want %v", i, a.Errors[i], want)
 		}
@@ -85,7 +85,7 @@ func TestBadCommits(t *testing.T) {
 	if h.committed("g", first) != 5 || h.committed("g", second) != -1 {
 		t.Error("one bad commit decides about the others")
 	}
-	ask[*Committed](h, committing("h"))
+	ask[*Committed](h, committing("h", Commit{Partition: first}))
 	for _, c := range []struct {
 		q    *CommitOffsets
 		want error
@@ -94,7 +94,7 @@ func TestBadCommits(t *testing.T) {
 		{committing(strings.Repeat("g", 10_000)), ErrInvalidGroup},
 		{committing("a\nb"), ErrInvalidGroup},
 		{committing("a\xff"), ErrInvalidGroup},
-		{committing("third"), partitions.ErrThrottled},
+		{committing("third"), ErrTooManyGroups},
 		{&CommitOffsets{Group: "g", Member: "m", Epoch: 3}, ErrUnknownMember},
 	} {
 		if a := ask[*Committed](h, c.q); !errors.Is(a.Err, c.want) {

@@ -19,7 +19,7 @@ import (
 
 // CopyOffsets stores offsets that a group has in the source of mirrored topics. Unlike CommitOffsets, it
 // works while the group has members, except for the topics that they subscribe to. The response is
-// OffsetsCopied. It needs feature level catalog.Interoperability.
+// OffsetsCopied.
 type CopyOffsets struct {
 	Group   string
 	Offsets []Commit

@@ -7,15 +7,14 @@ import (
 	"time"
 
 	"troupe/partitions"
-	"troupe/partitions/catalog"
 	"troupe/partitions/id"
 )
 
-// A group is vacant if it has no members, no committed offsets and no pending offsets. From feature
-// level catalog.Expiry on, the coordinator discards vacant groups after vacantFor, or at once if a
-// new group would exceed the limit. One whose offsets were purged or deleted still has its horizon and
-// subscriptions, so below that limit it expires like any idle group. A queue loses nothing with its share group: its settings are in
-// the catalog, and its delivery state is in its topics' partitions.
+// A group is vacant if it has no members, no committed offsets and no pending offsets. The coordinator
+// discards vacant groups after vacantFor, or at once if a new group would exceed the limit. One whose
+// offsets were purged or deleted still has its horizon and subscriptions, so below that limit it expires
+// like any idle group. A queue loses nothing with its share group: its settings are in the catalog,
+// and its delivery state is in its topics' partitions.
 
 // vacantFor is how long a vacant group remains visible to tools.
 const vacantFor = 5 * time.Minute
@@ -43,7 +42,7 @@ func (c *Coordinator) isUnused(g *Group) bool {
 
 // discardable reports whether a discard command may be proposed for a group.
 func (c *Coordinator) discardable(g *Group) bool {
-	return c.atLevel(catalog.Expiry) && c.machine.vacant(g) && c.isUnused(g)
+	return c.machine.vacant(g) && c.isUnused(g)
 }
 
 // discardOldest discards up to n groups, those first that have been vacant for longest.

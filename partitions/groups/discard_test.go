@@ -6,7 +6,6 @@ import (
 	"time"
 
 	"troupe/partitions"
-	"troupe/partitions/catalog"
 )
 
 // visit has a member of the given kind join a group and leave it.
@@ -72,17 +71,6 @@ func TestVacantGroupsGoWithinMinutes(t *testing.T) {
 	h.expectGroups("committed", "pending")
 	h.failOver()
 	h.expectGroups("committed", "pending")
-}
-
-func TestDiscardNeedsFeatureLevel(t *testing.T) {
-	h := newHost(t, Limits{Groups: 1})
-	state := atNewestLevel("t:2")
-	state.Level = catalog.Expiry - 1
-	h.c.Know(state)
-	h.visit("a", Classic)
-	h.pass(2 * vacantFor)
-	expect(t, "another group", h.answers[h.sendJoin("b", Heartbeat)].Refused(), partitions.ErrThrottled)
-	h.expectGroups("a")
 }
 
 func TestVacantGroupsMakeRoom(t *testing.T) {

@@ -29,10 +29,10 @@ const (
 	// Heartbeat: the coordinator assigns the partitions.
 	Heartbeat Kind = 2
 	// Share: the members are workers of a queue, and share partitions. Such a group has no offsets, and
-	// never changes its kind. It needs feature level catalog.Queues.
+	// never changes its kind.
 	Share Kind = 3
 	// Streams: the members are threads of a Kafka Streams application, and the coordinator assigns
-	// tasks. It needs feature level catalog.StreamsGroups.
+	// tasks.
 	Streams Kind = 4
 )
 

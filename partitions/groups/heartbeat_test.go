@@ -30,6 +30,7 @@ func topicsNamed(topics ...string) *catalog.State {
 			apply(catalog.DeleteTopic{Topic: next})
 		}
 	}
+	apply(catalog.Raise{Level: catalog.MinLevel})
 	return fold.State()
 }
 

@@ -16,30 +16,25 @@ type kind uint8
 
 // The kinds. Numbers are never reused.
 const (
-	kindClassicJoin   kind = 1
-	kindClassicSync   kind = 2
-	kindClassicBeat   kind = 3
-	kindBeat          kind = 4
-	kindLeave         kind = 5
-	kindCommitOffsets kind = 6
-	kindFetchOffsets  kind = 7
-	kindDescribe      kind = 8
-	kindList          kind = 9
-	kindDelete        kind = 10
-	kindDeleteOffsets kind = 11
-	// These need feature level catalog.Transactions.
+	kindClassicJoin         kind = 1
+	kindClassicSync         kind = 2
+	kindClassicBeat         kind = 3
+	kindBeat                kind = 4
+	kindLeave               kind = 5
+	kindCommitOffsets       kind = 6
+	kindFetchOffsets        kind = 7
+	kindDescribe            kind = 8
+	kindList                kind = 9
+	kindDelete              kind = 10
+	kindDeleteOffsets       kind = 11
 	kindCommitInTransaction kind = 12
 	kindEndTransaction      kind = 13
 	kindFetchReportPending  kind = 14
 	kindFetchIgnorePending  kind = 15
-	// This needs feature level catalog.Queues.
-	kindShareBeat kind = 16
-	// This needs feature level catalog.Interoperability.
-	kindCopyOffsets kind = 17
-	// This needs feature level catalog.MemberRacks.
-	kindBeatWithRack kind = 18
-	// This needs feature level catalog.StreamsGroups.
-	kindStreamsBeat kind = 19
+	kindShareBeat           kind = 16
+	kindCopyOffsets         kind = 17
+	kindBeatWithRack        kind = 18
+	kindStreamsBeat         kind = 19
 	// This needs feature level catalog.SafeDefaults.
 	kindFetchSubscriptions kind = 20
 

@@ -6,12 +6,10 @@ import (
 	"slices"
 
 	"troupe/partitions"
-	"troupe/partitions/catalog"
 	"troupe/partitions/id"
 )
 
-// From feature level catalog.KafkaParity on, a group of Kafka consumers changes its protocol one
-// member at a time:
+// A group of Kafka consumers changes its protocol one member at a time:
 //
 //   - Upgrade. When a consumer sends its first heartbeat to a classic group, the group becomes a
 //     heartbeat group. Each member owns what the leader assigned to it, and what it kept while it
@@ -63,7 +61,7 @@ func (c *Coordinator) upgrade(g *activeGroup) bool {
 	if len(joins) == 0 {
 		return false
 	}
-	if err := c.mayMix(stored, g.classic.protocolType); err != nil {
+	if err := c.mayMix(g.classic.protocolType); err != nil {
 		rejectAll(err)
 		return false
 	}
@@ -90,21 +88,15 @@ func (c *Coordinator) upgrade(g *activeGroup) bool {
 }
 
 // mayMix returns an error if classic members of a type cannot share a group with other members.
-func (c *Coordinator) mayMix(stored *Group, protocolType string) error {
+func (c *Coordinator) mayMix(protocolType string) error {
 	switch {
 	case protocolType != consumerType:
 		return fmt.Errorf("members with protocol type %q cannot be in the same group as consumers: %w",
 			protocolType, ErrOtherProtocol)
 	case c.topics == nil:
 		return fmt.Errorf("topic metadata is not loaded yet: %w", partitions.ErrNotReady)
-	case c.atLevel(catalog.KafkaParity):
-		return nil
-	case stored.coordinatorAssigns() && slices.ContainsFunc(stored.Members, func(m Member) bool { return m.UsesClassic() }):
-		return nil // this broker's catalog is behind
 	}
-	return fmt.Errorf("mixing the classic and consumer group protocols needs feature level %d, but the cluster is at level "+
-		"%d: %w",
-		catalog.KafkaParity, c.topics.Level, ErrOtherProtocol)
+	return nil
 }
 
 // abandonRebalance ends a classic rebalance. Members that wait in it join again.

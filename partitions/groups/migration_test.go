@@ -120,7 +120,6 @@ func TestStaticMemberChangesProtocol(t *testing.T) {
 
 func TestGroupsThatCannotMigrate(t *testing.T) {
 	for name, change := range map[string]func(c *classicConsumer, m *Member){
-		"an older feature level": func(c *classicConsumer, _ *Member) { c.c.Know(topicsNamed("t:4")) },
 		"another type":           func(c *classicConsumer, _ *Member) { c.c.groups["g"].classic.protocolType = "connect" },
 		"a malformed assignment": func(_ *classicConsumer, m *Member) { m.Assignment = []byte{1} },
 		"user data":              func(_ *classicConsumer, m *Member) { m.Assignment = []byte{0, 0, 0, 0, 0, 0, 0, 0, 0, 1, 9} },
@@ -137,6 +136,4 @@ func TestGroupsThatCannotMigrate(t *testing.T) {
 	other.Type, other.Named, other.Protocols[0].Metadata = consumerType, false, subscriptionOf(c.c.topics, "t", nil, -1)
 	expect(t, "no common protocol", ask[*ClassicJoined](c.host, other).Err, ErrOtherProtocol)
 
-	older := &classicConsumer{host: sharedGroup(t)}
-	expect(t, "a classic join at an older feature level", answer[*ClassicJoined](older.host, older.sendJoin()).Err, ErrOtherProtocol)
 }

@@ -7,7 +7,6 @@ import (
 	"troupe/partitions/id"
 )
 
-// Both commands need feature level catalog.Transactions.
 type (
 	// pend stores offsets that take effect if their transaction commits. Membership is checked now,
 	// and not again when the transaction ends.

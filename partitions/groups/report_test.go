@@ -147,8 +147,6 @@ func TestConsumerCommitsToAnyPartitionAtItsNewestEpoch(t *testing.T) {
 			Group: "g", Member: "a", Epoch: epoch, Offsets: []Commit{{Partition: parts(1)[0], Offset: 7}},
 		}).Err
 	}
-	expect(t, "before the feature level", commit(3), ErrHeartbeatDue)
-	h.c.Know(atNewestLevel("t:2"))
 	expect(t, "sent before it gave the partition up", commit(2), ErrHeartbeatDue)
 	expect(t, "at its newest epoch", commit(3), nil)
 }

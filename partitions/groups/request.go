@@ -70,11 +70,10 @@ type (
 		Owned                                 []id.Partition // that the member is currently reading
 		Wait                                  int32          // milliseconds; 0: respond at once
 		Same                                  Same           // the fields that the client omits because they are unchanged
-		Rack                                  string         // "" leaves it unchanged; needs catalog.MemberRacks
+		Rack                                  string         // "" leaves it unchanged
 	}
 	// ShareBeat is the heartbeat of a share group's member. It joins with epoch 0, and leaves with
-	// EpochLeaves. The response is Beaten: see NeedsAssignment. It needs feature level
-	// catalog.Queues.
+	// EpochLeaves. The response is Beaten: see NeedsAssignment.
 	ShareBeat struct {
 		Group, Member, Client, Host string // the client generates Member
 		Rack                        string // "" leaves it unchanged
@@ -98,7 +97,7 @@ type (
 	// CommitInTransaction stores offsets that take effect if a transaction commits. The response is
 	// Committed. Without Member, Instance and Epoch (-1), it is accepted even if the group has
 	// members. Of two commits for a partition the one written later wins, whenever its transaction
-	// ends. It needs feature level catalog.Transactions.
+	// ends.
 	CommitInTransaction struct {
 		CommitOffsets
 		Transaction   partitions.Transactional
@@ -106,7 +105,7 @@ type (
 		ProducerEpoch int16
 	}
 	// EndTransaction applies a marker to one partition of the topic. It is idempotent, and the
-	// response is Done. It needs feature level catalog.Transactions.
+	// response is Done.
 	EndTransaction struct {
 		Number int32
 		Marker partitions.Marker // only Producer, Number and Commit are used
@@ -136,7 +135,6 @@ type (
 // owner must not ignore them, or it would repeat the work of a transaction that then commits.
 type PendingPolicy uint8
 
-// All but AwaitPending need feature level catalog.Transactions.
 const (
 	// AwaitPending waits for the transactions to end. After MaxPendingWait it fails with
 	// ErrUnstableOffsets.

@@ -124,8 +124,8 @@ func (c *Coordinator) checkShareBeat(stored *Group, q *ShareBeat) error {
 	}
 	live, m := c.groups[q.Group], stored.Member(q.Member)
 	switch {
-	case !c.atLevel(catalog.Queues): // the sender has checked the level, so this catalog is behind
-		return fmt.Errorf("share groups need feature level %d: %w", catalog.Queues, partitions.ErrNotReady)
+	case c.topics == nil:
+		return fmt.Errorf("topic metadata is not loaded yet: %w", partitions.ErrNotReady)
 	case stored != nil && stored.Kind != Share, live != nil && !live.share.active:
 		return notShareGroup(q.Group)
 	case q.Epoch == 0:

@@ -153,7 +153,7 @@ func TestShareGroupLimits(t *testing.T) {
 	h.refusesWith(shareBeat("b", 0), ErrInvalidRequest)
 	h.refusesWith(&ShareBeat{Group: "g", Member: "b", Topics: []id.Topic{"u", "t"}}, ErrInvalidRequest)
 	h.refusesWith(&ShareBeat{Group: catalog.RedrivePrefix + "g", Member: "a", Topics: []id.Topic{"t"}}, ErrInvalidGroup)
-	newHeartbeatHost(t, Limits{}, "t:3").refusesWith(shareJoin("a"), partitions.ErrNotReady)
+	newHost(t, Limits{}).refusesWith(shareJoin("a"), partitions.ErrNotReady) // it has no catalog yet
 }
 
 func TestNameIsQueueOrConsumerGroup(t *testing.T) {

@@ -7,7 +7,6 @@ import (
 	"slices"
 
 	"troupe/partitions"
-	"troupe/partitions/catalog"
 )
 
 // A StreamsBeat becomes a report, and then takes the same path as a Beat: see heartbeat.go.
@@ -93,8 +92,8 @@ func (c *Coordinator) checkStreamsBeat(stored *Group, q *StreamsBeat) error {
 	}
 	live, m := c.groups[q.Group], stored.Member(q.Member)
 	switch holder := stored.instance(q.Instance); {
-	case !c.atLevel(catalog.StreamsGroups): // the sender has checked the level, so this catalog is behind
-		return fmt.Errorf("streams groups need feature level %d: %w", catalog.StreamsGroups, partitions.ErrNotReady)
+	case c.topics == nil:
+		return fmt.Errorf("topic metadata is not loaded yet: %w", partitions.ErrNotReady)
 	case (q.Epoch == 0) != (q.Topology != nil) || q.Epoch < EpochAway:
 		return fmt.Errorf("the epoch (%d) must be at least %d, and only a join has a topology: %w",
 			q.Epoch, EpochAway, ErrInvalidRequest)

@@ -9,8 +9,7 @@ import (
 )
 
 // StreamsBeat is the heartbeat of a streams group's member. It joins with epoch 0, and leaves with
-// EpochLeaves or EpochAway. The response, StreamsBeaten, is never held. It needs feature level
-// catalog.StreamsGroups.
+// EpochLeaves or EpochAway. The response, StreamsBeaten, is never held.
 type StreamsBeat struct {
 	Group, Member, Instance, Client, Host string // the client generates Member
 	Epoch                                 int32

@@ -469,10 +469,8 @@ func TestEmptyStreamsGroupExpires(t *testing.T) {
 	}
 }
 
-func TestStreamsGroupsNeedTheirLevel(t *testing.T) {
-	h, s := newHost(t, Limits{}), streamsCatalog("t:2 c:2")
-	s.Level = catalog.StreamsGroups - 1
-	h.c.Know(s)
+func TestStreamsGroupsWaitForTheCatalog(t *testing.T) {
+	h := newHost(t, Limits{})
 	expect(t, "a join", h.thread("a").beat().Err, partitions.ErrNotReady)
 }
 

@@ -51,8 +51,7 @@ func (c *Coordinator) ensureCapacity(transactionalID string) error {
 			c.machine.idBytes - e.bytes + len(transactionalID) - maxTotalIDBytes
 	}
 	ids, bytes := excess()
-	evicts := c.catalog != nil && c.catalog.Level >= catalog.Expiry
-	if (ids > 0 || bytes > 0) && evicts && e.ids == 0 && c.now.Elapsed >= e.nextSearch {
+	if (ids > 0 || bytes > 0) && c.catalog != nil && e.ids == 0 && c.now.Elapsed >= e.nextSearch {
 		c.evict(ids, bytes)
 		ids, bytes = excess()
 	}
@@ -136,7 +135,7 @@ func (r *record) awaitsProducer(idleFor time.Duration) bool {
 }
 
 // evict removes an idle transactional id before it expires, unless it was used after the given
-// time. It needs feature level catalog.Expiry.
+// time.
 type evict struct {
 	id      string
 	updated id.Timestamp

@@ -14,7 +14,7 @@ import (
 
 func newEvictingHarness(t testing.TB, ids int) *harness {
 	h := newHarness(t, Limits{IDs: ids})
-	h.c.Know(&catalog.State{Level: catalog.Expiry})
+	h.c.Know(&catalog.State{Level: catalog.MinLevel})
 	return h
 }
 
@@ -89,13 +89,10 @@ func TestEvictionSparesAnIDThatIsUsedMeanwhile(t *testing.T) {
 	h.expectState(Ongoing)
 }
 
-func TestEvictionNeedsLevelAndTrustedClock(t *testing.T) {
-	h := newHarness(t, Limits{IDs: 1})
-	h.c.Know(&catalog.State{Level: catalog.Expiry - 1})
+func TestEvictionNeedsATrustedClock(t *testing.T) {
+	h := newEvictingHarness(t, 1)
 	h.transact("old")
 	h.pass(3 * time.Hour)
-	h.start("new", partitions.ErrThrottled)
-	h.c.Know(&catalog.State{Level: catalog.Expiry})
 	h.c.DoubtClock(true)
 	h.start("new", partitions.ErrThrottled)
 	h.c.DoubtClock(false)
@@ -109,7 +106,7 @@ func TestEvictionDoesNotReviveFencedProducer(t *testing.T) {
 	h.init()
 	h.start("other", nil)
 	h.failOver()
-	h.c.Know(&catalog.State{Level: catalog.Expiry})
+	h.c.Know(&catalog.State{Level: catalog.MinLevel})
 	ask[*Enlisted](h, &Enlist{ID: "t", Writer: zombie, Partitions: []id.Partition{p0}, Add: true},
 		partitions.ErrProducerMismatch)
 	ask[*Initialized](h, initOf("t", zombie), partitions.ErrFencedProducer)

@@ -24,7 +24,7 @@ func TestTimeoutAboveTheDefaultLimit(t *testing.T) {
 
 	// Neither a new leader nor a lower limit shortens the transaction.
 	h.failOver()
-	h.c.Know(&catalog.State{Level: catalog.CoordinatorSettings})
+	h.c.Know(&catalog.State{Level: catalog.MinLevel})
 	h.pass(long - time.Minute)
 	ask[*Ended](h, &End{ID: "t", Writer: w, Commit: true}, nil)
 	h.pass(doneDelay)

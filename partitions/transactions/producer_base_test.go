@@ -12,12 +12,11 @@ func TestProducerIDsDifferBetweenClusters(t *testing.T) {
 	seen := map[id.Producer]bool{}
 	for _, cluster := range []id.Cluster{0x5e1f_93a2_77c0_14db, 0xa904_1b6e_d2f8_3c51, math.MaxUint64} {
 		h := newHarness(t, Limits{})
-		h.c.Know(&catalog.State{Cluster: cluster, Level: catalog.Integrity - 1})
-		old := h.init().Producer
+		old := h.init().Producer // without a catalog, it is stored as by a release that has no base
 		if version := h.machine.Snapshot()[0]; version != 1 || h.end != 1 {
-			t.Fatalf("below the feature level: snapshot version %d, %d commands", version, h.end)
+			t.Fatalf("without a base: snapshot version %d, %d commands", version, h.end)
 		}
-		h.c.Know(&catalog.State{Cluster: cluster, Level: catalog.Integrity})
+		h.c.Know(&catalog.State{Cluster: cluster, Level: catalog.MinLevel})
 		last := old
 		for _, name := range []string{"a", "b"} {
 			p := ask[*Initialized](h, &Init{ID: name, TimeoutMillis: 1000, Writer: NoWriter}, nil).Writer.Producer

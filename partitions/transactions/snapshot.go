@@ -14,7 +14,7 @@ import (
 //	| u8      | varint | uvarint           |                          | varint, from version 2   |
 //	+---------+--------+-------------------+--------------------------+--------------------------+
 //
-// Version 2 is written only after an id was evicted, which needs feature level catalog.Expiry.
+// Version 2 is written only after an id was evicted.
 // Version 3 appends StateMachine.base as a varint, and is written only once that is set.
 
 const snapshotVersion = 3
