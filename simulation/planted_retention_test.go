@@ -5,11 +5,11 @@ package simulation
 var plantedInRetention = []bug{
 	{
 		name: "retention.ms=-1 becomes a limit under compact,delete",
-		changes: []change{{"gateway/kafka/alter_configs.go", "	if state.Level < catalog.KafkaParity || t.LegacyPolicy",
+		changes: []change{{"gateway/kafka/alter_configs.go", "	if t.LegacyPolicy &&",
 			`	if command.Set["cleanup.policy"] == "compact,delete" && command.Set["retention.ms"] == "-1" {
 		command.Set["retention.ms"] = "500"
 	}
-	if state.Level < catalog.KafkaParity || t.LegacyPolicy`}},
+	if t.LegacyPolicy &&`}},
 		found: []string{"deleted-unasked"}, workloads: "compaction", nodes: "1", length: "1s", faults: "none",
 	},
 	{

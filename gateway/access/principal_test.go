@@ -22,7 +22,7 @@ func TestCatalogAgreesAboutPrincipals(t *testing.T) {
 		client := pick(r, user, policy.Begin(Peer{Host: host}), policy.Begin(Peer{Host: host, Certificate: "bob"}))
 
 		topic := &catalog.Topic{ID: catalog.FirstUserTopic, Name: id.Topic(word(r))}
-		state := &catalog.State{Level: catalog.QueueKeys, Security: security}
+		state := &catalog.State{Level: catalog.MinLevel, Security: security}
 		state.Topics = state.Topics.With(topic.ID, topic)
 		state.DeadLetterUsers = state.DeadLetterUsers.With("q", new(client.Principal()))
 		err := catalog.OpenQueue{Name: "q", Topics: []id.TopicID{topic.ID}}.Check(state)

@@ -46,7 +46,7 @@ func (v *visit) cluster() error {
 	if view.Self == 0 { // the user may not describe the cluster
 		return v.redirect("/topics")
 	}
-	notices, warnings := v.mirrorNotices(view)
+	notices, warnings := v.mirrorNotices()
 	view.Notices = append(view.Notices, notices...)
 	assessed := health.Assess(view)
 	p := &clusterPage{

@@ -76,11 +76,10 @@ func compactionOf(t *protocol.DescribeTopicResponse) *compactionSection {
 }
 
 // legacyPolicy returns a topic's cleanup policy if an older release stored it, so that it is not in
-// effect. It returns "" otherwise, or if the cluster cannot compact yet.
+// effect. It returns "" otherwise.
 func (v *visit) legacyPolicy(t *protocol.DescribeTopicResponse) string {
-	state := v.broker.Catalog()
-	topic := state.Topics.At(t.TopicID)
-	if !t.LegacyPolicy || t.SettingsHidden || topic == nil || state.Level < catalog.Compaction {
+	topic := v.broker.Catalog().Topics.At(t.TopicID)
+	if !t.LegacyPolicy || t.SettingsHidden || topic == nil {
 		return ""
 	}
 	return topic.KafkaSettings()[catalog.CleanupPolicy]

@@ -164,7 +164,7 @@ func (d *recordDecoder) decode(r *batch.Record, part schemaclient.Part) decodedP
 }
 
 func isUnknownID(err error) bool {
-	return schemaclient.IsNotFound(err) || err == errFailedLookups || err == errRegistryEmpty || err == errRegistryLevel
+	return schemaclient.IsNotFound(err) || err == errFailedLookups || err == errRegistryEmpty
 }
 
 func dataOf(r *batch.Record, part schemaclient.Part) []byte {

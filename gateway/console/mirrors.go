@@ -5,7 +5,6 @@ import (
 
 	"troupe/gateway/protocol"
 	"troupe/gateway/tools/mirror"
-	"troupe/partitions/catalog"
 )
 
 // mirrorStatuses returns the status of each mirror among the topics, by name.
@@ -38,9 +37,9 @@ func (v *visit) markMirrors(rows []topicRow, topics []protocol.MetadataTopic) {
 }
 
 // mirrorNotices returns the cluster page's notices and warnings about mirrors.
-func (v *visit) mirrorNotices(view *protocol.DescribeClusterResponse) (notices, warnings []string) {
+func (v *visit) mirrorNotices() (notices, warnings []string) {
 	all := new(protocol.MetadataResponse)
-	if view.Level < int64(catalog.Mirrors) || v.request(v.r.Context(), &protocol.MetadataRequest{}, all) != nil {
+	if v.request(v.r.Context(), &protocol.MetadataRequest{}, all) != nil {
 		return nil, nil
 	}
 	return mirror.Assess(v.mirrorStatuses(all.Topics))

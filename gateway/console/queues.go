@@ -127,9 +127,6 @@ func queuePath(name string) string { return pathWithName("/queue", name) }
 
 // listQueues returns the queues that the user may describe.
 func (v *visit) listQueues() ([]protocol.QueueInfo, error) {
-	if v.broker.Catalog().Level < catalog.Queues {
-		return nil, nil
-	}
 	resp := new(protocol.ListQueuesResponse)
 	err := v.request(v.r.Context(), &protocol.ListQueuesRequest{}, resp)
 	return resp.Queues, err

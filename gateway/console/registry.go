@@ -3,7 +3,6 @@ package console
 import (
 	"context"
 	"errors"
-	"fmt"
 	"net/http"
 	"slices"
 	"strings"
@@ -98,17 +97,11 @@ func (v *visit) withSchemaTurn(ctx context.Context, work func() error) error {
 	return work()
 }
 
-var (
-	errRegistryLevel = fmt.Errorf("the schema registry needs feature level %d", catalog.Schemas)
-	errRegistryEmpty = errors.New("the schema registry has no schemas")
-)
+var errRegistryEmpty = errors.New("the schema registry has no schemas")
 
 // checkRegistry returns an error if the catalog shows that there are no schemas.
 func (v *visit) checkRegistry() error {
-	switch c := v.broker.Catalog(); {
-	case c.Level < catalog.Schemas:
-		return errRegistryLevel
-	case c.Topic(schemas.TopicName) == nil:
+	if v.broker.Catalog().Topic(schemas.TopicName) == nil {
 		return errRegistryEmpty
 	}
 	return nil

@@ -14,12 +14,11 @@ import (
 // subjectsPage is one page of the list of subjects.
 type subjectsPage struct {
 	pager
-	Order           *listOrder
-	Rows            []versionRow // the latest version of each subject
-	Total           int
-	Level, MinLevel id.Level // of the cluster, and of the registry
-	Restricted      bool     // there may be subjects that the user cannot see
-	At              string
+	Order      *listOrder
+	Rows       []versionRow // the latest version of each subject
+	Total      int
+	Restricted bool // there may be subjects that the user cannot see
+	At         string
 }
 
 // versionRow is a version in a list. ID is 0 if its details were not loaded in time.
@@ -37,7 +36,7 @@ const subjectsShown = 50
 func (v *visit) subjects() error {
 	c := v.broker.Catalog()
 	p := &subjectsPage{
-		Order: readOrder[string](v.r.URL, "/schemas", nil), Level: c.Level, MinLevel: catalog.Schemas, At: v.brokerFlag(),
+		Order: readOrder[string](v.r.URL, "/schemas", nil), At: v.brokerFlag(),
 		Restricted: !v.identity.MayCluster(c.Security, catalog.OperationAlter),
 	}
 	var names []string

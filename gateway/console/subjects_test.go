@@ -12,8 +12,6 @@ import (
 	"troupe/gateway/schema/wire"
 	"troupe/gateway/tools/schemaclient"
 	"troupe/gateway/troupetest"
-	"troupe/partitions/catalog"
-	"troupe/partitions/id"
 	"troupe/partitions/schemas"
 	"troupe/simulation/testenv"
 )
@@ -155,24 +153,19 @@ func TestManySubjectsAndVersions(t *testing.T) {
 
 func TestWithoutSchemas(t *testing.T) {
 	t.Parallel()
-	for level, texts := range map[id.Level][2]string{
-		catalog.Schemas - 1: {"needs feature level 12", "needs feature level 12"},
-		catalog.Schemas:     {"No schemas yet", "has no schemas"},
-	} {
-		b := troupetest.Start(t, troupetest.WithTopic("pets", 1), troupetest.WithFeatureLevel(level))
-		_, s := serveWith(t, b, Options{Local: true})
-		produceAll(t, b, "pets", &client.Record{Value: append(wire.AppendPrefix(nil, 1), 0xff)})
-		expectPage(t, s+"/schemas", nil, 200, texts[0])
-		expectPage(t, s+"/topics/pets/records/0-0", nil, 200, texts[1], "0000000001ff")
-		expectPage(t, s+"/topics/pets/records", nil, 200, "0000000001ff", "!Export raw")
-		expectPage(t, s+"/topics/pets/export?field=value&is=there&what=", nil, 200, "value_base64")
-		expectPage(t, s+"/topics/pets/produce?copy=0-0", nil, 200, "!JSON with schema")
-		expectPage(t, s+"/topics/pets", nil, 200, "!Schemas:")
-		if _, body, _ := get(t, s+"/subject?name=pets-value"); !strings.Contains(body, texts[0]) && !strings.Contains(body, "not found") {
-			t.Errorf("at level %d: %s", level, body)
-		}
-		if b.Inside().Catalog().Topic(schemas.TopicName) != nil {
-			t.Errorf("at level %d, viewing pages created %s", level, schemas.TopicName)
-		}
+	b := troupetest.Start(t, troupetest.WithTopic("pets", 1))
+	_, s := serveWith(t, b, Options{Local: true})
+	produceAll(t, b, "pets", &client.Record{Value: append(wire.AppendPrefix(nil, 1), 0xff)})
+	expectPage(t, s+"/schemas", nil, 200, "No schemas yet")
+	expectPage(t, s+"/topics/pets/records/0-0", nil, 200, "has no schemas", "0000000001ff")
+	expectPage(t, s+"/topics/pets/records", nil, 200, "0000000001ff", "!Export raw")
+	expectPage(t, s+"/topics/pets/export?field=value&is=there&what=", nil, 200, "value_base64")
+	expectPage(t, s+"/topics/pets/produce?copy=0-0", nil, 200, "!JSON with schema")
+	expectPage(t, s+"/topics/pets", nil, 200, "!Schemas:")
+	if _, body, _ := get(t, s+"/subject?name=pets-value"); !strings.Contains(body, "not found") {
+		t.Error(body)
+	}
+	if b.Inside().Catalog().Topic(schemas.TopicName) != nil {
+		t.Errorf("viewing pages created %s", schemas.TopicName)
 	}
 }

@@ -8,7 +8,6 @@ import (
 	"time"
 
 	"troupe/gateway/protocol"
-	"troupe/partitions/catalog"
 	"troupe/partitions/id"
 	"troupe/partitions/transactions"
 )
@@ -120,9 +119,6 @@ func (v *visit) transactions() error {
 
 // openTransactions lists the transactions that have not ended.
 func (v *visit) openTransactions() (open []protocol.Transaction, complete bool, err error) {
-	if v.broker.Catalog().Level < catalog.Transactions {
-		return nil, true, nil
-	}
 	req := &protocol.ListTransactionsRequest{States: []string{
 		transactions.Ongoing.String(), transactions.PrepareCommit.String(), transactions.PrepareAbort.String(),
 	}}

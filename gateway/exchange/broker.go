@@ -109,8 +109,7 @@ type DryRuns interface {
 
 // ClusterAdmin changes brokers, settings, users and ACLs. Changes complete as those of TopicAdmin do.
 type ClusterAdmin interface {
-	// AlterSettings changes settings of the cluster, a broker or a group. Its error is catalog.ErrLevel
-	// below catalog.KafkaParity.
+	// AlterSettings changes settings of the cluster, a broker or a group.
 	AlterSettings(c catalog.AlterSettings, done func(error))
 	// Drain starts or cancels the draining of a broker. Replicas move after it completes.
 	Drain(c catalog.Drain, done func(error))
@@ -118,8 +117,7 @@ type ClusterAdmin interface {
 	Demote(c catalog.Demote, done func(error))
 	// Dismiss decommissions a broker permanently. Replicas move after it completes.
 	Dismiss(c catalog.Dismiss, done func(error))
-	// ChangeSecurity changes users or ACLs. Below catalog.Access its error is catalog.ErrLevel, and
-	// names the brokers to upgrade.
+	// ChangeSecurity changes users or ACLs.
 	ChangeSecurity(c catalog.SecurityCommand, done func(error))
 	// Plan returns the planned replica moves.
 	Plan(done func(partitions.MovePlan, error))
@@ -180,11 +178,9 @@ type PartitionAdmin interface {
 // Coordinators sends requests to group and transaction coordinators, on whichever broker they are.
 type Coordinators interface {
 	// Coordinate sends a request to a consumer group's coordinator. The response's error comes from
-	// package groups or from a produce, or is catalog.ErrLevel while some broker does not support
-	// groups. The returned function ends a wait, as Fetch's does.
+	// package groups or from a produce. The returned function ends a wait, as Fetch's does.
 	Coordinate(q groups.Request, done func(groups.Answer)) (giveUp func())
-	// Transact sends a request to the coordinator of a transactional id. The response's error is
-	// catalog.ErrLevel below catalog.Transactions.
+	// Transact sends a request to the coordinator of a transactional id.
 	Transact(q transactions.Request, done func(transactions.Answer))
 }
 

@@ -127,15 +127,6 @@ func (s CatalogView) Holds(t *catalog.Topic, number int32) error {
 	return nil
 }
 
-// ProtectionDoubt returns Doubt if the cluster can have protected topics. Otherwise a trim needs no
-// current catalog.
-func (s CatalogView) ProtectionDoubt() error {
-	if s.Level < catalog.Undo {
-		return nil
-	}
-	return s.Doubt
-}
-
 // ResolveWritable is Resolve for requests that change the topic or its records. It rejects internal
 // topics.
 func (s CatalogView) ResolveWritable(name string, topic id.TopicID) (*catalog.Topic, error) {

@@ -10,7 +10,7 @@ import (
 )
 
 // ResolveCompacted is ResolveWritable for a request to compact the topic. If the topic cannot be
-// compacted, the error wraps catalog.ErrLevel or partitions.ErrNotCompacted and gives the next step.
+// compacted, the error wraps partitions.ErrNotCompacted and gives the next step.
 func (s CatalogView) ResolveCompacted(name string, topic id.TopicID) (*catalog.Topic, error) {
 	t, err := s.ResolveWritable(name, topic)
 	switch {
@@ -20,9 +20,6 @@ func (s CatalogView) ResolveCompacted(name string, topic id.TopicID) (*catalog.T
 		return t, nil
 	case s.Doubt != nil:
 		return nil, s.missing("the topic is not compacted")
-	case s.Level < catalog.Compaction:
-		return nil, fmt.Errorf("compaction needs feature level %d, but the cluster is at level %d; "+
-			"`troupe cluster status` lists the brokers to upgrade: %w", catalog.Compaction, s.Level, catalog.ErrLevel)
 	}
 	return nil, fmt.Errorf("%s: %w", whyNotCompacted(t), partitions.ErrNotCompacted)
 }

@@ -12,9 +12,9 @@ type RackReader struct {
 	rack   string
 }
 
-// NewRackReader reports false if the consumer has no rack, or followers serve no fetches yet.
+// NewRackReader reports false if the consumer has no rack.
 func NewRackReader(b Broker, state *catalog.State, rack string) (RackReader, bool) {
-	if rack == "" || state.Level < catalog.FollowerReads {
+	if rack == "" {
 		return RackReader{}, false
 	}
 	return RackReader{broker: b, state: state, rack: rack}, true

@@ -165,7 +165,7 @@ func TestWindowFollowsMaxMessageBytes(t *testing.T) {
 	fold := catalog.NewStateMachine()
 	for i, c := range []catalog.Command{
 		catalog.Bootstrap{Cluster: 1, Node: 1, At: 1},
-		catalog.Raise{Level: catalog.KafkaParity},
+		catalog.Raise{Level: catalog.MinLevel},
 		catalog.CreateTopic{
 			Name: "large", Partitions: 20, Placements: catalog.PlaceOn(20, 1), At: 1,
 			Settings: map[string]string{"max.message.bytes": "16MiB"},

@@ -78,7 +78,7 @@ func TestBatchOfUnknownSizeWaitsWhileOthersDo(t *testing.T) {
 	fold := catalog.NewStateMachine()
 	for i, c := range []catalog.Command{
 		catalog.Bootstrap{Cluster: 1, Node: 1, At: 1},
-		catalog.Raise{Level: catalog.KafkaParity},
+		catalog.Raise{Level: catalog.MinLevel},
 		catalog.CreateTopic{
 			Name: "large", Partitions: 1, Placements: catalog.PlaceOn(1, 1), At: 1,
 			Settings: map[string]string{"max.message.bytes": "16MiB"},

@@ -43,9 +43,6 @@ func (s CatalogView) CheckQueueTopics(name string) error {
 
 // ChosenBy returns catalog.AlterSettings.ChosenBy for a client that names a dead-letter topic.
 func (s CatalogView) ChosenBy() *catalog.Principal {
-	if s.Level < catalog.QueueKeys {
-		return nil
-	}
 	return new(s.Identity.Principal())
 }
 

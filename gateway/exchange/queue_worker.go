@@ -20,7 +20,7 @@ func (q *Queues) StartForWorker(name string, topics []id.TopicID, timeout time.D
 // admitWorker calls proceed, unless catalog.State.CheckWorkerOpen objects.
 func (q *Queues) admitWorker(name string, topics []id.TopicID, refuse func(error), proceed func()) {
 	state, command := q.broker.Catalog(), catalog.OpenQueue{Name: name, Topics: topics}
-	if state.Level < catalog.Scheduling || len(command.Missing(state)) == 0 {
+	if len(command.Missing(state)) == 0 {
 		proceed()
 		return
 	}

@@ -74,7 +74,7 @@ func (q *Queues) Open(name string, topics []id.TopicID, done func(error)) {
 	state := q.broker.Catalog()
 	command := q.OpenCommand(name, topics)
 	exists := state.Queue(name) != nil
-	command.ReadCommitted = command.Earliest && state.Level >= catalog.QueueKeys
+	command.ReadCommitted = command.Earliest
 	command.Retries = q.retries && !exists && state.Level >= catalog.SafeDefaults
 	if exists && len(command.Missing(state)) == 0 {
 		done(nil)

@@ -61,15 +61,9 @@ func (s *redriveStep) pendingAfter(keep func(*letter) bool) []queues.Span {
 // letters. Nothing may be redriven then, because a later redrive would repeat it.
 func (s *redriveStep) checkPending() error {
 	after := s.pendingAfter(func(*letter) bool { return false })
-	switch {
-	case len(after) > maxPendingRanges && len(after) > len(s.status.Unfinished):
+	if len(after) > maxPendingRanges && len(after) > len(s.status.Unfinished) {
 		return fmt.Errorf("redrives of chosen dead letters have split the remaining ones into the max of %d ranges; "+
 			"redrive or discard the older ones first: %w", maxPendingRanges, queues.ErrLimit)
-	case s.queues.broker.Catalog().Level < catalog.Mirrors && countOffsets(after) > maxKeptLetters &&
-		countOffsets(after) > countOffsets(s.status.Unfinished):
-		// Older brokers count offsets toward queues.MaxUnfinished, not ranges.
-		return fmt.Errorf("until all brokers are upgraded, a redrive can pass at most %d older dead letters; "+
-			"redrive or discard those first: %w", maxKeptLetters, queues.ErrLimit)
 	}
 	return nil
 }

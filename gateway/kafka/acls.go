@@ -113,7 +113,7 @@ func (s *Session) createACLs(c *call, r *kmsg.CreateACLsRequest) {
 			Principal: one.Principal, Host: exchange.RuleHost(one.Host), Operation: catalog.Operation(one.Operation),
 			Permission: catalog.Permission(one.PermissionType),
 		}
-		if one.Host != rule.Host && s.cfg.Broker.Catalog().Level >= catalog.SafeDeletion {
+		if one.Host != rule.Host {
 			rule.Spelling = one.Host
 		}
 		if err := cmp.Or(denied, checkKafkaResource(rule), s.checkNewRule(rule)); err != nil {

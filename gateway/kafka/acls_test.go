@@ -9,16 +9,15 @@ import (
 
 	"troupe/partitions"
 	"troupe/partitions/catalog"
-	"troupe/partitions/id"
 )
 
 // securityBroker is a broker that supports only users and ACLs.
 type securityBroker struct{ numbered }
 
-func newAdministered(t *testing.T, level id.Level) *securityBroker {
+func newAdministered(t *testing.T) *securityBroker {
 	b := &securityBroker{numbered{machine: catalog.NewStateMachine()}}
 	b.apply(t, catalog.Bootstrap{Cluster: 1, Node: 7})
-	b.apply(t, catalog.Raise{Level: level})
+	b.apply(t, catalog.Raise{Level: catalog.MinLevel})
 	return b
 }
 
@@ -41,7 +40,7 @@ func aclCreation(f func(*kmsg.CreateACLsRequestCreation)) kmsg.CreateACLsRequest
 }
 
 func TestACLs(t *testing.T) {
-	b := newAdministered(t, catalog.Access)
+	b := newAdministered(t)
 	create := &kmsg.CreateACLsRequest{Version: 3, Creations: []kmsg.CreateACLsRequestCreation{
 		aclCreation(func(*kmsg.CreateACLsRequestCreation) {}),
 		aclCreation(func(c *kmsg.CreateACLsRequestCreation) { c.Operation = kmsg.ACLOperationUnknown }),
@@ -111,10 +110,7 @@ func TestScramUsers(t *testing.T) {
 		}
 		return codes
 	}
-	if codes := alter(newAdministered(t, catalog.Access-1), nil, put("ann", 1, 4096)); codes["ann"] != codeUnsupportedVersion {
-		t.Errorf("below the level: %v", codes)
-	}
-	b := newAdministered(t, catalog.Access)
+	b := newAdministered(t)
 	codes := alter(b, nil, put("ann", 1, 4096), put("ann", 2, 8192), put("bob", 1, 4095), put("eve", 1, 4096), put("eve", 1, 4096))
 	if d := cmp.Diff(map[string]int16{"ann": 0, "bob": codeUnacceptableCredential, "eve": codeDuplicateResource}, codes); d != "" {
 		t.Errorf("put (-want +got):\n%s", d)
@@ -144,18 +140,16 @@ func TestScramUsers(t *testing.T) {
 
 func TestACLHostReadsBackAsGiven(t *testing.T) {
 	const given = "0:0:0:0:0:0:0:1"
-	for level, want := range map[id.Level]string{catalog.SafeDeletion - 1: "::1", catalog.SafeDeletion: given} {
-		b := newAdministered(t, level)
-		sendOnce[*kmsg.CreateACLsResponse](t, b, &kmsg.CreateACLsRequest{
-			Version:   3,
-			Creations: []kmsg.CreateACLsRequestCreation{aclCreation(func(c *kmsg.CreateACLsRequestCreation) { c.Host = given })},
-		})
-		got := sendOnce[*kmsg.DescribeACLsResponse](t, b, &kmsg.DescribeACLsRequest{
-			Version: 3, ResourceType: kmsg.ACLResourceTypeAny, ResourcePatternType: kmsg.ACLResourcePatternTypeAny,
-			Host: new("::01"), Operation: kmsg.ACLOperationAny, PermissionType: kmsg.ACLPermissionTypeAny,
-		}).Resources
-		if len(got) != 1 || got[0].ACLs[0].Host != want {
-			t.Errorf("level %d: got %+v, want host %s", level, got, want)
-		}
+	b := newAdministered(t)
+	sendOnce[*kmsg.CreateACLsResponse](t, b, &kmsg.CreateACLsRequest{
+		Version:   3,
+		Creations: []kmsg.CreateACLsRequestCreation{aclCreation(func(c *kmsg.CreateACLsRequestCreation) { c.Host = given })},
+	})
+	got := sendOnce[*kmsg.DescribeACLsResponse](t, b, &kmsg.DescribeACLsRequest{
+		Version: 3, ResourceType: kmsg.ACLResourceTypeAny, ResourcePatternType: kmsg.ACLResourcePatternTypeAny,
+		Host: new("::01"), Operation: kmsg.ACLOperationAny, PermissionType: kmsg.ACLPermissionTypeAny,
+	}).Resources
+	if len(got) != 1 || got[0].ACLs[0].Host != given {
+		t.Errorf("got %+v, want host %s", got, given)
 	}
 }

@@ -32,8 +32,8 @@ func (n trio) Look(exchange.Broker) View {
 // partition on each of them.
 func newTrio(t *testing.T) *scripted {
 	b := newScripted(t, nil)
-	b.change(t, catalog.Enlist{Node: 2})
-	b.change(t, catalog.Enlist{Node: 3})
+	b.change(t, catalog.Enlist{Node: 2, Level: catalog.NewestLevel})
+	b.change(t, catalog.Enlist{Node: 3, Level: catalog.NewestLevel})
 	b.change(t, catalog.Raise{Level: catalog.NewestLevel})
 	b.change(t, catalog.CreateTopic{Name: "spread", Partitions: 3, Placements: [][]id.Node{{1}, {2}, {3}}, At: 1})
 	return b
@@ -182,12 +182,13 @@ func TestDescribeQuorum(t *testing.T) {
 
 func TestFeaturesFollowTheLevel(t *testing.T) {
 	b := newScripted(t, nil)
-	for _, level := range []id.Level{catalog.FirstLevel, catalog.NewestLevel} {
-		want := map[string]int16{"metadata.version": metadataVersion, "troupe.feature.level": int16(level)}
-		if level > catalog.FirstLevel {
+	for _, level := range []id.Level{catalog.MinLevel, catalog.NewestLevel} {
+		want := map[string]int16{
+			"metadata.version": metadataVersion, "troupe.feature.level": int16(level),
+			"group.version": 1, "share.version": 2, "transaction.version": 2, "streams.version": 1,
+		}
+		if level > catalog.MinLevel {
 			b.change(t, catalog.Raise{Level: level})
-			want["group.version"], want["share.version"], want["transaction.version"] = 1, 2, 2
-			want["streams.version"] = 1
 		}
 		resp, got := sendOnce[*kmsg.ApiVersionsResponse](t, b, &kmsg.ApiVersionsRequest{Version: 3}), map[string]int16{}
 		for _, f := range resp.FinalizedFeatures {

@@ -65,9 +65,9 @@ func TestBrokersThatClientsAreGiven(t *testing.T) {
 		if test.upgraded {
 			cluster.apply(t, catalog.Raise{Level: catalog.Access})
 		}
-		cluster.apply(t, catalog.Raise{Level: catalog.KafkaParity})
+		cluster.apply(t, catalog.Raise{Level: catalog.MinLevel})
 		for n := range id.Node(3) {
-			cluster.apply(t, catalog.Enlist{Node: 6 + n, Level: catalog.KafkaParity})
+			cluster.apply(t, catalog.Enlist{Node: 6 + n, Level: catalog.MinLevel})
 		}
 		for i, command := range test.brokers {
 			command.Node = id.Node(6 + i)

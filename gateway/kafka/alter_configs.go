@@ -125,7 +125,7 @@ func (a alteration) topicCommand(t *catalog.Topic, state *catalog.State) (comman
 	if command.Set, command.Unset, err = a.changes(t.Values(), own, t.IsGuard); err != nil {
 		return command, err
 	}
-	if state.Level < catalog.KafkaParity || t.LegacyPolicy && !a.choosesPolicy(command, own) {
+	if t.LegacyPolicy && !a.choosesPolicy(command, own) {
 		if err := keepLegacyPolicy(&command, t, state); err != nil {
 			return command, err
 		}

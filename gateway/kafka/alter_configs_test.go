@@ -32,56 +32,46 @@ func subtractFrom(name, value string) edit {
 	return edit{name, kmsg.IncrementalAlterConfigOpSubtract, &value}
 }
 
-// TestAlterTopicSettings creates a topic at one feature level, alters it at another, and compares
+// TestAlterTopicSettings creates a topic at one feature level, alters it at catalog.MinLevel, and compares
 // what is stored.
 func TestAlterTopicSettings(t *testing.T) {
-	const old, now = catalog.Access, catalog.KafkaParity
+	const old, now = catalog.Access, catalog.MinLevel
 	legacy := topicSettings{sizeSetting: maxInt64Text}
 	for _, c := range []struct {
-		about            string
-		created, altered id.Level
-		has              topicSettings
-		edits            []edit
-		replace          bool
-		want             topicSettings
-		err              error
+		about   string
+		created id.Level
+		has     topicSettings
+		edits   []edit
+		replace bool
+		want    topicSettings
+		err     error
 	}{
-		{about: "no limit survives a policy", created: now, altered: now, has: topicSettings{ageSetting: "-1"},
+		{about: "no limit survives a policy", created: now, has: topicSettings{ageSetting: "-1"},
 			edits: []edit{setTo(policySetting, "compact,delete")}, want: topicSettings{ageSetting: "-1", policySetting: "compact,delete"}},
-		{about: "retention is stored under compact", created: now, altered: now, has: topicSettings{policySetting: "compact"},
+		{about: "retention is stored under compact", created: now, has: topicSettings{policySetting: "compact"},
 			edits: []edit{setTo(ageSetting, "5")}, want: topicSettings{ageSetting: "5", policySetting: "compact"}},
-		{about: "append to the default", created: now, altered: now,
+		{about: "append to the default", created: now,
 			edits: []edit{appendTo(policySetting, "compact,delete")}, want: topicSettings{policySetting: "delete,compact"}},
-		{about: "subtract the last item", created: now, altered: now,
+		{about: "subtract the last item", created: now,
 			edits: []edit{subtractFrom(policySetting, "delete")}, want: topicSettings{policySetting: ""}},
-		{about: "append to a number", created: now, altered: now, edits: []edit{appendTo(ageSetting, "1")}, err: catalog.ErrInvalidSetting},
-		{about: "delete an unknown setting", created: now, altered: now, edits: []edit{deleteOf("nothing")}},
-		{about: "a setting twice", created: now, altered: now, edits: []edit{deleteOf(ageSetting), setTo(ageSetting, "1")}, err: errInvalidRequest},
-		{about: "replacing keeps replicas and adds no retention", created: now, altered: now, replace: true,
+		{about: "append to a number", created: now, edits: []edit{appendTo(ageSetting, "1")}, err: catalog.ErrInvalidSetting},
+		{about: "delete an unknown setting", created: now, edits: []edit{deleteOf("nothing")}},
+		{about: "a setting twice", created: now, edits: []edit{deleteOf(ageSetting), setTo(ageSetting, "1")}, err: errInvalidRequest},
+		{about: "replacing keeps replicas and adds no retention", created: now, replace: true,
 			has: topicSettings{replicasSetting: "1", ageSetting: "5"}, want: topicSettings{replicasSetting: "1"}},
 
-		{about: "the sentinel is repeated", created: old, altered: now, has: legacy, replace: true,
+		{about: "the sentinel is repeated", created: old, has: legacy, replace: true,
 			edits: []edit{setTo(policySetting, "compact"), setTo("flush.ms", "1")}, want: topicSettings{sizeSetting: maxInt64Text, "flush.ms": "1"}},
-		{about: "retention stays idle beside the sentinel", created: old, altered: now, has: legacy,
+		{about: "retention stays idle beside the sentinel", created: old, has: legacy,
 			edits: []edit{setTo(ageSetting, "5"), setTo(sizeSetting, "5")}, want: legacy},
-		{about: "the policy is omitted", created: old, altered: now, has: topicSettings{sizeSetting: maxInt64Text, ageSetting: "5"},
+		{about: "the policy is omitted", created: old, has: topicSettings{sizeSetting: maxInt64Text, ageSetting: "5"},
 			replace: true, want: legacy},
-		{about: "the policy is confirmed", created: old, altered: now, has: legacy,
+		{about: "the policy is confirmed", created: old, has: legacy,
 			edits: []edit{setTo(policySetting, "compact")}, want: topicSettings{policySetting: "compact"}},
-		{about: "the policy is replaced", created: old, altered: now, has: legacy, replace: true,
+		{about: "the policy is replaced", created: old, has: legacy, replace: true,
 			edits: []edit{setTo(policySetting, "delete")}, want: topicSettings{policySetting: "delete"}},
-		{about: "append to the legacy policy", created: old, altered: now, has: legacy,
+		{about: "append to the legacy policy", created: old, has: legacy,
 			edits: []edit{appendTo(policySetting, "delete")}, want: topicSettings{policySetting: "compact,delete"}},
-
-		{about: "no limit survives a policy during an upgrade", created: old, altered: old, has: topicSettings{ageSetting: "-1"},
-			edits: []edit{setTo(policySetting, "compact,delete")}, want: topicSettings{ageSetting: "-1", sizeSetting: maxInt64Text}},
-		{about: "compact during an upgrade", created: old, altered: old, has: topicSettings{ageSetting: "5"},
-			edits: []edit{setTo(policySetting, "compact")}, want: legacy},
-		{about: "delete during an upgrade", created: old, altered: old, has: legacy, edits: []edit{setTo(policySetting, "delete")}},
-		{about: "what holds anyway during an upgrade", created: old, altered: old,
-			edits: []edit{setTo("compression.type", "producer"), setTo(catalog.MinInsyncReplicas, "1")}},
-		{about: "a new setting during an upgrade", created: old, altered: old,
-			edits: []edit{setTo("compression.type", "lz4")}, err: catalog.ErrInvalidSetting},
 	} {
 		machine := catalog.NewStateMachine()
 		apply := func(command catalog.Command) {
@@ -92,8 +82,8 @@ func TestAlterTopicSettings(t *testing.T) {
 		apply(catalog.Bootstrap{Cluster: 1, Node: 1, At: 1})
 		apply(catalog.Raise{Level: c.created})
 		apply(catalog.CreateTopic{Name: "ab", Partitions: 1, Settings: maps.Clone(c.has), Placements: catalog.PlaceOn(1, 1)})
-		if c.altered > c.created {
-			apply(catalog.Raise{Level: c.altered})
+		if now > c.created {
+			apply(catalog.Raise{Level: now})
 		}
 		command, err := alteration{edits: c.edits, replace: c.replace}.topicCommand(machine.State().Topic("ab"), machine.State())
 		if !errors.Is(err, c.err) {

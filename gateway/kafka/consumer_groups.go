@@ -109,10 +109,7 @@ func (s *Session) beat(c *call, r *kmsg.ConsumerGroupHeartbeatRequest) (q *group
 	seen := c.view(nil)
 	q = &groups.Beat{
 		Group: r.Group, Member: r.MemberID, Instance: orEmpty(r.InstanceID), Client: c.client, Host: s.cfg.Client, Epoch: r.MemberEpoch,
-		Rebalance: max(0, r.RebalanceTimeoutMillis),
-	}
-	if seen.Level >= catalog.MemberRacks {
-		q.Rack = orEmpty(r.RackID)
+		Rebalance: max(0, r.RebalanceTimeoutMillis), Rack: orEmpty(r.RackID),
 	}
 	for _, same := range []struct {
 		absent bool

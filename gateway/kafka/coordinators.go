@@ -19,11 +19,8 @@ const (
 	transactionCoordinator = 1
 )
 
-// Versions of FindCoordinator.
-const (
-	flexibleVersion    = 3 // librdkafka stays below
-	severalKeysVersion = 4 // a request can name several groups
-)
+// severalKeysVersion is the first version of FindCoordinator that can name several groups.
+const severalKeysVersion = 4
 
 var findCoordinatorAPI = api{
 	key: 10, name: "FindCoordinator", minVersion: 0, maxVersion: 6, flexible: 3,
@@ -82,31 +79,17 @@ func (s *Session) coordinator(c *call, kind int8, key string, view View) kmsg.Fi
 
 // coordinatedAt returns the partition of a group or a transactional id, or an error code and message.
 func (c *call) coordinatedAt(kind int8, key string) (p id.Partition, code int16, reason string) {
-	seen := c.view(c.staleErr)
 	switch kind {
 	case groupCoordinator:
 		if err := c.checkGroup(key); err != nil {
 			return p, c.code(err), err.Error()
-		}
-		if seen.Level < catalog.Groups {
-			return p, codeCoordinatorNotAvailable, fmt.Sprintf("consumer groups need feature level %d, but the "+
-				"cluster is at %d: upgrade all brokers", catalog.Groups, seen.Level)
 		}
 		return groups.PartitionOf(key), codeNone, ""
 	case transactionCoordinator:
 		if err := c.checkTransaction(key); err != nil {
 			return p, c.code(err), err.Error()
 		}
-		switch err := requireTransactions(seen); {
-		case err == nil:
-			return transactions.PartitionOf(key), codeNone, ""
-		case seen.Doubt != nil:
-			return p, codeCoordinatorNotAvailable, err.Error()
-		case c.version < flexibleVersion: // librdkafka retries any error but an authorization failure
-			return p, deniedCodes[catalog.ResourceTransactionalID], err.Error()
-		default:
-			return p, codeUnsupportedVersion, err.Error()
-		}
+		return transactions.PartitionOf(key), codeNone, ""
 	}
 	return p, codeInvalidRequest, fmt.Sprintf("unknown coordinator type %d", kind)
 }

@@ -40,10 +40,6 @@ func TestFindCoordinator(t *testing.T) {
 		submit(t, s, shared, r)
 		return read[*kmsg.FindCoordinatorResponse](t, r, (*frames)[0])
 	}
-	if a := find(3, groupCoordinator, "a"); a.ErrorCode != codeCoordinatorNotAvailable || a.ErrorMessage == nil {
-		t.Errorf("before the cluster knows groups: %+v", a)
-	}
-	b.change(t, catalog.Raise{Level: catalog.Groups})
 	names := []string{"a", "b", "c", "d", "e", "f", "g", "h"}
 	seen := map[id.Node]bool{}
 	for i, result := range find(5, groupCoordinator, names...).Coordinators {
@@ -60,11 +56,7 @@ func TestFindCoordinator(t *testing.T) {
 	if len(seen) != 4 {
 		t.Errorf("the groups' leaders are only %v", seen)
 	}
-	// Only these codes stop clients from retrying the lookup of a transaction coordinator.
-	if a := find(2, transactionCoordinator, "a"); a.ErrorCode != 53 || a.ErrorMessage == nil {
-		t.Errorf("for transactions, in an old version: %+v", a)
-	}
-	if a := find(5, transactionCoordinator, "a").Coordinators[0]; a.ErrorCode != codeUnsupportedVersion || a.ErrorMessage == nil {
+	if a := find(5, transactionCoordinator, "a").Coordinators[0]; a.ErrorCode != codeNone {
 		t.Errorf("for transactions: %+v", a)
 	}
 	if a := find(5, 2, "a").Coordinators[0]; a.ErrorCode != codeInvalidRequest {
@@ -82,7 +74,6 @@ func TestListGroups(t *testing.T) {
 		}
 		return &groups.Listed{Groups: []groups.Summary{{Name: string(rune('a' + number)), Kind: groups.Heartbeat, State: groups.Stable}, {Name: "offsets"}}}
 	})}
-	b.change(t, catalog.Raise{Level: catalog.Groups})
 	b.change(t, catalog.CreateInternal{
 		Topic: groups.TopicID, Name: groups.TopicName, Partitions: groups.Partitions, Placements: catalog.PlaceOn(groups.Partitions, 1),
 	})

@@ -115,5 +115,5 @@ func (s *Session) placeAdded(t *catalog.Topic, more int32, assignment []kmsg.Cre
 		err = fmt.Errorf("each replica list has %d brokers, but the topic's replication factor is %d: %w",
 			len(lists[0]), replicas, catalog.ErrInvalidAssignment)
 	}
-	return placements, p.pins(), err
+	return placements, p.named(), err
 }

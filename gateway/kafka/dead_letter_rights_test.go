@@ -20,7 +20,7 @@ func TestDeadLetterSettingsNeedReadOnTheQueuesTopics(t *testing.T) {
 	}
 	apply(catalog.Bootstrap{Cluster: 1, Node: 1, At: 1})
 	apply(catalog.CreateTopic{Name: "jobs", Partitions: 1, Placements: catalog.PlaceOn(1, 1), At: 1})
-	apply(catalog.Raise{Level: catalog.Queues})
+	apply(catalog.Raise{Level: catalog.MinLevel})
 	apply(catalog.OpenQueue{Name: "g", Topics: []id.TopicID{machine.State().Topic("jobs").ID}})
 	for _, step := range []struct {
 		op    catalog.Operation

@@ -7,7 +7,6 @@ import (
 
 	"troupe/gateway/exchange"
 	"troupe/partitions"
-	"troupe/partitions/catalog"
 	"troupe/partitions/id"
 )
 
@@ -29,7 +28,6 @@ func (b restarted) Cluster() partitions.ClusterView {
 
 func TestClientsAreNotSentToDelayedBroker(t *testing.T) {
 	b := restarted{threeBrokers(t), map[id.Node]partitions.Startup{}}
-	b.Catalog().Level = catalog.Maintenance
 	own := brokerOn("b", "b", 1)
 	numbers := Advertised{Here: own.Kafka, Setup: own.Setup}
 	check := func(when string, want ...id.Node) {

@@ -49,7 +49,7 @@ func (s *Session) deleteBefore(c *call, seen exchange.CatalogView, topic string,
 	result.Partition, result.LowWatermark = req.Partition, -1
 	t, err := seen.ResolveWritable(topic, 0)
 	if err == nil {
-		err = cmp.Or(seen.Holds(t, req.Partition), seen.ProtectionDoubt(), t.CheckUnprotected())
+		err = cmp.Or(seen.Holds(t, req.Partition), seen.Doubt, t.CheckUnprotected())
 	}
 	if err == nil && t.CompactOnly() {
 		result.ErrorCode = codePolicyViolation // as in Kafka; the native DeleteRecords can still free a full disk

@@ -70,7 +70,7 @@ func (s *Session) listProducers(c *call, queue []producersQuery, done func()) {
 				len(all), partitions.ErrThrottled)
 		}
 		result.ErrorCode, result.ErrorMessage = c.codeAndMessage(err)
-		if errors.Is(err, catalog.ErrLevel) || errors.Is(err, partitions.ErrThrottled) {
+		if errors.Is(err, partitions.ErrThrottled) {
 			result.ErrorCode = codeNotLeader // the only code on which Kafka's admin client retries
 		}
 		for _, p := range all {

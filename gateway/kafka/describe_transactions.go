@@ -68,7 +68,7 @@ func (s *Session) describeTransaction(c *call, result *kmsg.DescribeTransactions
 		}
 		result.ErrorCode = c.transactionCode(err)
 		switch {
-		case errors.Is(err, transactions.ErrUnknownID), errors.Is(err, catalog.ErrLevel) && c.staleErr == nil:
+		case errors.Is(err, transactions.ErrUnknownID):
 			result.ErrorCode = codeUnknownTransactionalID
 		case err == nil:
 			result.State, result.TimeoutMillis = t.State.String(), t.TimeoutMillis

@@ -28,29 +28,13 @@ type feature struct {
 // features lists the supported features. Kafka's others, such as kraft.version, are left out,
 // which clients read as level 0.
 func features(state *catalog.State) []feature {
-	groups := feature{name: "group.version", max: 1}
-	if state.Level >= catalog.Groups {
-		groups.level = 1
-	}
-	transactions := feature{name: "transaction.version", max: 2}
-	if state.Level >= catalog.Transactions {
-		transactions.level = 2 // each request's version selects its rules, so v1 clients work too
-	}
-	shares := feature{name: "share.version", max: 2}
-	if state.Level >= catalog.Queues {
-		shares.level = 2 // with dead-letter topics
-	}
-	streams := feature{name: "streams.version", max: 1}
-	if state.Level >= catalog.StreamsGroups {
-		streams.level = 1
-	}
 	return []feature{
-		groups,
+		{"group.version", 0, 1, 1},
 		{"metadata.version", metadataVersion, metadataVersion, metadataVersion},
-		shares,
-		streams,
-		transactions,
-		{"troupe.feature.level", int16(catalog.FirstLevel), int16(catalog.NewestLevel), int16(state.Level)},
+		{"share.version", 0, 2, 2}, // with dead-letter topics
+		{"streams.version", 0, 1, 1},
+		{"transaction.version", 0, 2, 2}, // each request's version selects its rules, so v1 clients work too
+		{"troupe.feature.level", int16(catalog.MinLevel), int16(catalog.NewestLevel), int16(state.Level)},
 	}
 }
 
@@ -63,10 +47,8 @@ func describeFeatures(resp *kmsg.ApiVersionsResponse, state *catalog.State) {
 			resp.SupportedFeatures = append(resp.SupportedFeatures,
 				kmsg.ApiVersionsResponseSupportedFeature{Name: f.name, MinVersion: f.min, MaxVersion: f.max})
 		}
-		if f.level > 0 {
-			resp.FinalizedFeatures = append(resp.FinalizedFeatures,
-				kmsg.ApiVersionsResponseFinalizedFeature{Name: f.name, MinVersionLevel: f.level, MaxVersionLevel: f.level})
-		}
+		resp.FinalizedFeatures = append(resp.FinalizedFeatures,
+			kmsg.ApiVersionsResponseFinalizedFeature{Name: f.name, MinVersionLevel: f.level, MaxVersionLevel: f.level})
 	}
 }
 

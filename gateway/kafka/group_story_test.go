@@ -29,7 +29,6 @@ type coordinatorBroker struct {
 
 func newCoordinated(t testing.TB) *coordinatorBroker {
 	b := &coordinatorBroker{scripted: scripted{stubBroker: newStubBroker(t, nil)}, machine: groups.NewStateMachine(), now: partitions.Moment{Time: 1}, done: map[partitions.Request]func(groups.Answer){}}
-	b.change(t, catalog.Raise{Level: catalog.Groups})
 	b.change(t, catalog.CreateInternal{Topic: groups.TopicID, Name: groups.TopicName, Partitions: 1, Placements: catalog.PlaceOn(1, 1)})
 	b.c = groups.NewCoordinator(b.machine, groups.Limits{})
 	b.c.Lead(1, b.now)

@@ -18,10 +18,10 @@ func TestSwappedAddresses(t *testing.T) {
 	}{{codeNone, true}, {codeNone, false}, {codeRebootstrapRequired, false}} {
 		cluster := &numbered{Broker: newStubBroker(t, nil), machine: catalog.NewStateMachine()}
 		cluster.apply(t, catalog.Bootstrap{Cluster: 1, Node: 6})
-		cluster.apply(t, catalog.Raise{Level: catalog.KafkaParity})
+		cluster.apply(t, catalog.Raise{Level: catalog.MinLevel})
 		at := brokerOn("m", "m", 1)
 		for _, at.Node = range []id.Node{6, 7} {
-			cluster.apply(t, catalog.Enlist{Node: at.Node, Level: catalog.KafkaParity})
+			cluster.apply(t, catalog.Enlist{Node: at.Node, Level: catalog.MinLevel})
 			cluster.apply(t, at)
 		}
 		s, shared, frames := newTestSession(cluster)

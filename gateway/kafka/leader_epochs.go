@@ -76,10 +76,10 @@ func (s *Session) epochEnd(seen exchange.CatalogView, topic string, req kmsg.Off
 		return
 	}
 	// Consumers read only committed records, so the high watermark is always a safe answer. It is
-	// used while the leader may be an older release, and for epoch 0, which no leader has: older
-	// releases stamped it on the empty batches that skip a gap, at any offset.
+	// used for epoch 0, which no leader has: older releases stamped it on the empty batches that skip
+	// a gap, at any offset.
 	q := partitions.ListOffsets{At: partitions.OffsetLatest}
-	if req.LeaderEpoch > 0 && seen.Level >= catalog.KafkaParity {
+	if req.LeaderEpoch > 0 {
 		q = partitions.ListOffsets{At: partitions.OffsetEpochEnd, Epoch: id.Term(req.LeaderEpoch)}
 	}
 	s.cfg.Broker.ListOffsets(p, q, func(a partitions.OffsetAnswer) {

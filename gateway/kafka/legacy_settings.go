@@ -7,9 +7,8 @@ import (
 	"troupe/partitions/catalog"
 )
 
-// Until a cluster reaches catalog.KafkaParity it stores only the settings that released brokers
-// know, and encodes cleanup.policy in retention.bytes. Topics keep that encoding afterwards until a
-// user chooses their policy: see partitions/catalog/legacy_policy.go.
+// A topic from before catalog.KafkaParity may encode cleanup.policy in retention.bytes. It keeps that
+// encoding until a user chooses its policy: see partitions/catalog/legacy_policy.go.
 
 // choosesPolicy reports whether a request decides the cleanup policy of a topic. An AlterConfigs
 // must repeat every setting, so repeating the policy that it was shown decides nothing.
@@ -40,15 +39,4 @@ func keepLegacyPolicy(command *catalog.AlterTopic, t *catalog.Topic, state *cata
 		}
 	}
 	return nil
-}
-
-// createLegacy rewrites a command for a cluster below catalog.KafkaParity, where no topic can
-// inherit the default retention: it becomes a setting of the topic.
-func createLegacy(command *catalog.CreateTopic, replicas int, state *catalog.State) (err error) {
-	if _, given := command.Settings[catalog.RetentionMillis]; !given && state.Level >= catalog.Retention {
-		command.Settings[catalog.RetentionMillis] = catalog.DefaultRetention
-	}
-	command.InheritsRetention = false
-	command.Settings, err = catalog.LegacySettings(command.Settings, replicas, state.Level)
-	return err
 }

@@ -119,11 +119,11 @@ func TestIsolatedBrokerSendsClientsToOthers(t *testing.T) {
 func threeBrokers(t *testing.T) *numbered {
 	cluster := &numbered{machine: catalog.NewStateMachine()}
 	cluster.apply(t, catalog.Bootstrap{Cluster: 1, Node: 6})
-	cluster.apply(t, catalog.Raise{Level: catalog.KafkaParity})
+	cluster.apply(t, catalog.Raise{Level: catalog.MinLevel})
 	for n, host := range []string{"a", "b", "c"} {
 		advertise := brokerOn(host, host, 1)
 		advertise.Node = id.Node(6 + n)
-		cluster.apply(t, catalog.Enlist{Node: advertise.Node, Level: catalog.KafkaParity})
+		cluster.apply(t, catalog.Enlist{Node: advertise.Node, Level: catalog.MinLevel})
 		cluster.apply(t, advertise)
 	}
 	return cluster

@@ -27,7 +27,7 @@ func (sizedBroker) DescribeHere(p id.Partition, done func(partitions.Status)) {
 // partition.
 func TestLogDirsAreTheBrokersOwn(t *testing.T) {
 	b := sizedBroker{newScripted(t, nil)}
-	b.change(t, catalog.Enlist{Node: 2})
+	b.change(t, catalog.Enlist{Node: 2, Level: catalog.NewestLevel})
 	b.change(t, catalog.CreateTopic{Name: "two", Partitions: 3, Placements: [][]id.Node{{2}, {1}, {2}}, At: 1})
 	for name, c := range map[string]struct {
 		numbers Numbers

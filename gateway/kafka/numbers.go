@@ -193,7 +193,7 @@ func (a Advertised) Look(b exchange.Broker) View {
 	state, cluster := b.Catalog(), b.Brokers()
 	own := a.endpoint(state, cluster.Self)
 	single := OneAddress{Host: own.Host, Port: int32(own.Port)}.view(cluster)
-	if state.Level < catalog.NodeLevels || !own.PerBroker {
+	if !own.PerBroker {
 		return single
 	}
 	view := View{ClusterView: cluster, numbers: map[id.Node]int32{}}
@@ -223,7 +223,7 @@ func (a Advertised) Look(b exchange.Broker) View {
 	if len(view.Brokers) == 0 || len(peers) == 0 && len(endpoints) > 1 {
 		return single
 	}
-	if state.Level >= catalog.Maintenance && !view.isolated {
+	if !view.isolated {
 		view.omitDelayed()
 	}
 	return view

@@ -42,7 +42,7 @@ func (b *numbered) apply(t *testing.T, c catalog.Command) {
 	b.next++
 }
 
-// Below KafkaParity, clients see every broker only while all are advertised, as in earlier releases.
+// In an upgraded cluster, clients see every broker from the time that all are advertised.
 func TestBrokersAreToldOneByOneOrAsOne(t *testing.T) {
 	b := &numbered{machine: catalog.NewStateMachine()}
 	here := catalog.Listener{Host: "a", Port: 1, Advertised: true}
@@ -62,21 +62,21 @@ func TestBrokersAreToldOneByOneOrAsOne(t *testing.T) {
 	}
 	b.apply(t, catalog.Bootstrap{Cluster: 1, Node: 7})
 	b.apply(t, catalog.Enlist{Node: 3, Rack: "r"})
-	tells("at the first level", one, map[id.Node]int32{3: 0, 7: 0})
-	b.apply(t, catalog.Raise{Level: catalog.NodeLevels})
-	b.apply(t, catalog.Advertise{Node: 3, Kafka: at("b")})
+	b.apply(t, catalog.Raise{Level: catalog.Access})
+	b.apply(t, catalog.Raise{Level: catalog.MinLevel})
+	b.apply(t, catalog.AdvertiseKafka{Advertise: catalog.Advertise{Node: 3, Kafka: at("b")}})
 	tells("before the catalog has heard of this one", one, map[id.Node]int32{3: 0, 7: 0})
-	b.apply(t, catalog.Advertise{Node: 7, Kafka: here})
+	b.apply(t, catalog.AdvertiseKafka{Advertise: catalog.Advertise{Node: 7, Kafka: here}})
 	both := []Broker{{Number: 0, Host: "b", Port: 1, Rack: "r"}, {Number: 1, Host: "a", Port: 1}}
 	tells("all advertised", both, map[id.Node]int32{3: 0, 7: 1, 99: -1})
 	b.down = 3
 	tells("with one down", both[1:], map[id.Node]int32{3: 0, 7: 1})
 	b.down = 0
-	b.apply(t, catalog.Enlist{Node: 9, Level: catalog.NodeLevels})
-	tells("with one that has told nothing", one, map[id.Node]int32{3: 0, 7: 0, 9: 0})
-	b.apply(t, catalog.Advertise{Node: 9, Kafka: catalog.Listener{Host: "c", Port: 1}})
-	tells("with one that nobody has vouched for", one, nil)
-	b.apply(t, catalog.Advertise{Node: 9, Kafka: at("b")})
+	b.apply(t, catalog.Enlist{Node: 9, Level: catalog.MinLevel})
+	tells("with one that has told nothing", both, map[id.Node]int32{3: 0, 7: 1, 9: 2})
+	b.apply(t, catalog.AdvertiseKafka{Advertise: catalog.Advertise{Node: 9, Kafka: catalog.Listener{Host: "c", Port: 1}}})
+	tells("with one that nobody has vouched for", append(both, Broker{Number: 2, Host: "c", Port: 1}), nil)
+	b.apply(t, catalog.AdvertiseKafka{Advertise: catalog.Advertise{Node: 9, Kafka: at("b")}})
 	tells("with two at one address", both, nil)
 	b.down = 3
 	tells("with another in the place of one that is down", []Broker{both[1], {Number: 2, Host: "b", Port: 1}}, map[id.Node]int32{3: 0, 9: 2})
@@ -100,10 +100,10 @@ func TestBrokerOutsideTheClusterListsTheMembers(t *testing.T) {
 		}
 	}
 	b.apply(t, catalog.Bootstrap{Cluster: 1, Node: 3})
-	b.apply(t, catalog.Raise{Level: catalog.NodeLevels})
-	b.apply(t, catalog.Advertise{Node: 3, Kafka: catalog.Listener{Host: "b", Port: 1, Advertised: true}})
+	b.apply(t, catalog.Raise{Level: catalog.MinLevel})
+	b.apply(t, catalog.AdvertiseKafka{Advertise: catalog.Advertise{Node: 3, Kafka: catalog.Listener{Host: "b", Port: 1, Advertised: true}}})
 	check("before it is registered")
-	b.apply(t, catalog.Enlist{Node: 7, Level: catalog.NodeLevels})
+	b.apply(t, catalog.Enlist{Node: 7, Level: catalog.MinLevel})
 	b.apply(t, catalog.Dismiss{Node: 7})
 	check("after its removal")
 }

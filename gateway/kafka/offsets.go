@@ -1,7 +1,6 @@
 package kafka
 
 import (
-	"cmp"
 	"math"
 
 	"github.com/twmb/franz-go/pkg/kmsg"
@@ -88,7 +87,7 @@ func (s *Session) listOffset(c *call, seen exchange.CatalogView, name string, re
 		return
 	}
 	if query.At == partitions.OffsetLocalStart && !topic.Tiered {
-		query.At = partitions.OffsetEarliest // the same, and known at every feature level
+		query.At = partitions.OffsetEarliest // the same
 	}
 	send := s.cfg.Broker.ListOffsets
 	if req.Timestamp == newestTime {
@@ -124,8 +123,8 @@ func (s *Session) listOffset(c *call, seen exchange.CatalogView, name string, re
 		if query.At == partitions.OffsetLatest && query.Isolation == partitions.ReadCommitted {
 			a.Offset = a.Withheld.StableOffset(a.Offset)
 		}
-		result.Offset, result.Timestamp, result.LeaderEpoch = int64(a.Offset), int64(a.Time), int32(cmp.Or(a.Epoch, a.Term))
-		if a.Epoch == 0 && seen.Level >= catalog.Compaction {
+		result.Offset, result.Timestamp, result.LeaderEpoch = int64(a.Offset), int64(a.Time), int32(a.Epoch)
+		if a.Epoch == 0 {
 			// The record is compacted or tiered. Clients order positions by epoch, so a guess must not
 			// be too high.
 			result.LeaderEpoch = -1

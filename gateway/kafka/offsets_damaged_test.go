@@ -20,8 +20,8 @@ func (damagedBroker) ListOffsets(_ id.Partition, _ partitions.ListOffsets, done 
 func TestListOffsetsOfADamagedReplica(t *testing.T) {
 	const sole, replicated = "ab", "replicated"
 	b := damagedBroker{newScripted(t, nil)}
-	b.change(t, catalog.Enlist{Node: 2})
-	b.change(t, catalog.Enlist{Node: 3})
+	b.change(t, catalog.Enlist{Node: 2, Level: catalog.NewestLevel})
+	b.change(t, catalog.Enlist{Node: 3, Level: catalog.NewestLevel})
 	b.change(t, catalog.CreateTopic{Name: replicated, Partitions: 1, Placements: catalog.PlaceOn(1, 1, 2, 3), At: 1})
 	for _, c := range []struct {
 		topic string

@@ -9,7 +9,6 @@ import (
 
 	"troupe/partitions"
 	"troupe/partitions/batch"
-	"troupe/partitions/catalog"
 	"troupe/partitions/groups"
 	"troupe/partitions/id"
 )
@@ -188,14 +187,11 @@ func TestProduceFailures(t *testing.T) {
 	}
 }
 
-func TestAnySequenceNeedsFeatureLevel(t *testing.T) {
-	for _, level := range []id.Level{catalog.KafkaParity - 1, catalog.KafkaParity} {
-		b := &deferring{stubBroker: newStubBroker(t, nil)}
-		b.state.Level = level
-		s, shared, _ := newTestSession(b)
-		submit(t, s, shared, produceOne(t, -1, 40))
-		if got := b.produced[0].AnySequence; got != (level == catalog.KafkaParity) {
-			t.Errorf("level %d: AnySequence is %v", level, got)
-		}
+func TestProducerMayStartAtAnySequence(t *testing.T) {
+	b := &deferring{stubBroker: newStubBroker(t, nil)}
+	s, shared, _ := newTestSession(b)
+	submit(t, s, shared, produceOne(t, -1, 40))
+	if !b.produced[0].AnySequence {
+		t.Error("AnySequence is not set")
 	}
 }

@@ -31,9 +31,6 @@ func (s *Session) newPlacer() *placer {
 // number, which means the whole cluster: it is accepted, and the cluster chooses.
 func (p *placer) named() bool { return p.view.numbers != nil }
 
-// pins reports whether placements can be protected from rebalancing.
-func (p *placer) pins() bool { return p.named() && p.state.Level >= catalog.KafkaParity }
-
 // place returns the nodes for one partition, which has the given replicas so far.
 func (p *placer) place(numbers []int32, current []partitions.Placed) ([]id.Node, error) {
 	if len(numbers) == 0 || len(numbers) > catalog.MaxReplicas {
@@ -128,8 +125,7 @@ func (p *placer) placeAll(lists [][]int32) (placements [][]id.Node, err error) {
 // number is even. Otherwise it returns nil, and the cluster places the next higher odd number.
 func (p *placer) placeEverywhere(count int32, replicas int) [][]id.Node {
 	active := p.active()
-	if replicas%2 == 1 || replicas == 0 || replicas != len(active) || count > catalog.MaxPartitions ||
-		p.state.Level < catalog.KafkaParity {
+	if replicas%2 == 1 || replicas == 0 || replicas != len(active) || count > catalog.MaxPartitions {
 		return nil
 	}
 	placements := catalog.PlaceOn(count, active...)

@@ -130,9 +130,6 @@ func (s *Session) produce(c *call, r *kmsg.ProduceRequest) {
 			if err == nil {
 				err = seen.Serves(topic, req.Partitions[j].Partition)
 			}
-			if err == nil && r.TransactionID != nil && seen.Level < catalog.Transactions {
-				err = c.staleErr // the level may have risen, and clients do not retry an invalid batch
-			}
 			if err != nil {
 				s.streams.missed(name, req.Partitions[j].Partition, req.Partitions[j].Records, err)
 			}
@@ -165,7 +162,7 @@ func (p *produceCall) append(topic *catalog.Topic, err error, req *kmsg.ProduceR
 	cfg := &p.session.cfg
 	if err == nil {
 		admission = cfg.Shared.Admission(&cfg.Limits, p.session.written.settingsOf(topic), p.now)
-		admission.Limits.AllowTransactional = p.seen.Level >= catalog.Transactions
+		admission.Limits.AllowTransactional = true
 	}
 	header, code, err := admit(p.call, p.request, &admission, err, req)
 	if err == nil && header.Transactional() {
@@ -267,11 +264,9 @@ func needsFence(h batch.Header) bool { return !h.Idempotent() || h.FirstSequence
 func (p *produceCall) batch(partition id.Partition, records []byte, header batch.Header) exchange.Append {
 	a := exchange.Append{
 		Partition: partition, Deadline: p.deadline, LeaderWait: leaderWait,
-		Produce: partitions.Produce{Batch: records, Acks: partitions.AcksQuorum, ExpectEnd: partitions.NoExpectation},
+		Produce: partitions.Produce{Batch: records, Acks: partitions.AcksQuorum, ExpectEnd: partitions.NoExpectation, AnySequence: true},
 		Fence:   needsFence(header),
 	}
-	// An older broker would report a batch below the producer's first as a duplicate.
-	a.Produce.AnySequence = p.seen.Level >= catalog.KafkaParity
 	if header.Transactional() {
 		a.Produce.Transaction = partitions.Transactional{
 			ID: *p.request.TransactionID, Add: p.request.Version >= produceAddsVersion,

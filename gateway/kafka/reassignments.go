@@ -131,7 +131,7 @@ func reassignment(seen exchange.CatalogView, p *placer, topic string,
 	if err != nil || !p.named() {
 		return command, err
 	}
-	command.Nodes, command.Pinned = nodes, p.pins() && !exchange.Internal(t)
+	command.Nodes, command.Pinned = nodes, p.named() && !exchange.Internal(t)
 	switch from, to := len(now.Replicas), len(nodes); {
 	case keepFactor && from != to:
 		err = fmt.Errorf("the replication factor would change from %d to %d, but the request does not allow such a "+

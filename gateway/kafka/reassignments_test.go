@@ -28,7 +28,8 @@ func (b *movableBroker) Cluster() partitions.ClusterView {
 
 func (b *movableBroker) Assign(c catalog.Assign, done func(*catalog.Topic, error)) {
 	b.assigned = append(b.assigned, c)
-	done(nil, nil)
+	// As if the other partitions already had as many replicas.
+	done(&catalog.Topic{Partitions: []catalog.Assignment{{Replicas: make([]partitions.Placed, len(c.Nodes))}}}, nil)
 }
 
 func (b *movableBroker) AlterTopic(c catalog.AlterTopic, done func(*catalog.Topic, error)) {

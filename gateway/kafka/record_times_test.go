@@ -21,7 +21,7 @@ func TestRecordsDatedTooFarAheadAreNamed(t *testing.T) {
 		t.Fatal(err)
 	}
 	for _, c := range []catalog.Command{
-		catalog.Raise{Level: catalog.RecordTimes}, catalog.CreateTopic{Name: "new", Partitions: 1, Placements: catalog.PlaceOn(1, 1), At: 1},
+		catalog.Raise{Level: catalog.NewestLevel}, catalog.CreateTopic{Name: "new", Partitions: 1, Placements: catalog.PlaceOn(1, 1), At: 1},
 	} {
 		if r := machine.Apply(machine.State().Version, catalog.Batch(c, 1)).(catalog.Result); r.Err != nil {
 			t.Fatal(r.Err)

@@ -185,7 +185,6 @@ func newACLBroker(t testing.TB, rules ...catalog.Rule) aclBroker {
 	state := *b.state
 	state.Topics = state.Topics.With(groups.TopicID, &catalog.Topic{ID: groups.TopicID, Name: "__groups", Partitions: make([]catalog.Assignment, 1)})
 	state.Topics = state.Topics.With(transactions.TopicID, &catalog.Topic{ID: transactions.TopicID, Name: transactions.TopicName})
-	state.Level = catalog.Transactions
 	state.Security = &catalog.Security{Rules: rules}
 	b.state = &state
 	return aclBroker{b}

@@ -16,6 +16,7 @@ import (
 	"troupe/partitions/catalog"
 	"troupe/partitions/groups"
 	"troupe/partitions/id"
+	"troupe/partitions/queues"
 	"troupe/partitions/transactions"
 )
 
@@ -32,6 +33,7 @@ func newStubBroker(t testing.TB, err error) stubBroker {
 	for i, c := range []catalog.Command{
 		catalog.Bootstrap{Cluster: 1, Node: 1, At: 1},
 		catalog.CreateTopic{Name: "ab", Partitions: 2, Placements: catalog.PlaceOn(2, 1), At: 1},
+		catalog.Raise{Level: catalog.MinLevel},
 	} {
 		if r := machine.Apply(id.Offset(i), catalog.Batch(c, 1)).(catalog.Result); r.Err != nil {
 			t.Fatal(r.Err)
@@ -108,6 +110,13 @@ func (m stubBroker) TransferLeader(_ id.Partition, _ id.Replica, done func(bool,
 
 func (m stubBroker) Coordinate(q groups.Request, done func(groups.Answer)) func() {
 	done(q.Refuse(m.err))
+	return func() {}
+}
+
+func (m stubBroker) ChangeQueues(_ catalog.QueueCommand, done func(error)) { done(m.err) }
+
+func (m stubBroker) Queue(_ id.Partition, _ queues.Request, done func(queues.Answer)) func() {
+	done(queues.Answer{Err: m.err})
 	return func() {}
 }
 

@@ -28,8 +28,6 @@ func (c *call) shareRequestError(err error) (int16, *string) {
 	case errors.As(err, new(*exchange.LimitError)):
 		c.code(partitions.ErrThrottled)
 		return codeShareSessionLimit, errorMessage(err.Error())
-	case errors.Is(err, catalog.ErrLevel):
-		return c.shareGroupError(err)
 	}
 	return c.codeAndMessage(err)
 }

@@ -46,7 +46,7 @@ func newQueueBroker(t *testing.T) *queueBroker {
 	for i, c := range []catalog.Command{
 		catalog.Bootstrap{Cluster: 1, Node: 1, At: 1},
 		catalog.CreateTopic{Name: "ab", Partitions: 2, Placements: catalog.PlaceOn(2, 1), At: 1},
-		catalog.Raise{Level: catalog.Queues},
+		catalog.Raise{Level: catalog.MinLevel},
 		catalog.OpenQueue{Name: "g", Topics: []id.TopicID{b.state.Topic("ab").ID}},
 	} {
 		if r := machine.Apply(id.Offset(i), catalog.Batch(c, 1)).(catalog.Result); r.Err != nil {
@@ -57,10 +57,12 @@ func newQueueBroker(t *testing.T) *queueBroker {
 	return b
 }
 
-func (b *queueBroker) Catalog() *catalog.State                               { return b.state }
-func (b *queueBroker) After(time.Duration, func())                           {}
-func (b *queueBroker) Leader(id.Partition) (id.Node, id.Term)                { return 2, 7 }
-func (b *queueBroker) ChangeQueues(_ catalog.QueueCommand, done func(error)) { done(catalog.ErrLevel) }
+func (b *queueBroker) Catalog() *catalog.State                { return b.state }
+func (b *queueBroker) After(time.Duration, func())            {}
+func (b *queueBroker) Leader(id.Partition) (id.Node, id.Term) { return 2, 7 }
+func (b *queueBroker) ChangeQueues(_ catalog.QueueCommand, done func(error)) {
+	done(partitions.ErrNotReady)
+}
 
 func (b *queueBroker) Queue(p id.Partition, r queues.Request, done func(queues.Answer)) func() {
 	if len(b.requests) > 1000 {
@@ -398,13 +400,6 @@ func TestShareFetchIsChargedForItsSession(t *testing.T) {
 	if c.openShares[0].rotation == large {
 		t.Error("an emptied session still remembers its partitions")
 	}
-}
-
-func TestShareFetchNeedsTheFeatureLevel(t *testing.T) {
-	b := newQueueBroker(t)
-	b.state = newStubBroker(t, nil).state
-	c := b.connect("")
-	c.fetch(c.request(0, 0), codeUnsupportedVersion)
 }
 
 func TestShareSessionEpochWraps(t *testing.T) {

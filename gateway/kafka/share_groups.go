@@ -33,7 +33,7 @@ var shareGroupHeartbeatAPI = api{
 	shape: []field{text, text, fixed(4), text, values(text)},
 	needs: access.Needs{Group: catalog.OperationRead, Topic: catalog.OperationDescribe},
 	allowed: checking(func(_ *call, seen exchange.CatalogView, r *kmsg.ShareGroupHeartbeatRequest) bool {
-		return allowedGroup(seen, r.GroupID) && seen.Level >= catalog.Queues &&
+		return allowedGroup(seen, r.GroupID) &&
 			allowedAll(r.SubscribedTopicNames, func(name *string) bool {
 				t := seen.Topic(id.Topic(*name))
 				return seen.CheckTopic(*name) == nil && (t == nil || seen.CheckWorkerOpen(r.GroupID, t.ID) == nil)
@@ -103,9 +103,6 @@ func (c *call) shareBeat(r *kmsg.ShareGroupHeartbeatRequest) (*groups.ShareBeat,
 			open.Topics = append(open.Topics, t.ID)
 		}
 	}
-	if err := requireQueues(seen); err != nil {
-		return nil, err
-	}
 	slices.Sort(q.Topics)
 	// Kafka accepts names that no topic can have.
 	q.Topics = slices.DeleteFunc(slices.Compact(q.Topics), func(t id.Topic) bool { return t == "" || len(t) > catalog.MaxNameBytes })
@@ -117,15 +114,6 @@ func (c *call) shareBeat(r *kmsg.ShareGroupHeartbeatRequest) (*groups.ShareBeat,
 		return q, cmp.Or(seen.Doubt, err) // the refusal is fatal, and a stale catalog may lack the queue's settings
 	}
 	return q, nil
-}
-
-// requireQueues returns catalog.ErrLevel if the cluster has no queues yet.
-func requireQueues(seen exchange.CatalogView) error {
-	if seen.Level >= catalog.Queues {
-		return nil
-	}
-	return cmp.Or(seen.Doubt, fmt.Errorf("share groups need feature level %d, but the cluster is at level %d: "+
-		"upgrade all brokers: %w", catalog.Queues, seen.Level, catalog.ErrLevel))
 }
 
 // openAssigned adds a member's topics to its queue, as far as the client may read them. A failure
@@ -147,8 +135,6 @@ func (s *Session) openAssigned(group string, topics []id.TopicID, then func()) {
 // shareGroupCode is groupCode for requests about share groups.
 func (c *call) shareGroupCode(err error) int16 {
 	switch {
-	case errors.Is(err, catalog.ErrLevel):
-		return codeUnsupportedVersion // as from a Kafka with share.version=0
 	case errors.Is(err, queues.ErrUnknown):
 		return codeUnknownGroup
 	case errors.Is(err, queues.ErrInUse):

@@ -136,7 +136,7 @@ func queueTopics(seen exchange.CatalogView, name string) (topics []kmsg.Describe
 
 // checkShareAdmin returns an error unless a request about a group's offsets can be served.
 func checkShareAdmin(c *call, seen exchange.CatalogView, group string) error {
-	return cmp.Or(c.checkGroup(group), requireQueues(seen), exchange.ValidateQueueName(group), seen.Doubt)
+	return cmp.Or(c.checkGroup(group), exchange.ValidateQueueName(group), seen.Doubt)
 }
 
 // shareAdminError is shareGroupError for requests that report an invalid name as such.

@@ -88,8 +88,8 @@ func (r *shareRequest) addAcks(key shareKey, b *ackBatch, renews bool) {
 	}
 }
 
-// check returns an error unless the names are valid, the client may read from the group, and the
-// cluster has queues. As in Kafka, an empty group ID gets a session in which every partition fails.
+// check returns an error unless the names are valid and the client may read from the group. As in
+// Kafka, an empty group ID gets a session in which every partition fails.
 func (r *shareRequest) check(group, member *string) error {
 	if err := exchange.ValidateQueueName(r.group); err != nil && (group == nil || *group != "") {
 		return fmt.Errorf("%v: %w", err, errInvalidRequest)
@@ -100,7 +100,7 @@ func (r *shareRequest) check(group, member *string) error {
 	if n := len(orEmpty(member)); n == 0 || n > maxShareMemberBytes {
 		return fmt.Errorf("the member ID has %d bytes: must be 1 to %d: %w", n, maxShareMemberBytes, errInvalidRequest)
 	}
-	return requireQueues(r.seen)
+	return nil
 }
 
 // enter advances the member's session, and adds the partitions that it fetches to the parts.

@@ -1,7 +1,6 @@
 package kafka
 
 import (
-	"cmp"
 	"errors"
 	"fmt"
 	"strings"
@@ -37,7 +36,7 @@ var streamsGroupHeartbeatAPI = api{
 	},
 	needs: access.Needs{Group: catalog.OperationRead, Topic: catalog.OperationDescribe},
 	allowed: checking(func(_ *call, seen exchange.CatalogView, r *kmsg.StreamsGroupHeartbeatRequest) bool {
-		if !allowedGroup(seen, r.Group) || seen.Level < catalog.StreamsGroups {
+		if !allowedGroup(seen, r.Group) {
 			return false
 		}
 		topology, err := decodeTopology(r.Topology)
@@ -95,7 +94,7 @@ func (c *call) streamsBeat(r *kmsg.StreamsGroupHeartbeatRequest) (*groups.Stream
 	}
 	topology, err := decodeTopology(r.Topology)
 	if err == nil {
-		err = cmp.Or(checkTopologyTopics(seen, topology), requireStreamsGroups(seen))
+		err = checkTopologyTopics(seen, topology)
 	}
 	if err != nil {
 		return nil, err
@@ -121,18 +120,6 @@ func (c *call) streamsBeat(r *kmsg.StreamsGroupHeartbeatRequest) (*groups.Stream
 		q.Tasks = &groups.NamedAssignment{Active: namedTasks(r.ActiveTasks), Standby: namedTasks(r.StandbyTasks)}
 	}
 	return q, nil
-}
-
-// requireStreamsGroups returns catalog.ErrLevel if the cluster has no streams groups yet.
-func requireStreamsGroups(seen exchange.CatalogView) error {
-	switch {
-	case seen.Level >= catalog.StreamsGroups:
-		return nil
-	case seen.Doubt != nil:
-		return seen.Doubt
-	}
-	return fmt.Errorf("streams groups need feature level %d, but the cluster is at level %d: upgrade all brokers: %w",
-		catalog.StreamsGroups, seen.Level, catalog.ErrLevel)
 }
 
 // heartbeatFault returns why Kafka rejects a heartbeat as invalid, or "".
@@ -163,8 +150,6 @@ func (c *call) streamsCode(err error) int16 {
 	switch {
 	case errors.Is(err, errInvalidTopology):
 		return codeInvalidTopology
-	case errors.Is(err, catalog.ErrLevel):
-		return codeUnsupportedVersion
 	case errors.Is(err, groups.ErrStaleEpoch), errors.Is(err, groups.ErrRebalancing): // the empty group was deleted
 		return codeCoordinatorNotAvailable
 	}

@@ -59,7 +59,7 @@ func TestOrderingAndWaitingArePinned(t *testing.T) {
 }
 
 // catalogsThatDelay names the catalogs on which r must wait although its connection is idle. Each one
-// but "complete" lacks something: the ACLs for some resource types, the topic, or a feature level.
+// but "complete" lacks something: the ACLs for some resource types, or the topic.
 func catalogsThatDelay(t *testing.T, a *api, r kmsg.Request) (names []string) {
 	const topic, group = catalog.ResourceTopic, catalog.ResourceGroup
 	const cluster, transaction = catalog.ResourceCluster, catalog.ResourceTransactionalID
@@ -75,11 +75,10 @@ func catalogsThatDelay(t *testing.T, a *api, r kmsg.Request) (names []string) {
 		b.state.Level = catalog.NewestLevel
 		return b
 	}
-	noTopic, oldLevel := permitting(topic, group, cluster, transaction), permitting(topic, group, cluster, transaction)
+	noTopic := permitting(topic, group, cluster, transaction)
 	known := noTopic.state.Topic("ab").ID
 	pointAtTopic(reflect.ValueOf(r), uuidOf(noTopic.state.Cluster, known))
 	noTopic.state.Topics = noTopic.state.Topics.Without(known)
-	oldLevel.state.Level = catalog.Transactions - 1
 	for _, test := range []struct {
 		name   string
 		broker aclBroker
@@ -92,7 +91,6 @@ func catalogsThatDelay(t *testing.T, a *api, r kmsg.Request) (names []string) {
 		{"no-transaction-acl", permitting(topic, group, cluster)},
 		{"only-transaction-acl", permitting(transaction)},
 		{"no-topic", noTopic},
-		{"old-level", oldLevel},
 	} {
 		s, _, _ := newTestSession(test.broker)
 		s.cfg.Identity = (&access.Policy{}).Begin(access.Peer{Certificate: "ann"})

@@ -1,7 +1,6 @@
 package kafka
 
 import (
-	"cmp"
 	"fmt"
 	"slices"
 
@@ -98,7 +97,6 @@ func (s *Session) previewTopic(command catalog.CreateTopic, state *catalog.State
 func (s *Session) command(r *kmsg.CreateTopicsRequestTopic) (catalog.CreateTopic, error) {
 	command := catalog.CreateTopic{Name: id.Topic(r.Topic), Partitions: r.NumPartitions, At: s.cfg.Broker.Now().Time, Settings: map[string]string{}}
 	command.InheritsRetention = true
-	state := s.cfg.Broker.Catalog()
 	place := s.placeByFactor
 	if len(r.ReplicaAssignment) > 0 {
 		place = s.placeAsAssigned
@@ -113,11 +111,7 @@ func (s *Session) command(r *kmsg.CreateTopicsRequestTopic) (catalog.CreateTopic
 		}
 		command.Settings[setting.Name] = *setting.Value
 	}
-	if state.Level >= catalog.KafkaParity {
-		return command, nil
-	}
-	err := createLegacy(&command, cmp.Or(command.Replicas(), state.DefaultReplicas()), state)
-	return command, err
+	return command, nil
 }
 
 // placeByFactor sets the number of partitions and the replication factor. See placer for even ones.
@@ -168,7 +162,7 @@ func (s *Session) placeAsAssigned(command *catalog.CreateTopic, r *kmsg.CreateTo
 		return err
 	}
 	p := s.newPlacer()
-	command.Partitions, command.Pinned = int32(len(lists)), p.pins()
+	command.Partitions, command.Pinned = int32(len(lists)), p.named()
 	command.Placements, err = p.placeAll(lists)
 	if len(command.Placements) > 0 {
 		command.Settings = replicasOf(len(command.Placements[0]))

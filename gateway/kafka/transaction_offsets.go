@@ -80,9 +80,6 @@ func (c *call) resolveCommits(r *kmsg.TxnOffsetCommitRequest, resp *kmsg.TxnOffs
 	commits []groups.Commit, codes []*int16) {
 	seen := c.view(c.staleErr)
 	requestErr := c.checkTransactionAndGroup(r.TransactionalID, r.Group)
-	if requestErr == nil {
-		requestErr = requireTransactions(seen)
-	}
 	whole := c.transactionCode(requestErr)
 	resp.Topics = make([]kmsg.TxnOffsetCommitResponseTopic, len(r.Topics))
 	for i := range r.Topics {

@@ -4,7 +4,6 @@ import (
 	"cmp"
 
 	"troupe/gateway/exchange"
-	"troupe/partitions/catalog"
 )
 
 // checkTransaction returns *access.Denied if the request may not name a transactional id.
@@ -17,9 +16,7 @@ func (c *call) checkTransactionAndGroup(transactionalID, group string) error {
 	return cmp.Or(c.checkTransaction(transactionalID), c.checkGroup(group))
 }
 
-// allowedTransaction reports whether a catalog supports transactions and lets the request name a
-// transactional id.
+// allowedTransaction reports whether a catalog lets the request name a transactional id.
 func allowedTransaction(seen exchange.CatalogView, transactionalID string) bool {
-	return seen.Level >= catalog.Transactions &&
-		seen.Identity.CheckTransaction(seen.Security, seen.Needs, transactionalID) == nil
+	return seen.Identity.CheckTransaction(seen.Security, seen.Needs, transactionalID) == nil
 }

@@ -234,16 +234,3 @@ func (s *Session) endTxn(c *call, r *kmsg.EndTxnRequest) {
 		c.reply(resp)
 	})
 }
-
-// requireTransactions returns catalog.ErrLevel if the cluster does not support transactions yet, or
-// the reason why the catalog may be outdated.
-func requireTransactions(seen exchange.CatalogView) error {
-	switch {
-	case seen.Level >= catalog.Transactions:
-		return nil
-	case seen.Doubt != nil:
-		return seen.Doubt
-	}
-	return fmt.Errorf("transactions need feature level %d, but the cluster is at %d; run `troupe cluster status` "+
-		"to see which brokers need an upgrade: %w", catalog.Transactions, seen.Level, catalog.ErrLevel)
-}

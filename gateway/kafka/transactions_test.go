@@ -19,8 +19,7 @@ import (
 	"troupe/partitions/transactions"
 )
 
-// transacting is a broker at the feature level of transactions, whose coordinators the test
-// controls.
+// transacting is a broker whose coordinators the test controls.
 type transacting struct {
 	stubBroker
 	coordinate func(transactions.Request, func(transactions.Answer))
@@ -31,7 +30,6 @@ type transacting struct {
 func newTransacting(t testing.TB, err error) *transacting {
 	b := &transacting{stubBroker: newStubBroker(t, err), marked: new([]partitions.Marker)}
 	state := *b.state
-	state.Level = catalog.Transactions
 	state.Topics = state.Topics.With(transactions.TopicID, &catalog.Topic{ID: transactions.TopicID, Name: transactions.TopicName})
 	b.state, b.coordinate = &state, b.stubBroker.Transact
 	return b
@@ -200,40 +198,6 @@ func TestStampsAreBounded(t *testing.T) {
 	}
 	if n := len(s.current) + len(s.previous); n*(100+stampOverhead) > 2*stampBytes {
 		t.Errorf("%d stamps are kept", n)
-	}
-}
-
-func TestTransactionsWaitForTheirFeatureLevel(t *testing.T) {
-	for _, c := range []struct {
-		level      id.Level
-		finalized  int16
-		find, code int16
-	}{
-		{catalog.Compaction, 0, codeUnsupportedVersion, codeInvalidRecord},
-		{catalog.Transactions, 2, codeNone, codeNone},
-	} {
-		b := newTransacting(t, nil)
-		b.state.Level = c.level
-		l, finalized := newLine(t, b), int16(0)
-		for _, f := range l.roundTrip(&kmsg.ApiVersionsRequest{Version: 4}).(*kmsg.ApiVersionsResponse).FinalizedFeatures {
-			if f.Name == "transaction.version" {
-				finalized = f.MaxVersionLevel
-			}
-		}
-		find := l.roundTrip(&kmsg.FindCoordinatorRequest{Version: 3, CoordinatorType: 1}).(*kmsg.FindCoordinatorResponse).ErrorCode
-		code := l.roundTrip(transactionalProduce(t)).(*kmsg.ProduceResponse).Topics[0].Partitions[0].ErrorCode
-		if finalized != c.finalized || find != c.find || code != c.code {
-			t.Errorf("level %d: transaction.version %d, FindCoordinator %d, Produce %d", c.level, finalized, find, code)
-		}
-	}
-}
-
-func TestOutdatedFeatureLevelIsRetriableForTransactionalBatches(t *testing.T) {
-	b := newStubBroker(t, partitions.ErrNotReady) // its catalog cannot be refreshed
-	b.state.Level = catalog.Compaction
-	resp := newLine(t, b).roundTrip(transactionalProduce(t)).(*kmsg.ProduceResponse)
-	if code := resp.Topics[0].Partitions[0].ErrorCode; code != 5 && code != 6 {
-		t.Errorf("error code %d, want LEADER_NOT_AVAILABLE or NOT_LEADER_OR_FOLLOWER", code)
 	}
 }
 

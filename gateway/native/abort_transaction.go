@@ -37,17 +37,13 @@ var abortPartitionTransactionAPI = api{
 	run:   by((*Session).abortPartitionTransaction),
 	needs: access.Needs{Cluster: catalog.OperationAlter},
 	knows: knowing(func(seen exchange.CatalogView, req *protocol.AbortPartitionTransactionRequest) bool {
-		return seen.Level >= catalog.Transactions && seen.Knows(req.Topic, req.TopicID, req.Partition)
+		return seen.Knows(req.Topic, req.TopicID, req.Partition)
 	}),
 }
 
 // abortPartitionTransaction aborts the oldest open transaction of a partition.
 func (s *Session) abortPartitionTransaction(c call, req *protocol.AbortPartitionTransactionRequest,
 	seen exchange.CatalogView) {
-	if e := s.checkTransactionLevel(seen); e != nil {
-		c.reject(e)
-		return
-	}
 	a := partitionAbort{call: c, subject: subjectPartition(req.Topic, req.Partition)}
 	topic, err := seen.ResolvePartition(req.Topic, req.TopicID, req.Partition)
 	if err != nil {

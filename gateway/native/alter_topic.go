@@ -34,7 +34,7 @@ func (s *Session) alterTopic(c call, r *protocol.AlterTopicRequest, seen exchang
 	}
 	command := catalog.AlterTopic{Topic: topic.ID, Set: r.Settings, Unset: r.Unset, RetentionFloor: r.RetentionFloor}
 	if topic.Restore.Phase == catalog.RestoreLoading && !s.actsForSource(r.FromSource, seen) {
-		if err := cmp.Or(seen.ProtectionDoubt(), command.CheckProtectedCopies(seen.State)); err != nil {
+		if err := cmp.Or(seen.Doubt, command.CheckProtectedCopies(seen.State)); err != nil {
 			c.reject(s.clientError(subject(r.Topic), err))
 			return
 		}

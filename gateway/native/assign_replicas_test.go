@@ -16,10 +16,10 @@ func TestAssignReplicas(t *testing.T) {
 	b := newFakeBroker(t, topic("orders", 2))
 	c := newSessionClient(t, b, exchange.Limits{})
 	for _, n := range []id.Node{0xc3, 0xd4} {
-		b.apply(catalog.Enlist{Node: n, Rack: "north"})
+		b.apply(catalog.Enlist{Node: n, Rack: "north", Level: catalog.NewestLevel})
 	}
 	three := &protocol.AssignReplicasRequest{Topic: "orders", Partition: 1, Nodes: []id.Node{0xb2, testNode, 0xc3}, If: 1}
-	want := &protocol.AssignReplicasResponse{TopicID: 16, Assigned: 4, Replicas: []id.Node{0xb2, testNode, 0xc3}}
+	want := &protocol.AssignReplicasResponse{TopicID: 16, Assigned: 5, Replicas: []id.Node{0xb2, testNode, 0xc3}}
 	if diff := cmp.Diff(want, as[*protocol.AssignReplicasResponse](t, c.roundTrip(three))); diff != "" {
 		t.Error(diff)
 	}
@@ -40,10 +40,10 @@ func TestAssignReplicas(t *testing.T) {
 	}
 	nodes := as[*protocol.DescribeClusterResponse](t, c.roundTrip(&protocol.DescribeClusterRequest{})).Nodes
 	wantNodes := []protocol.ClusterNode{
-		{Node: testNode, Gateway: "127.0.0.1:9642", Peer: "127.0.0.1:9643", Version: "1.2.3", Alive: true, Problems: []string{"t16/0 is slow"}, State: "active", Replicas: 3, Leaders: 3, Number: -1, UnderReplicated: -1},
+		{Node: testNode, Gateway: "127.0.0.1:9642", Peer: "127.0.0.1:9643", Version: "1.2.3", Alive: true, Problems: []string{"t16/0 is slow"}, State: "active", Replicas: 3, Leaders: 3, UnderReplicated: -1},
 		{Node: 0xb2, Gateway: "127.0.0.1:9742", Version: "1.2.3", Replicas: 1, Number: -1, UnderReplicated: -1},
-		{Node: 0xc3, State: "active", Rack: "north", Replicas: 1, AgeMillis: -1, Number: -1, UnderReplicated: -1},
-		{Node: 0xd4, State: "active", Rack: "north", AgeMillis: -1, Number: -1, UnderReplicated: -1},
+		{Node: 0xc3, State: "active", Rack: "north", Replicas: 1, AgeMillis: -1, Number: 1, UnderReplicated: -1},
+		{Node: 0xd4, State: "active", Rack: "north", AgeMillis: -1, Number: 2, UnderReplicated: -1},
 	}
 	if diff := cmp.Diff(wantNodes, nodes); diff != "" {
 		t.Error(diff)

@@ -107,7 +107,7 @@ func TestRefusalsCarryDetails(t *testing.T) {
 // An error begins with the number of brokers that are down only if the partition has no leader.
 func TestRefusalsNameTheCause(t *testing.T) {
 	b := newFakeBroker(t)
-	for _, command := range []catalog.Command{catalog.Enlist{Node: 0xb2}, catalog.Enlist{Node: 0xb3}, catalog.Enlist{Node: 0xb4}, catalog.Dismiss{Node: 0xb4}} {
+	for _, command := range []catalog.Command{catalog.Enlist{Node: 0xb2, Level: catalog.NewestLevel}, catalog.Enlist{Node: 0xb3, Level: catalog.NewestLevel}, catalog.Enlist{Node: 0xb4, Level: catalog.NewestLevel}, catalog.Dismiss{Node: 0xb4}} {
 		if r := b.apply(command); r.Err != nil {
 			t.Fatal(r.Err)
 		}

@@ -104,9 +104,7 @@ func clusterNodes(state *catalog.State, view partitions.ClusterView) []protocol.
 			nodes, at = append(nodes, protocol.ClusterNode{Node: n, AgeMillis: -1, Number: -1, UnderReplicated: -1}), len(nodes)
 		}
 		nodes[at].State, nodes[at].Rack, nodes[at].Kafka = known.State.String(), known.Rack, known.Kafka.String()
-		if state.Level >= catalog.NodeLevels {
-			nodes[at].Number = int64(known.Number)
-		}
+		nodes[at].Number = int64(known.Number)
 	}
 	slices.SortFunc(nodes, func(a, b protocol.ClusterNode) int { return cmp.Compare(a.Node, b.Node) })
 	return nodes
@@ -121,8 +119,7 @@ func count(b exchange.Topology, state *catalog.State, view partitions.ClusterVie
 	for i := range nodes {
 		at[nodes[i].Node] = &nodes[i]
 	}
-	// A leader's report lags by seconds, and there is none below feature level 5. Replicas on brokers
-	// that are down can be counted here.
+	// A leader's report lags by seconds. Replicas on brokers that are down can be counted here.
 	incomplete := map[id.Node]int64{}
 	down := func(p partitions.Placed) bool { return at[p.Node] == nil || !at[p.Node].Alive }
 	for t := range state.Topics.Values() {

@@ -40,7 +40,7 @@ func TestChangingClusterSettingsNeedsAlterConfigs(t *testing.T) {
 }
 
 func TestPolicyNotices(t *testing.T) {
-	state := &catalog.State{Level: catalog.KafkaParity}
+	state := &catalog.State{Level: catalog.MinLevel}
 	for i := range id.TopicID(maxPolicyNotices + 3) {
 		state.Topics = state.Topics.With(i, &catalog.Topic{Name: id.Topic(fmt.Sprint("t", int(i))), LegacyPolicy: i > 0})
 	}

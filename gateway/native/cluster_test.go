@@ -8,11 +8,10 @@ import (
 	"troupe/partitions/catalog"
 )
 
-// From catalog.NodeLevels on, DescribeCluster reports each broker's number and Kafka address.
+// DescribeCluster reports each broker's number and Kafka address.
 func TestClusterTellsNumbers(t *testing.T) {
 	b := newFakeBroker(t)
-	b.apply(catalog.Raise{Level: catalog.NodeLevels})
-	b.apply(catalog.Enlist{Node: 0xb2, Level: catalog.NodeLevels})
+	b.apply(catalog.Enlist{Node: 0xb2, Level: catalog.MinLevel})
 	b.apply(catalog.Advertise{Node: 0xb2, Kafka: catalog.Listener{Host: "::1", Port: 9092}})
 	nodes := as[*protocol.DescribeClusterResponse](t, newSessionClient(t, b, exchange.Limits{}).roundTrip(&protocol.DescribeClusterRequest{})).Nodes
 	if len(nodes) != 2 || nodes[0].Number != 0 || nodes[0].Kafka != "" || nodes[1].Number != 1 || nodes[1].Kafka != "[::1]:9092" {

@@ -1,7 +1,6 @@
 package native
 
 import (
-	"errors"
 	"slices"
 
 	"troupe/gateway/access"
@@ -33,10 +32,7 @@ var compactAPI = api{
 // compact asks the leader of each partition to compact it. An invalid request starts nothing.
 func (s *Session) compact(c call, r *protocol.CompactRequest, seen exchange.CatalogView) {
 	topic, err := seen.ResolveCompacted(r.Topic, r.TopicID)
-	if errors.Is(err, catalog.ErrLevel) { // retries would not help
-		c.reject(protocol.NewError(protocol.CodeUpgradeNeeded, "%s", withoutSentinel(err.Error(), catalog.ErrLevel)))
-		return
-	} else if err != nil {
+	if err != nil {
 		c.reject(s.clientError(subject(r.Topic), err))
 		return
 	}

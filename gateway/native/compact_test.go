@@ -30,7 +30,6 @@ func TestCompact(t *testing.T) {
 	c := newSessionClient(t, b, exchange.Limits{})
 	c.produced("orders", 1, batchOf(t, "x", 4, testStart))
 	b.fail(id.Partition{Topic: catalog.FirstUserTopic, Number: 2}, partitions.ErrNotReady)
-	b.apply(catalog.Raise{Level: catalog.Compaction})
 	audit := access.NewAudit(slog.New(slog.NewJSONHandler(&log, nil)))
 	c.session.broker = exchange.Audited(b, (&access.Policy{Audit: audit}).Begin(access.Peer{Certificate: "ann"}))
 	// The policy was set through another broker a moment ago.
@@ -54,10 +53,10 @@ func TestCompactExplainsWhyItCannot(t *testing.T) {
 	legacy := topic("legacy", 1)
 	legacy.Placements = catalog.PlaceOn(1, testNode)
 	legacy.Settings = map[string]string{catalog.RetentionBytes: "9223372036854775807"}
-	b := newFakeBroker(t, topic("plain", 1))
+	b := newUnraisedBroker(t, topic("plain", 1))
 	b.apply(catalog.Raise{Level: catalog.Retention})
 	b.apply(legacy)
-	b.apply(catalog.Raise{Level: catalog.Operations})
+	b.apply(catalog.Raise{Level: catalog.MinLevel})
 	b.addCompactedTopic(t, "state", 1)
 	c := newSessionClient(t, b, exchange.Limits{})
 	expect := func(req protocol.CompactRequest, code protocol.Code, text string) {
@@ -66,8 +65,6 @@ func TestCompactExplainsWhyItCannot(t *testing.T) {
 			t.Errorf("%+v: got %v, want %v with %q", req, err, code, text)
 		}
 	}
-	expect(protocol.CompactRequest{Topic: "state"}, protocol.CodeUpgradeNeeded, "needs feature level 6, but the cluster is at level 5")
-	b.apply(catalog.Raise{Level: catalog.Compaction})
 	expect(protocol.CompactRequest{Topic: "plain"}, protocol.CodeNotCompacted, "does not include compact")
 	expect(protocol.CompactRequest{Topic: "legacy"}, protocol.CodeNotCompacted, "confirm the policy with `troupe topic alter legacy")
 	expect(protocol.CompactRequest{Topic: "state", Partitions: []int32{0, 1}}, protocol.CodeUnknownTopic, "partition 1")
@@ -76,7 +73,6 @@ func TestCompactExplainsWhyItCannot(t *testing.T) {
 
 func TestDescribeTopicSelectsPartitions(t *testing.T) {
 	b := newFakeBroker(t)
-	b.apply(catalog.Raise{Level: catalog.Compaction})
 	b.addCompactedTopic(t, "state", 4)
 	c := newSessionClient(t, b, exchange.Limits{})
 	for _, replicas := range []bool{false, true} {

@@ -15,7 +15,7 @@ var copyOffsetsAPI = api{
 	number: protocol.APICopyOffsets, ordering: committing,
 	needs: commitOffsetsAPI.needs, run: by((*Session).copyOffsets),
 	knows: knowing(func(seen exchange.CatalogView, r *protocol.CopyOffsetsRequest) bool {
-		return seen.Level >= catalog.Interoperability && !slices.ContainsFunc(r.Offsets, func(o protocol.OffsetCommit) bool {
+		return !slices.ContainsFunc(r.Offsets, func(o protocol.OffsetCommit) bool {
 			return !seen.Knows(o.Topic, o.TopicID, o.Partition)
 		})
 	}),

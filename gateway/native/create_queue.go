@@ -200,8 +200,7 @@ func (q *queueChange) checkLoading() error {
 
 // opensMirrors reports whether the change copies a queue to a standby.
 func (q *queueChange) opensMirrors() bool {
-	return q.bare && q.seen.Level >= catalog.Interoperability &&
-		slices.ContainsFunc(q.added, func(t *catalog.Topic) bool { return t.Restore.Mirroring() })
+	return q.bare && slices.ContainsFunc(q.added, func(t *catalog.Topic) bool { return t.Restore.Mirroring() })
 }
 
 // planDeadLetters decides how the dead-letter topic must change to take every record of the queue.

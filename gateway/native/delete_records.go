@@ -38,7 +38,7 @@ func (s *Session) deleteRecords(c call, r *protocol.DeleteRecordsRequest, seen e
 			topic, err = seen.ResolveWritable(req.Topic, req.TopicID)
 		}
 		if err == nil {
-			err = seen.ProtectionDoubt()
+			err = seen.Doubt
 		}
 		if err == nil && (!topic.IsProtectedCopy() || !s.actsForSource(r.FromSource, seen)) {
 			err = topic.CheckUnprotected()

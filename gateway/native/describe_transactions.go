@@ -46,17 +46,12 @@ var listTransactionsAPI = api{
 	number: protocol.APIListTransactions, ordering: afterChanges,
 	run:   by((*Session).listTransactions),
 	needs: access.Needs{Transaction: catalog.OperationDescribe},
-	knows: func(seen exchange.CatalogView, _ protocol.Message) bool { return seen.Level >= catalog.Transactions },
 	size:  func(*Session, protocol.Message, *catalog.State) int { return partBytes * transactionsPage },
 }
 
 // listTransactions returns a page of the transactional ids that the client may describe. An id
 // determines its coordinator, so the last id of a page is enough to continue.
 func (s *Session) listTransactions(c call, req *protocol.ListTransactionsRequest, seen exchange.CatalogView) {
-	if e := s.checkTransactionLevel(seen); e != nil {
-		c.reject(e)
-		return
-	}
 	q := transactions.List{After: req.After}
 	if req.After != "" {
 		q.Number = transactions.PartitionOf(req.After).Number

@@ -15,7 +15,7 @@ func TestDrainAndDismiss(t *testing.T) {
 	b := newFakeBroker(t, topic("orders", 2))
 	c := newSessionClient(t, b, exchange.Limits{})
 	for _, n := range []id.Node{testNode, 0xc3} {
-		b.apply(catalog.Enlist{Node: n, Rack: "north"})
+		b.apply(catalog.Enlist{Node: n, Rack: "north", Level: catalog.NewestLevel})
 	}
 	state := func() catalog.NodeState { return b.Catalog().Nodes[0xc3].State }
 	as[*protocol.DrainNodeResponse](t, c.roundTrip(&protocol.DrainNodeRequest{Node: 0xc3, On: true}))
@@ -53,7 +53,7 @@ func (crowdedBroker) CheckDrainRoom(_ id.Node, done func(error)) { done(catalog.
 func TestDrainWithoutRoomMustBeAccepted(t *testing.T) {
 	b := newFakeBroker(t)
 	c := newSessionClient(t, crowdedBroker{b}, exchange.Limits{})
-	b.apply(catalog.Enlist{Node: 0xc3})
+	b.apply(catalog.Enlist{Node: 0xc3, Level: catalog.NewestLevel})
 	err := c.roundTrip(&protocol.DrainNodeRequest{Node: 0xc3, On: true}).err
 	if state := b.Catalog().Nodes[0xc3].State; codeOf(err) != protocol.CodeBrokerInUse || state != catalog.Active {
 		t.Errorf("%v, and the broker is %v", err, state)

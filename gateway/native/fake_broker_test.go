@@ -79,6 +79,13 @@ type fakeFetch struct {
 }
 
 func newFakeBroker(t testing.TB, topics ...catalog.CreateTopic) *fakeBroker {
+	b := newUnraisedBroker(t, topics...)
+	b.apply(catalog.Raise{Level: catalog.MinLevel})
+	return b
+}
+
+// newUnraisedBroker is newFakeBroker at the first feature level. The test raises it before any request.
+func newUnraisedBroker(t testing.TB, topics ...catalog.CreateTopic) *fakeBroker {
 	b := &fakeBroker{now: partitions.Moment{Time: testStart, Elapsed: time.Hour}, fold: catalog.NewStateMachine(), logs: map[id.Partition]*fakeLog{}, producer: 4000}
 	b.apply(catalog.Bootstrap{Cluster: testCluster, Node: testNode, At: testStart})
 	for _, c := range topics {
@@ -141,7 +148,7 @@ func (b *fakeBroker) Down() (down, of int) {
 
 func (b *fakeBroker) Cluster() partitions.ClusterView {
 	b.described.Add(1)
-	return partitions.ClusterView{Cluster: testCluster, Self: testNode, NextLevel: 2, Behind: []string{"broker 00000000000000b2, which is away"}, Nodes: []partitions.NodeView{
+	return partitions.ClusterView{Cluster: testCluster, Self: testNode, NextLevel: 31, Behind: []string{"broker 00000000000000b2, which is away"}, Nodes: []partitions.NodeView{
 		{Node: testNode, Gateway: "127.0.0.1:9642", Peer: "127.0.0.1:9643", Version: "1.2.3", Alive: true, Problems: []string{"t16/0 is slow"}},
 		{Node: 0xb2, Gateway: "127.0.0.1:9742", Version: "1.2.3"},
 	}}

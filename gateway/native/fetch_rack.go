@@ -27,7 +27,7 @@ func (s *Session) routeByRack(f *exchange.FetchRequest, state *catalog.State, ra
 // readRack returns the rack in which a broker serves fetches from its followers, or "".
 func readRack(state *catalog.State, n id.Node) string {
 	node := state.Nodes[n]
-	if node != nil && state.Level >= catalog.FollowerReads && node.Demotion.Cause == partitions.NotDemoted {
+	if node != nil && node.Demotion.Cause == partitions.NotDemoted {
 		return node.Rack
 	}
 	return ""

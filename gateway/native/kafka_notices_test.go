@@ -35,7 +35,7 @@ func TestKafkaNotices(t *testing.T) {
 		if test.upgraded {
 			commands = append(commands, catalog.Raise{Level: catalog.Access})
 		}
-		commands = append(commands, catalog.Raise{Level: catalog.KafkaParity})
+		commands = append(commands, catalog.Raise{Level: catalog.MinLevel})
 		for i, n := range nodes {
 			own := catalog.AdvertiseKafka{Setup: catalog.KafkaSetup{Addressing: test.mode, Machine: n.String()}}
 			own.Node = n
@@ -45,7 +45,7 @@ func TestKafkaNotices(t *testing.T) {
 			if i < test.named {
 				own.Setup.Named = []catalog.NamedListener{{Name: "out", Listener: catalog.Listener{Host: test.hosts[i], Port: 1}}}
 			}
-			commands = append(commands, catalog.Enlist{Node: n, Level: catalog.KafkaParity}, own)
+			commands = append(commands, catalog.Enlist{Node: n, Level: catalog.MinLevel}, own)
 		}
 		for i, c := range commands {
 			if r := fold.Apply(id.Offset(i), catalog.Batch(c, 1)).(catalog.Result); r.Err != nil {
@@ -60,10 +60,10 @@ func TestKafkaNotices(t *testing.T) {
 }
 
 func TestDescribeClusterHasNotices(t *testing.T) {
-	b := newFakeBroker(t)
+	b := newUnraisedBroker(t)
 	b.apply(catalog.Raise{Level: catalog.Access})
-	b.apply(catalog.Raise{Level: catalog.KafkaParity})
-	b.apply(catalog.Enlist{Node: 0xb2, Level: catalog.KafkaParity})
+	b.apply(catalog.Raise{Level: catalog.MinLevel})
+	b.apply(catalog.Enlist{Node: 0xb2, Level: catalog.MinLevel})
 	for _, n := range []id.Node{testNode, 0xb2} {
 		b.apply(catalog.AdvertiseKafka{Advertise: catalog.Advertise{Node: n, Kafka: catalog.Listener{Host: n.String(), Port: 1}}})
 	}

@@ -11,9 +11,6 @@ const maxPolicyNotices = 10
 
 // policyNotices names the topics whose cleanup policy is still encoded in retention.bytes.
 func policyNotices(state *catalog.State) (all []string) {
-	if state.Level < catalog.KafkaParity {
-		return nil
-	}
 	more := 0
 	for t := range state.Topics.Values() {
 		switch {

@@ -11,7 +11,7 @@ import (
 )
 
 func TestProduceRequiresKeysOnlyInCompactedTopics(t *testing.T) {
-	b := newFakeBroker(t)
+	b := newUnraisedBroker(t)
 	create := func(name, setting, value string) {
 		c := topic(name, 1)
 		c.Settings, c.Placements, c.At = map[string]string{setting: value}, catalog.PlaceOn(1, testNode), testStart
@@ -21,7 +21,7 @@ func TestProduceRequiresKeysOnlyInCompactedTopics(t *testing.T) {
 	}
 	b.apply(catalog.Raise{Level: catalog.Access})
 	create("legacy", catalog.RetentionBytes, "9223372036854775807")
-	b.apply(catalog.Raise{Level: catalog.Operations})
+	b.apply(catalog.Raise{Level: catalog.MinLevel})
 	create("table", catalog.CleanupPolicy, "compact")
 	client := newSessionClient(t, b, exchange.Limits{})
 	check := func(name string, second []byte, wantRejected bool) {
@@ -47,8 +47,6 @@ func TestProduceRequiresKeysOnlyInCompactedTopics(t *testing.T) {
 			}
 		}
 	}
-	check("table", nil, false)
-	b.apply(catalog.Raise{Level: catalog.Compaction})
 	check("table", nil, true)
 	check("table", []byte{}, false)
 	check("legacy", nil, false)

@@ -268,7 +268,6 @@ func TestProduceToSeveralPartitionsIsAnsweredOnce(t *testing.T) {
 // that predate this limit accept such records.
 func TestProduceNamesRecordsDatedTooFarAhead(t *testing.T) {
 	b := newFakeBroker(t, topic("old", 1))
-	b.apply(catalog.Raise{Level: catalog.RecordTimes})
 	for name, settings := range map[string]map[string]string{
 		"new": nil, "day": {"message.timestamp.after.max.ms": "1d"}, "append": {"message.timestamp.type": "LogAppendTime"},
 	} {

@@ -30,16 +30,11 @@ func knowsQueue(seen exchange.CatalogView, name string, topics ...string) bool {
 // depends on settings and partition counts too.
 func neverKnown(exchange.CatalogView, protocol.Message) bool { return false }
 
-// checkQueue checks the client's permission on the queue, the feature level and the name. Only
-// clients that may export the cluster's metadata can name the brokers' own queues, and only if
-// internal is set.
+// checkQueue checks the client's permission on the queue, and the name. Only clients that may export
+// the cluster's metadata can name the brokers' own queues, and only if internal is set.
 func checkQueue(seen exchange.CatalogView, name string, internal bool) error {
 	if err := seen.Identity.CheckGroup(seen.Security, seen.Needs, name); err != nil {
 		return err
-	}
-	if seen.Level < catalog.Queues {
-		return unlessStale(seen, fmt.Errorf("queues need feature level %d, but the cluster is at level %d; "+
-			"`troupe cluster status` lists the brokers to upgrade: %w", catalog.Queues, seen.Level, catalog.ErrLevel))
 	}
 	if internal && seen.Identity.MayCluster(seen.Security, catalog.OperationAlter) {
 		name = strings.TrimPrefix(name, catalog.RedrivePrefix)

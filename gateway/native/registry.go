@@ -4,7 +4,6 @@ import (
 	"troupe/gateway/access"
 	"troupe/gateway/exchange"
 	"troupe/gateway/protocol"
-	"troupe/partitions/catalog"
 )
 
 // The registry checks the permissions of each request itself.
@@ -14,22 +13,18 @@ var registryAPI = api{
 }
 
 // callRegistry passes a REST request to the schema registry.
-func (s *Session) callRegistry(c call, r *protocol.RegistryRequest, seen exchange.CatalogView) {
+func (s *Session) callRegistry(c call, r *protocol.RegistryRequest, _ exchange.CatalogView) {
 	registry := exchange.RegistryOf(s.broker)
-	switch {
-	case registry == nil:
+	if registry == nil {
 		c.reject(protocol.NewError(protocol.CodeUnknownAPI, "this broker has no schema registry"))
-	case seen.Level < catalog.Schemas:
-		c.reject(protocol.NewError(protocol.CodeUpgradeNeeded, "the schema registry needs feature level %d, but the "+
-			"cluster is at %d; see `troupe cluster status`", catalog.Schemas, seen.Level))
-	default:
-		registry.CallRegistry(s.identity, r.Method, r.Path, r.Body, func(status int, body []byte) {
-			// The size of a response is known only now. Only a read can be rejected at this point.
-			if r.Method == "GET" && !c.hold.Try(len(body)) {
-				c.reject(s.throttled(exchange.ErrBytesInAll))
-				return
-			}
-			c.reply(&protocol.RegistryResponse{Status: int32(status), Body: body})
-		})
+		return
 	}
+	registry.CallRegistry(s.identity, r.Method, r.Path, r.Body, func(status int, body []byte) {
+		// The size of a response is known only now. Only a read can be rejected at this point.
+		if r.Method == "GET" && !c.hold.Try(len(body)) {
+			c.reject(s.throttled(exchange.ErrBytesInAll))
+			return
+		}
+		c.reply(&protocol.RegistryResponse{Status: int32(status), Body: body})
+	})
 }

@@ -32,7 +32,7 @@ func (s *Session) restoreRecords(c call, r *protocol.RestoreRecordsRequest, seen
 		c.reject(errNotLoading(about, t))
 		return
 	}
-	produces, err := s.restoredRange(r, seen.Level)
+	produces, err := s.restoredRange(r)
 	if err != nil {
 		c.reject(s.clientError(about, err))
 		return
@@ -83,7 +83,7 @@ func (s *Session) restoredEnd(c call, about string, t *catalog.Topic, p id.Parti
 }
 
 // restoredRange validates a request's batches, and returns one produce for each batch and each gap.
-func (s *Session) restoredRange(r *protocol.RestoreRecordsRequest, level id.Level) ([]partitions.Produce, error) {
+func (s *Session) restoredRange(r *protocol.RestoreRecordsRequest) ([]partitions.Produce, error) {
 	produces, at := make([]partitions.Produce, 0, len(r.Batches)+1), r.From
 	extend := func(next id.Offset, b []byte) {
 		if next > at {
@@ -101,10 +101,6 @@ func (s *Session) restoredRange(r *protocol.RestoreRecordsRequest, level id.Leve
 		s.shared.Inflate.With(func(d *batch.Decompressor) { h, err = d.AdmitStored(b, limits) })
 		if err != nil {
 			return nil, fmt.Errorf("batch after offset %d: %w", at, err)
-		}
-		if h.Compacted() && level < catalog.Compaction {
-			return nil, fmt.Errorf("the batch at offset %d is compacted; restoring it needs feature level %d, but the "+
-				"cluster is at level %d: %w", h.BaseOffset, catalog.Compaction, level, partitions.ErrInvalidBatch)
 		}
 		if h.BaseOffset < at || h.NextOffset() <= h.BaseOffset || h.NextOffset() > r.Next {
 			return nil, fmt.Errorf("the batch at offset %d is outside the expected offset range %d to %d: %w",

@@ -2,7 +2,6 @@ package native
 
 import (
 	"encoding/base64"
-	"strings"
 	"testing"
 
 	"troupe/gateway/access"
@@ -23,10 +22,6 @@ func TestUsersAreMadeAndDeleted(t *testing.T) {
 		made = append(made, protocol.Credential{Mechanism: m.String(), Iterations: 4096, Salt: salt, SaltedPassword: access.SaltedPassword(m, "pencil", salt, 4096)})
 	}
 	put := &protocol.PutUserRequest{User: "user", Credentials: made}
-	if got := c.roundTrip(put).err; codeOf(got) != protocol.CodeUpgradeNeeded || !strings.Contains(got.Message, "feature level 3") {
-		t.Errorf("below the level: %v", got)
-	}
-	b.apply(catalog.Raise{Level: catalog.Access})
 	as[*protocol.PutUserResponse](t, c.roundTrip(put))
 	want := []protocol.ListedUser{{User: "user", Credentials: []protocol.ListedCredential{{Mechanism: "SCRAM-SHA-256", Iterations: 4096}, {Mechanism: "SCRAM-SHA-512", Iterations: 4096}}}}
 	if d := cmp.Diff(want, as[*protocol.ListUsersResponse](t, c.roundTrip(&protocol.ListUsersRequest{})).Users); d != "" {
@@ -56,7 +51,6 @@ func TestUsersAreMadeAndDeleted(t *testing.T) {
 
 func TestRulesAreMadeAndDeleted(t *testing.T) {
 	b := newFakeBroker(t)
-	b.apply(catalog.Raise{Level: catalog.Access})
 	c := newSessionClient(t, b, exchange.Limits{})
 	rules := []protocol.Rule{
 		{User: "ann", Host: "::ffff:10.0.0.7", Operation: "read", Resource: "topic", Name: "a-", Prefixed: true},

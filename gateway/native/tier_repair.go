@@ -39,24 +39,18 @@ var abandonPurgesAPI = api{
 	}),
 }
 
-// admitsTierRepair reports whether a repair may run, and otherwise rejects the call. takeover is set if the
-// request is part of one, which only the operator may start.
-func (s *Session) admitsTierRepair(c call, seen exchange.CatalogView, takeover bool) bool {
-	switch {
-	case seen.Level < catalog.Safeguards:
-		c.reject(protocol.NewError(protocol.CodeUpgradeNeeded, "repairs of tiered storage need feature level %d; run "+
-			"`troupe cluster status` to see what blocks the upgrade", catalog.Safeguards))
-	case takeover && s.identity.User() != catalog.Operator:
+// admitsTakeover reports whether the client may take over the bucket, and otherwise rejects the call.
+func (s *Session) admitsTakeover(c call) bool {
+	if s.identity.User() != catalog.Operator {
 		c.reject(protocol.NewError(protocol.CodeNotAuthorized, "a takeover of the bucket requires the cluster secret; "+
 			"use --secret-file"))
-	default:
-		return true
+		return false
 	}
-	return false
+	return true
 }
 
 func (s *Session) takeOverBucket(c call, r *protocol.TakeOverBucketRequest, seen exchange.CatalogView) {
-	if !s.admitsTierRepair(c, seen, true) {
+	if !s.admitsTakeover(c) {
 		return
 	}
 	done := func(err error) {
@@ -86,7 +80,7 @@ func (s *Session) takeOverBucket(c call, r *protocol.TakeOverBucketRequest, seen
 
 func (s *Session) repairTier(c call, r *protocol.RepairTierRequest, seen exchange.CatalogView) {
 	what := subjectPartition(r.Topic, r.Partition)
-	if !s.admitsTierRepair(c, seen, r.Action >= protocol.TierAdopt) {
+	if r.Action >= protocol.TierAdopt && !s.admitsTakeover(c) {
 		return
 	}
 	topic := seen.State.Topic(id.Topic(r.Topic))
@@ -111,10 +105,7 @@ func (s *Session) repairTier(c call, r *protocol.RepairTierRequest, seen exchang
 	})
 }
 
-func (s *Session) abandonPurges(c call, _ *protocol.AbandonPurgesRequest, seen exchange.CatalogView) {
-	if !s.admitsTierRepair(c, seen, false) {
-		return
-	}
+func (s *Session) abandonPurges(c call, _ *protocol.AbandonPurgesRequest, _ exchange.CatalogView) {
 	s.broker.AbandonPurges(func(prefixes []string, err error) {
 		exchange.AuditChange(s.identity, err, "removal of deleted topics' objects abandoned", "prefixes", prefixes)
 		if err != nil {

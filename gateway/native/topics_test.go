@@ -18,7 +18,7 @@ func TestATopicsLife(t *testing.T) {
 	b := newFakeBroker(t)
 	c := newSessionClient(t, b, exchange.Limits{})
 	create := &protocol.CreateTopicRequest{Topic: "orders", Partitions: 3, Settings: map[string]string{"max.message.bytes": "2KiB"}}
-	if diff := cmp.Diff(&protocol.CreateTopicResponse{Topic: "orders", TopicID: 16, Partitions: 3, Catalog: 2}, as[*protocol.CreateTopicResponse](t, c.roundTrip(create))); diff != "" {
+	if diff := cmp.Diff(&protocol.CreateTopicResponse{Topic: "orders", TopicID: 16, Partitions: 3, Catalog: 3}, as[*protocol.CreateTopicResponse](t, c.roundTrip(create))); diff != "" {
 		t.Error(diff)
 	}
 	if got := c.roundTrip(create).err; codeOf(got) != protocol.CodeTopicExists {
@@ -28,14 +28,14 @@ func TestATopicsLife(t *testing.T) {
 	b.fail(id.Partition{Topic: 16, Number: 2}, fmt.Errorf("its disk is gone: %w", partitions.ErrUnavailable))
 	described := as[*protocol.DescribeTopicResponse](t, c.roundTrip(&protocol.DescribeTopicRequest{Topic: "orders"}))
 	leader := protocol.DescribedPartition{Leader: testNode, Role: "leader", Ready: true, Term: 7, Bytes: 100, Segments: 2, Replicas: []id.Node{testNode},
-		Assigned: 1, Settled: true, Members: []protocol.DescribedReplica{{Replica: 2, Node: testNode, Role: "leader", Match: 9}}}
+		Assigned: 2, Settled: true, Members: []protocol.DescribedReplica{{Replica: 2, Node: testNode, Role: "leader", Match: 9}}}
 	second, third := leader, leader
 	second.Partition, second.HighWatermark = 1, 4
 	second.Members = []protocol.DescribedReplica{{Replica: 3, Node: testNode, Role: "leader", Match: 9}}
 	third.Settled, third.Members = false, []protocol.DescribedReplica{{Replica: 4, Node: testNode, Match: 9, Lacks: -1}}
 	third.Partition, third.Role, third.Ready, third.Leader, third.Problem = 2, "stopped", false, 0, "its disk is gone: partitions: unavailable"
 	want := &protocol.DescribeTopicResponse{PartitionCount: 3, Topic: "orders", TopicID: 16, Created: testStart, Settings: map[string]string{"max.message.bytes": "2048"},
-		Partitions: []protocol.DescribedPartition{leader, second, third}, DueTimes: "unscheduled"}
+		Partitions: []protocol.DescribedPartition{leader, second, third}, DueTimes: "unscheduled", Level: catalog.MinLevel}
 	if diff := cmp.Diff(want, described); diff != "" {
 		t.Error(diff)
 	}
@@ -79,7 +79,7 @@ func TestAddPartitions(t *testing.T) {
 		return c.roundTrip(&protocol.AddPartitionsRequest{Topic: "orders", Partitions: wanted})
 	}
 	b.apply(catalog.Raise{Level: catalog.NewestLevel})
-	want := &protocol.AddPartitionsResponse{TopicID: 16, Partitions: 5, Catalog: 4}
+	want := &protocol.AddPartitionsResponse{TopicID: 16, Partitions: 5, Catalog: 5}
 	if diff := cmp.Diff(want, as[*protocol.AddPartitionsResponse](t, add(5))); diff != "" {
 		t.Error(diff)
 	}
@@ -144,7 +144,7 @@ func TestMetadataAndCluster(t *testing.T) {
 	c := newSessionClient(t, newFakeBroker(t, topic("b", 2), topic("a", 1)), exchange.Limits{})
 	one := []protocol.MetadataPartition{{Partition: 0, Leader: testNode, Term: 7, Replicas: []id.Node{testNode}}}
 	two := append(one[:1:1], protocol.MetadataPartition{Partition: 1, Leader: testNode, Term: 7, Replicas: []id.Node{testNode}})
-	want := &protocol.MetadataResponse{Cluster: testCluster, Catalog: 3,
+	want := &protocol.MetadataResponse{Cluster: testCluster, Catalog: 4,
 		Nodes:  []protocol.MetadataNode{{Node: testNode, Gateway: "127.0.0.1:9642", Alive: true}, {Node: 0xb2, Gateway: "127.0.0.1:9742"}},
 		Topics: []protocol.MetadataTopic{{Topic: "a", TopicID: 17, Partitions: one}, {Topic: "b", TopicID: 16, Partitions: two}}}
 	if diff := cmp.Diff(want, as[*protocol.MetadataResponse](t, c.roundTrip(&protocol.MetadataRequest{}))); diff != "" {
@@ -155,10 +155,10 @@ func TestMetadataAndCluster(t *testing.T) {
 		t.Errorf("got %+v", got)
 	}
 	cluster := as[*protocol.DescribeClusterResponse](t, c.roundTrip(&protocol.DescribeClusterRequest{}))
-	if diff := cmp.Diff(&protocol.DescribeClusterResponse{Cluster: testCluster, Self: testNode, Catalog: 3, Topics: 2, Partitions: 3, CatalogLeader: testNode,
-		Level: 1, NextLevel: 2, Behind: []string{"broker 00000000000000b2, which is away"},
+	if diff := cmp.Diff(&protocol.DescribeClusterResponse{Cluster: testCluster, Self: testNode, Catalog: 4, Topics: 2, Partitions: 3, CatalogLeader: testNode,
+		Level: 30, NextLevel: 31, Behind: []string{"broker 00000000000000b2, which is away"},
 		Nodes: []protocol.ClusterNode{
-			{Node: testNode, Gateway: "127.0.0.1:9642", Peer: "127.0.0.1:9643", Version: "1.2.3", Alive: true, Problems: []string{"t16/0 is slow"}, State: "active", Replicas: 4, Leaders: 4, Number: -1, UnderReplicated: -1},
+			{Node: testNode, Gateway: "127.0.0.1:9642", Peer: "127.0.0.1:9643", Version: "1.2.3", Alive: true, Problems: []string{"t16/0 is slow"}, State: "active", Replicas: 4, Leaders: 4, UnderReplicated: -1},
 			{Node: 0xb2, Gateway: "127.0.0.1:9742", Version: "1.2.3", Number: -1, UnderReplicated: -1}}}, cluster); diff != "" {
 		t.Error(diff)
 	}

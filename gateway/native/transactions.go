@@ -10,11 +10,10 @@ import (
 	"troupe/partitions/transactions"
 )
 
-// allowsTransaction reports whether the cluster has transactions and the client has a permission on
-// a transactional id. If not, this broker's catalog may be behind.
+// allowsTransaction reports whether the client has a permission on a transactional id. If not,
+// this broker's catalog may be behind.
 func allowsTransaction(seen exchange.CatalogView, op catalog.Operation, transactionalID string) bool {
-	return seen.Level >= catalog.Transactions &&
-		seen.Identity.May(seen.Security, op, catalog.ResourceTransactionalID, transactionalID)
+	return seen.Identity.May(seen.Security, op, catalog.ResourceTransactionalID, transactionalID)
 }
 
 // checkTransaction is allowsTransaction with the reason. It returns nil if the request is allowed.
@@ -22,19 +21,7 @@ func (s *Session) checkTransaction(seen exchange.CatalogView, op catalog.Operati
 	if err := s.identity.Require(seen.Security, op, catalog.ResourceTransactionalID, txID); err != nil {
 		return s.clientError(subjectTransaction(txID), err)
 	}
-	return s.checkTransactionLevel(seen)
-}
-
-// checkTransactionLevel returns an error if the cluster's feature level has no transactions.
-func (s *Session) checkTransactionLevel(seen exchange.CatalogView) *protocol.Error {
-	switch {
-	case seen.Level >= catalog.Transactions:
-		return nil
-	case seen.Doubt != nil:
-		return s.readError("cannot determine the cluster's feature level", seen.Doubt)
-	}
-	return protocol.NewError(protocol.CodeUpgradeNeeded, "transactions need feature level %d, but the cluster is at "+
-		"level %d; `troupe cluster status` lists the brokers to upgrade", catalog.Transactions, seen.Level)
+	return nil
 }
 
 // subjectTransaction names a transactional id in a message.

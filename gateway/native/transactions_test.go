@@ -76,27 +76,6 @@ func transactionalCommit() *protocol.CommitOffsetsRequest {
 	}
 }
 
-func TestTransactionsNeedTheirLevel(t *testing.T) {
-	requests := []protocol.Message{transactionalProduce(t), transactionalCommit()}
-	for api, ask := range everyRequest(t) {
-		if strings.Contains(api.String(), "Transaction") {
-			requests = append(requests, ask.request)
-		}
-	}
-	for _, req := range requests {
-		b := newFakeBroker(t, topic("orders", 1))
-		b.apply(catalog.Raise{Level: catalog.Transactions - 1})
-		c := newSessionClient(t, groupBroker{b}, exchange.Limits{})
-		if e := c.roundTrip(req).err; codeOf(e) != protocol.CodeUpgradeNeeded || len(b.calls) > 0 {
-			t.Errorf("%v below the level: %v after %v", req.API(), e, b.calls)
-		}
-		b.unapplied = []catalog.Command{catalog.Raise{Level: catalog.Transactions}}
-		if e := c.roundTrip(req).err; codeOf(e) == protocol.CodeUpgradeNeeded {
-			t.Errorf("%v just after the level has risen: %v", req.API(), e)
-		}
-	}
-}
-
 func TestTransactionalWritesNeedTheID(t *testing.T) {
 	others := []permission{{catalog.OperationAll, catalog.ResourceTopic}, {catalog.OperationAll, catalog.ResourceGroup}}
 	for op, want := range map[catalog.Operation]protocol.Code{

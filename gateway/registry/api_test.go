@@ -8,7 +8,6 @@ import (
 
 	"troupe/gateway/schema"
 	"troupe/partitions"
-	"troupe/partitions/catalog"
 	"troupe/partitions/schemas"
 )
 
@@ -266,8 +265,6 @@ func TestInvalidRequests(t *testing.T) {
 	}
 	f.returns("GET /subjects?deleted=true", "[]")
 
-	f.broker.state = &catalog.State{Level: catalog.Schemas - 1, Security: &catalog.Security{}}
-	f.fails("GET /subjects", "", codeUpgradeNeeded, "feature level")
 }
 
 func TestOnlySafeRequestsAreRetried(t *testing.T) {

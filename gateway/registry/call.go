@@ -39,10 +39,6 @@ func (c *call) run(r *route) (result any, err error) {
 			err = errorf(codeStoreError, "internal error; see the broker's log")
 		}
 	}()
-	if c.state.Level < catalog.Schemas {
-		return nil, errorf(codeUpgradeNeeded, "the schema registry needs feature level %d, but the cluster is at %d; "+
-			"see `troupe cluster status`", catalog.Schemas, c.state.Level)
-	}
 	return r.handle(c)
 }
 

@@ -3,16 +3,13 @@ package registry_test
 import (
 	"crypto/tls"
 	"crypto/x509"
-	"errors"
 	"io"
 	"net/http"
 	"strings"
 	"testing"
 
 	"troupe/gateway/client"
-	"troupe/gateway/protocol"
 	"troupe/gateway/troupetest"
-	"troupe/partitions/catalog"
 )
 
 const intSchema = `{"schema":"\"int\""}`
@@ -77,15 +74,4 @@ func TestLogins(t *testing.T) {
 		t.Fatal(err)
 	}
 	post(403, login("ann", "changed"), certificate)
-}
-
-func TestBelowTheFeatureLevel(t *testing.T) {
-	c := troupetest.Start(t, troupetest.WithFeatureLevel(catalog.Schemas-1)).Client(t)
-	if _, _, err := c.CallRegistry(t.Context(), "GET", "/subjects", nil); !errors.Is(err, protocol.CodeUpgradeNeeded) {
-		t.Errorf("registry: got %v, want UPGRADE_NEEDED", err)
-	}
-	rules, _ := client.ParseRules("ann", "read subject:s")
-	if err := c.PutRules(t.Context(), rules); !errors.Is(err, protocol.CodeUpgradeNeeded) {
-		t.Errorf("ACL: got %v, want UPGRADE_NEEDED", err)
-	}
 }

@@ -175,7 +175,7 @@ func (c *call) importSchema(req *schemaRequest) (any, error) {
 		resp, err := c.commit("schema imported", c.subject, &schemas.Import{
 			Subject: c.subject, Version: max(req.Version, 0), Schema: s, Deleted: req.Deleted, Created: max(req.Created, 0),
 		})
-		if err == nil && resp.Deleted && !req.Deleted && c.state.Level >= catalog.Interoperability {
+		if err == nil && resp.Deleted && !req.Deleted {
 			return c.commit("schema version undeleted", c.subject,
 				&schemas.Undelete{Subject: c.subject, Version: resp.Version, ID: resp.ID})
 		}

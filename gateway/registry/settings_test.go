@@ -42,9 +42,6 @@ func TestImportUndeletes(t *testing.T) {
 	f.ok("POST /subjects/s/versions", imported)
 	f.ok("DELETE /subjects/s", "")
 	f.ok("POST /subjects/s/versions", body(`"int"`, `"id":1`, `"version":1`, `"deleted":true`), `"deleted":true`)
-	f.broker.state.Level = catalog.Interoperability - 1
-	f.ok("POST /subjects/s/versions", imported, `"deleted":true`)
-	f.broker.state.Level = catalog.Interoperability
 	f.ok("POST /subjects/s/versions", imported)
 	f.returns("GET /subjects/s/versions", "[1]")
 }

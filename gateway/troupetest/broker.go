@@ -102,6 +102,7 @@ func WithCompactedTopic(name string, partitions int32) Option {
 func WithLimits(limits gateway.Limits) Option { return func(o *options) { o.limits = limits } }
 
 // WithFeatureLevel keeps the cluster at a feature level, as if its brokers ran an earlier release.
+// The brokers fail to start if the level is below 30, the lowest at which they serve.
 func WithFeatureLevel(level id.Level) Option { return func(o *options) { o.level = level } }
 
 // WithLog sets the broker's logger. By default, log output is discarded.
@@ -194,6 +195,9 @@ func (b *Broker) Restart(t testing.TB) {
 
 // open reserves the broker's ports and starts it for the first time.
 func (b *Broker) open() error {
+	if level := b.options.level; level != 0 && level < catalog.MinLevel {
+		return fmt.Errorf("WithFeatureLevel(%d): the level must be at least %d", level, catalog.MinLevel)
+	}
 	for _, address := range []*string{&b.address, &b.kafka, &b.registryAddress} {
 		reserved, release, err := reservePort()
 		if err != nil {

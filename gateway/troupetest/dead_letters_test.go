@@ -137,29 +137,21 @@ func TestChosenDeadLettersInALargeBacklog(t *testing.T) {
 	testenv.Long(t)
 	t.Parallel()
 	const letters = queues.MaxUnfinished + 2000
-	for _, level := range []id.Level{catalog.QueueKeys, catalog.NewestLevel} {
-		b := troupetest.Start(t, troupetest.WithTopic("jobs", 1), troupetest.WithFeatureLevel(level))
-		c, q := b.Client(t), queueAt(t, b, "mail")
-		finishedWithLetters(q, b, letters, func(int) bool { return false })
-		r, err := c.RedriveLetters(t.Context(), "mail", []client.DeadLetter{{LetterOffset: letters - 1}}, client.MissingKeep)
-		if level <= catalog.QueueKeys {
-			if !errors.Is(err, client.CodeQueueLimit) || q.describe()[0].Waiting != 0 {
-				t.Errorf("level %d: %+v, %v", level, r, err)
-			}
-			continue
-		}
-		if err != nil || r.Redriven != 1 {
-			t.Fatalf("%+v, %v", r, err)
-		}
-		var alternate []client.DeadLetter
-		for offset := id.Offset(0); offset < letters-1; offset += 2 {
-			alternate = append(alternate, client.DeadLetter{LetterOffset: offset})
-		}
-		r, err = c.RedriveLetters(t.Context(), "mail", alternate, client.MissingKeep)
-		if !errors.Is(err, client.CodeQueueLimit) || r.Redriven < 7000 || q.describe()[0].Waiting != r.Redriven+1 {
-			t.Fatalf("too many ranges: %+v, %v", r, err)
-		}
-		roundTrip[*protocol.ResetQueueResponse](q, &protocol.ResetQueueRequest{Queue: "mail", To: protocol.ResetLatest})
-		q.wantRedrive(protocol.MissingKeep, redriven{Redriven: letters - 1 - r.Redriven})
+	b := troupetest.Start(t, troupetest.WithTopic("jobs", 1))
+	c, q := b.Client(t), queueAt(t, b, "mail")
+	finishedWithLetters(q, b, letters, func(int) bool { return false })
+	r, err := c.RedriveLetters(t.Context(), "mail", []client.DeadLetter{{LetterOffset: letters - 1}}, client.MissingKeep)
+	if err != nil || r.Redriven != 1 {
+		t.Fatalf("%+v, %v", r, err)
 	}
+	var alternate []client.DeadLetter
+	for offset := id.Offset(0); offset < letters-1; offset += 2 {
+		alternate = append(alternate, client.DeadLetter{LetterOffset: offset})
+	}
+	r, err = c.RedriveLetters(t.Context(), "mail", alternate, client.MissingKeep)
+	if !errors.Is(err, client.CodeQueueLimit) || r.Redriven < 7000 || q.describe()[0].Waiting != r.Redriven+1 {
+		t.Fatalf("too many ranges: %+v, %v", r, err)
+	}
+	roundTrip[*protocol.ResetQueueResponse](q, &protocol.ResetQueueRequest{Queue: "mail", To: protocol.ResetLatest})
+	q.wantRedrive(protocol.MissingKeep, redriven{Redriven: letters - 1 - r.Redriven})
 }

@@ -171,12 +171,3 @@ func TestShareGroupsNeedTopicACLs(t *testing.T) {
 	ann.set(catalog.QueueDeadLetterTopic, "secret", kerr.TopicAuthorizationFailed)
 	ann.set(catalog.QueueDeadLetterTopic, "dead", nil)
 }
-
-func TestShareGroupsNeedTheirFeatureLevel(t *testing.T) {
-	b := troupetest.Start(t, troupetest.WithTopic("jobs", 1), troupetest.WithFeatureLevel(catalog.Queues-1))
-	a := shareAdmin{t, dialKafka(t, b).roundTrip}
-	a.heartbeat(0, kerr.UnsupportedVersion, "jobs")
-	a.reset("jobs", kerr.UnsupportedVersion)
-	a.set(catalog.QueueOrder, "key", kerr.InvalidConfig)
-	a.set(catalog.QueueDeliveryLimit, "5000", nil)
-}

@@ -16,7 +16,6 @@ import (
 	"troupe/gateway/protocol"
 	"troupe/gateway/troupetest"
 	"troupe/partitions/batch"
-	"troupe/partitions/catalog"
 	"troupe/partitions/id"
 	"troupe/simulation/testenv"
 )
@@ -189,16 +188,6 @@ func TestMirrorFollowsItsSource(t *testing.T) {
 	backup.Mirror = false
 	if _, err := m.c.RestoreTopic(ctx, backup); !errors.Is(err, protocol.CodeTopicExists) {
 		t.Errorf("a restore into a mirror: %v", err)
-	}
-}
-
-func TestMirrorNeedsItsFeatureLevel(t *testing.T) {
-	t.Parallel()
-	c := troupetest.Start(t, troupetest.WithFeatureLevel(catalog.Mirrors-1)).Client(t)
-	_, created := c.RestoreTopic(t.Context(), ordersMirror)
-	_, checked := c.CheckRestore(t.Context(), &client.CheckRestoreRequest{Topics: []client.ExportedTopic{ordersMirror}})
-	if !errors.Is(created, protocol.CodeUpgradeNeeded) || !errors.Is(checked, protocol.CodeUpgradeNeeded) {
-		t.Errorf("RestoreTopic: %v; CheckRestore: %v", created, checked)
 	}
 }
 

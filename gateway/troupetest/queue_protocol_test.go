@@ -379,20 +379,6 @@ func deadLettersTo(topic string) map[string]string {
 	return map[string]string{catalog.QueueDeadLetterTopic: topic}
 }
 
-func TestQueuesBelowTheirFeatureLevel(t *testing.T) {
-	t.Parallel()
-	b := troupetest.Start(t, troupetest.WithTopic("jobs", 1), troupetest.WithFeatureLevel(catalog.Queues-1))
-	q, topics := queueAt(t, b, "q"), []string{"jobs"}
-	for _, m := range []protocol.Message{
-		&protocol.AcquireRequest{Queue: "q", Topics: topics}, &protocol.AcknowledgeRequest{Queue: "q"},
-		&protocol.CreateQueueRequest{Queue: "q", Topics: topics}, &protocol.AlterQueueRequest{Queue: "q"},
-		&protocol.DescribeQueueRequest{Queue: "q"}, &protocol.ResetQueueRequest{Queue: "q"},
-		&protocol.RedriveQueueRequest{Queue: "q"}, &protocol.DeleteQueueRequest{Queue: "q"},
-	} {
-		q.wantRejected(m, protocol.CodeUpgradeNeeded, "feature level 9")
-	}
-}
-
 func TestQueuePermissionsAndAudit(t *testing.T) {
 	t.Parallel()
 	b := troupetest.Start(t,

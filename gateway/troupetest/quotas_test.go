@@ -12,7 +12,6 @@ import (
 	"troupe/gateway/client"
 	"troupe/gateway/protocol"
 	"troupe/gateway/troupetest"
-	"troupe/partitions/catalog"
 	"troupe/simulation/testenv"
 )
 
@@ -252,19 +251,14 @@ func TestForwardedRequestsAreChargedOnce(t *testing.T) {
 
 func TestQuotaErrors(t *testing.T) {
 	t.Parallel()
-	c := troupetest.Start(t, troupetest.WithFeatureLevel(catalog.Quotas-1)).Client(t)
+	c := troupetest.Start(t).Client(t)
 	ann := client.QuotaEntity{User: "ann"}
-	for code, changes := range map[client.Code][]client.QuotaChange{
-		client.CodeUpgradeNeeded: {{Entity: ann, Set: map[string]float64{client.ProducerByteRate: 1}}},
-		client.CodeInvalidQuota: {
-			{Entity: ann, Set: map[string]float64{client.ProducerByteRate: 0}}, {Entity: ann, Set: map[string]float64{"speed": 1}},
-			{Entity: ann, Unset: []string{"speed"}}, {Set: map[string]float64{client.ProducerByteRate: 1}},
-		},
+	for _, change := range []client.QuotaChange{
+		{Entity: ann, Set: map[string]float64{client.ProducerByteRate: 0}}, {Entity: ann, Set: map[string]float64{"speed": 1}},
+		{Entity: ann, Unset: []string{"speed"}}, {Set: map[string]float64{client.ProducerByteRate: 1}},
 	} {
-		for _, change := range changes {
-			if err := c.AlterQuotas(t.Context(), change); !errors.Is(err, code) {
-				t.Errorf("%+v: %v, want %v", change, err, code)
-			}
+		if err := c.AlterQuotas(t.Context(), change); !errors.Is(err, client.CodeInvalidQuota) {
+			t.Errorf("%+v: %v, want INVALID_QUOTA", change, err)
 		}
 	}
 }

@@ -29,7 +29,7 @@ func (o *options) withTiering(node actors.Options) actors.Options {
 
 // setBucket sets the bucket of tiered storage, which only the operator may do.
 func (b *Broker) setBucket(ctx context.Context) error {
-	if level := b.options.level; b.options.store == nil || level != 0 && level < catalog.Tiering {
+	if b.options.store == nil {
 		return nil
 	}
 	operator := client.WithLogin(catalog.Operator, b.security.secret.OperatorPassword())

@@ -12,8 +12,8 @@ import (
 	"troupe/partitions/id"
 )
 
-// From feature level 26 on, brokers send these queries through exchange.ClientReports. Like the query
-// for all clients, they are payloads of the native protocol:
+// Brokers send these queries through exchange.ClientReports. Like the query for all clients,
+// they are payloads of the native protocol:
 //
 //	UndeleteTopic {topic, topic_id}  ──►  ListClients: the readers of another topic under that name
 //	ListDeletedTopics {topic}        ──►  ListGroups: those that have asked for its offsets in vain
@@ -48,11 +48,8 @@ func Respond(api protocol.API, body protocol.Body, clients *activity.Tracker, st
 	return nil, nil
 }
 
-// running returns a lane for each running broker, or none if brokers cannot be queried.
+// running returns a lane for each running broker.
 func running(b exchange.Broker) (lanes [][]id.Node) {
-	if b.Catalog().Level < catalog.SafeDeletion {
-		return nil
-	}
 	for _, n := range b.Brokers().Nodes {
 		if n.Alive {
 			lanes = append(lanes, []id.Node{n.Node})

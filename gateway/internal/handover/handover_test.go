@@ -31,7 +31,7 @@ func newCluster() *cluster {
 	return c
 }
 
-func (c *cluster) Catalog() *catalog.State                       { return &catalog.State{Level: catalog.SafeDeletion} }
+func (c *cluster) Catalog() *catalog.State                       { return &catalog.State{Level: catalog.MinLevel} }
 func (c *cluster) Now() partitions.Moment                        { return partitions.Moment{Elapsed: c.now} }
 func (c *cluster) After(d time.Duration, f func())               { c.timers[c.now+d] = append(c.timers[c.now+d], f) }
 func (*cluster) ServeClientReports(func([]byte) ([]byte, error)) {}

@@ -35,3 +35,12 @@ func (l FeatureLevel) text() string {
 	}
 	return fmt.Sprintf("feature level %d; upgrade to %d is blocked by %s", l.Level, l.Next, behind)
 }
+
+// CheckMinLevel returns an error if a cluster is too old to be the target of a restore or a migration.
+func CheckMinLevel(c *protocol.DescribeClusterResponse) error {
+	if level := featureLevelOf(c).Level; level < int64(catalog.MinLevel) {
+		return fmt.Errorf("the target cluster is at feature level %d, but this command needs %d; upgrade it first",
+			level, catalog.MinLevel)
+	}
+	return nil
+}
