@@ -11,6 +11,7 @@ import (
 	"troupe/gateway/client"
 	"troupe/gateway/protocol"
 	"troupe/gateway/tools/task"
+	"troupe/partitions/catalog"
 	"troupe/partitions/id"
 )
 
@@ -176,7 +177,7 @@ func keepTopics(all []Queue, keep func(topic string) bool) (kept []Queue) {
 // readQueues returns the queues' positions in the given topics.
 func (b *creation) readQueues(ctx context.Context, topics []Topic) ([]Queue, error) {
 	cluster, err := b.client.DescribeCluster(ctx)
-	if err != nil || cluster.Level < queueLevel {
+	if err != nil || cluster.Level < int64(catalog.Queues) {
 		return nil, err
 	}
 	listed, err := b.client.ListQueues(ctx)

@@ -55,14 +55,6 @@ func (r *restoration) missingQuotas() (missing []protocol.QuotaChange) {
 	return missing
 }
 
-// checkQuotaLevel fails if the cluster cannot store the quotas.
-func (r *restoration) checkQuotaLevel() error {
-	if len(r.quotas) > 0 && r.level < quotaLevel {
-		return levelError(r.level, quotaLevel, "the backup's client quotas", ", or leave them out with --no-quotas")
-	}
-	return nil
-}
-
 // restoreQuotas comes after the records, so that the quotas cannot slow down the restore.
 func (r *restoration) restoreQuotas(ctx context.Context) error {
 	return r.client.AlterQuotas(ctx, r.quotas...)

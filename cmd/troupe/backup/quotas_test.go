@@ -26,12 +26,9 @@ func TestQuotasAreRestored(t *testing.T) {
 		}
 	}
 
-	old := troupetest.Start(t, troupetest.WithFeatureLevel(quotaLevel-1)).Client(t)
-	_, err := restore(ctx, old, dir, RestoreOptions{})
-	wantError(t, err, "--no-quotas")
-	must(restore(ctx, old, dir, RestoreOptions{NoQuotas: true}))
-
 	to := troupetest.Start(t).Client(t)
+	must(restore(ctx, to, dir, RestoreOptions{NoQuotas: true}))
+	expect(to)
 	must(restore(ctx, to, dir, RestoreOptions{DryRun: true}))
 	expect(to)
 	must(restore(ctx, to, dir, RestoreOptions{}))

@@ -91,6 +91,9 @@ func (d *Directory) Restore(ctx context.Context, c *client.Client, m *Manifest, 
 func (d *Directory) restore(ctx context.Context, c *client.Client, m *Manifest, o RestoreOptions) (*Restored, error) {
 	o.Observer = orSilent(o.Observer)
 	r := &restoration{RestoreOptions: o, client: c, dir: d, manifest: m, throttle: task.Throttle{Rate: o.Rate}}
+	if err := r.readLevel(ctx); err != nil {
+		return nil, err
+	}
 	if o.SchemasOnly {
 		return r.restoreOnlySchemas(ctx)
 	}
@@ -104,11 +107,7 @@ func (d *Directory) restore(ctx context.Context, c *client.Client, m *Manifest, 
 	if err := r.planSchemas(ctx); err != nil {
 		return nil, fmt.Errorf("nothing was restored: %w", err)
 	}
-	users := r.users()
-	acls, err := r.supportedACLs(r.acls())
-	if err != nil {
-		return nil, err
-	}
+	users, acls := r.users(), r.acls()
 	r.revoked, r.settings, r.quotas = r.revocations(), r.clusterSettings(), r.missingQuotas()
 	if err := cmp.Or(r.checkNewReaders(users, acls), r.spareDeletedTopics(ctx)); err != nil {
 		return nil, fmt.Errorf("nothing was restored: %w", err)

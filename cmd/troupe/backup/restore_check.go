@@ -16,7 +16,7 @@ import (
 // check returns the error that a later step of the restore would fail with. It changes nothing, and
 // it is the whole of a dry run. The files come last, because reading them can take hours.
 func (r *restoration) check(ctx context.Context, users []User, acls []protocol.Rule) error {
-	if err := r.checkLevel(ctx); err != nil {
+	if err := r.checkLevel(); err != nil {
 		return err
 	}
 	if err := r.checkDeadLetterLevel(); err != nil {
@@ -203,7 +203,7 @@ func (r *restoration) listReaders(ctx context.Context) (members map[string]int32
 	for _, g := range groups {
 		members[g.Group] = g.Members
 	}
-	if err != nil || r.level < queueLevel {
+	if err != nil {
 		return members, queues, err
 	}
 	listed, err := r.client.ListQueues(ctx)

@@ -230,12 +230,15 @@ func TestRestoreChecksPermissionsUnderTheRestoredACLs(t *testing.T) {
 	must(must(Open(dir)).Restore(t.Context(), ann, m, RestoreOptions{Observer: silent{}}))
 }
 
-// olderBroker is a connection that gives CheckRestore an API number that the broker does not know.
-type olderBroker struct{ net.Conn }
+// olderBroker is a connection that gives one API a number that the broker does not know.
+type olderBroker struct {
+	net.Conn
+	lacks protocol.API
+}
 
 func (c olderBroker) Write(b []byte) (int, error) {
 	// A frame begins with four bytes of length, the header of an array of four, and the API number.
-	if len(b) > 5 && b[4] == 0x94 && protocol.API(b[5]) == protocol.APICheckRestore {
+	if len(b) > 5 && b[4] == 0x94 && protocol.API(b[5]) == c.lacks {
 		b = slices.Clone(b)
 		b[5] = 0x7f
 	}
@@ -247,7 +250,7 @@ func TestRestoreRefusesABrokerThatCannotCheckIt(t *testing.T) {
 	create(t, from, dir)
 	to := troupetest.Start(t).Client(t, client.WithDialer(func(ctx context.Context, network, address string) (net.Conn, error) {
 		conn, err := new(net.Dialer).DialContext(ctx, network, address)
-		return olderBroker{conn}, err
+		return olderBroker{conn, protocol.APICheckRestore}, err
 	}))
 	m := must(must(Open(dir)).Manifest(0))
 	rejects(t, to, dir, m, RestoreOptions{}, "UNKNOWN_API")

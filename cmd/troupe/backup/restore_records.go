@@ -90,8 +90,7 @@ func (l *partitionLoad) run(ctx context.Context) error {
 			return err
 		}
 	}
-	// Below compactionLevel a cluster rejects empty batches, so the whole tail becomes a gap.
-	for at := max(skip, p.End); at < p.emptyEnd() && l.level >= compactionLevel; at = l.pendingEnd {
+	for at := max(skip, p.End); at < p.emptyEnd(); at = l.pendingEnd {
 		hole := batch.Hole(at, p.emptyEnd())
 		h, err := batch.ParseHeader(hole)
 		if err != nil {

@@ -7,7 +7,6 @@ import (
 	"slices"
 	"strings"
 
-	"troupe/gateway/protocol"
 	"troupe/gateway/tools/schemaclient"
 	"troupe/partitions/batch"
 )
@@ -61,19 +60,8 @@ func (r *restoration) planSchemas(ctx context.Context) error {
 	if m.NoSchemas && !r.NoSchemas {
 		r.Observer.Warn(fmt.Sprintf("backup %d has no schemas: it was taken with --no-schemas", m.Number))
 	}
-	if m.Schemas == nil && !slices.ContainsFunc(m.ACLs, isSubjectACL) {
-		return nil
-	}
-	cluster, err := r.client.DescribeCluster(ctx)
-	if err != nil {
-		return err
-	}
-	r.level = cluster.Level
 	if m.Schemas == nil || r.NoSchemas {
 		return nil
-	}
-	if r.level < schemaLevel {
-		return schemaLevelError(r.level)
 	}
 	saved, err := r.dir.readSchemas(ctx, m.Schemas)
 	if err != nil {
@@ -86,25 +74,6 @@ func (r *restoration) planSchemas(ctx context.Context) error {
 	}
 	r.schemas = s
 	return nil
-}
-
-func schemaLevelError(level int64) error {
-	return fmt.Errorf("the cluster is at feature level %d, and level %d is required for schemas and the ACLs of "+
-		"subjects; upgrade all brokers and wait until `troupe cluster status` shows level %[2]d, or leave them out "+
-		"with --no-schemas", level, schemaLevel)
-}
-
-// supportedACLs returns acls if the cluster supports them. With NoSchemas, it leaves out the others.
-func (r *restoration) supportedACLs(acls []protocol.Rule) ([]protocol.Rule, error) {
-	ofSubject := func(rule protocol.Rule) bool { return isSubjectACL(ACL(rule)) }
-	switch {
-	case r.level >= schemaLevel || !slices.ContainsFunc(acls, ofSubject):
-		return acls, nil
-	case !r.NoSchemas:
-		return nil, fmt.Errorf("nothing was restored: %w", schemaLevelError(r.level))
-	}
-	r.Observer.Warn(fmt.Sprintf("the ACLs of subjects are not restored, because they need feature level %d", schemaLevel))
-	return slices.DeleteFunc(acls, ofSubject), nil
 }
 
 // checkSchemas works out what the cluster lacks of the selected subjects, and fails if that conflicts

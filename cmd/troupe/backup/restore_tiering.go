@@ -49,18 +49,10 @@ func (r *restoration) checkTiering() error {
 				t.Name, noUploadSetting))
 		}
 	}
-	var remedy string
-	switch {
-	case len(names) == 0:
-		return nil
-	case r.level < tieringLevel:
-		remedy = fmt.Sprintf("the cluster is at feature level %d; upgrade it to level %d", r.level, tieringLevel)
-	case r.target.Settings[bucketSetting] == "" && r.settings[bucketSetting] == "":
-		remedy = fmt.Sprintf("the cluster has no bucket; set one with `troupe --secret-file FILE cluster settings "+
-			"--set %s=s3://BUCKET/PREFIX`", bucketSetting)
-	default:
+	if len(names) == 0 || r.target.Settings[bucketSetting] != "" || r.settings[bucketSetting] != "" {
 		return nil
 	}
-	return fmt.Errorf("some topics (%s) use tiered storage, but %s, or add --no-tiering to keep all their records on "+
-		"the brokers' disks", strings.Join(names, ", "), remedy)
+	return fmt.Errorf("some topics (%s) use tiered storage, but the cluster has no bucket; set one with `troupe "+
+		"--secret-file FILE cluster settings --set %s=s3://BUCKET/PREFIX`, or add --no-tiering to keep all their "+
+		"records on the brokers' disks", strings.Join(names, ", "), bucketSetting)
 }

@@ -13,7 +13,7 @@ import (
 func TestScheduledRecordsSurviveARestore(t *testing.T) {
 	t.Parallel()
 	ctx, dir := t.Context(), t.TempDir()
-	from := troupetest.Start(t, troupetest.WithTopic("jobs", 1), troupetest.WithFeatureLevel(catalog.Scheduling)).Client(t)
+	from := troupetest.Start(t, troupetest.WithTopic("jobs", 1), troupetest.WithFeatureLevel(catalog.MinLevel)).Client(t)
 	must(from.CreateQueue(ctx, "mail", []string{"jobs"}, settings{catalog.QueueSchedule: "timestamp"}))
 	due := time.Now().Add(50 * time.Minute)
 	for _, at := range []time.Time{due, {}, due.Add(time.Minute), {}} {
@@ -25,13 +25,10 @@ func TestScheduledRecordsSurviveARestore(t *testing.T) {
 		t.Fatalf("format %d, queues %+v", m.Format, m.Queues)
 	}
 
-	_, err := restore(ctx, troupetest.Start(t, troupetest.WithFeatureLevel(catalog.Scheduling-1)).Client(t), dir, RestoreOptions{})
-	wantError(t, err, "level 29 is required")
-
 	to := troupetest.Start(t, troupetest.WithTopic("other", 1)).Client(t)
 	must(to.CreateQueue(ctx, "mail", []string{"other"}, nil))
 	only := RestoreOptions{Selection: Selection{Topics: []string{"jobs"}}}
-	_, err = restore(ctx, to, dir, only)
+	_, err := restore(ctx, to, dir, only)
 	wantError(t, err, "before they are due")
 	must(to.AlterQueue(ctx, client.AlterQueueRequest{Queue: "mail", Settings: settings{catalog.QueueSchedule: "timestamp"}}))
 	must(restore(ctx, to, dir, only))

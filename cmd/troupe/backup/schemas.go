@@ -14,6 +14,7 @@ import (
 
 	"troupe/gateway/protocol"
 	"troupe/gateway/tools/schemaclient"
+	"troupe/partitions/catalog"
 )
 
 // subjectResource is the ACL.Resource of a subject of the schema registry.
@@ -74,7 +75,7 @@ func (b *creation) copySchemas(ctx context.Context) (*SchemaFile, error) {
 	s, withheld, err := schemaclient.New(b.client.CallRegistry).Export(ctx)
 	if errors.Is(err, protocol.CodeUpgradeNeeded) || errors.Is(err, protocol.CodeUnknownAPI) {
 		cluster, describeErr := b.client.DescribeCluster(ctx)
-		if describeErr != nil || cluster.Level < schemaLevel {
+		if describeErr != nil || cluster.Level < int64(catalog.Schemas) {
 			return nil, describeErr
 		}
 	}

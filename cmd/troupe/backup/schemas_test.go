@@ -195,22 +195,13 @@ func TestSchemasAreReadAfterTheRecords(t *testing.T) {
 	wantEqual(t, must(Create(t.Context(), c, t.TempDir(), CreateOptions{Observer: r})).SchemaVersions(), 1)
 }
 
-func TestSchemasNeedTheirFormatAndFeatureLevel(t *testing.T) {
+func TestSchemasNeedTheirFormat(t *testing.T) {
 	t.Parallel()
 	ctx, dir, from := t.Context(), t.TempDir(), troupetest.Start(t).Client(t)
-	old := troupetest.Start(t, troupetest.WithFeatureLevel(schemaLevel-1)).Client(t)
-	for _, c := range []*client.Client{from, old} {
-		wantEqual(t, must(Create(ctx, c, t.TempDir(), CreateOptions{})).Format, 1)
-	}
+	wantEqual(t, must(Create(ctx, from, t.TempDir(), CreateOptions{})).Format, 1)
 	check(from.PutRules(ctx, must(client.ParseRules("ann", "read subject:s"))))
 	for range 2 { // with only the ACL, and then with a schema
 		wantEqual(t, must(Create(ctx, from, dir, CreateOptions{})).Format, 4)
-		_, err := restore(ctx, old, dir, RestoreOptions{})
-		wantError(t, err, "nothing was restored: the cluster is at feature level 11, and level 12 is required")
-		r := new(recorder)
-		if must(restore(ctx, old, dir, RestoreOptions{NoSchemas: true, Observer: r})); !r.warned("ACLs of subjects") {
-			t.Errorf("warnings: %q", r.warnings)
-		}
 		register(t, from, "s", "S", "int")
 	}
 }

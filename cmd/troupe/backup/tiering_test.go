@@ -105,17 +105,10 @@ func TestRestoreTiersBesideTheOriginal(t *testing.T) {
 func TestRestoreOfATieredTopicWithoutABucket(t *testing.T) {
 	source, dir := tieredSource(t, new(troupetest.Store)), t.TempDir()
 	m, _ := create(t, source, dir)
-	m.Topics[0].Level = tieringLevel - 1 // as if it was tiered after an upgrade
-	for message, options := range map[string][]troupetest.Option{
-		"but the cluster has no bucket; set one with": nil,
-		"but the cluster is at feature level 14":      {troupetest.WithFeatureLevel(tieringLevel - 1)},
-	} {
-		target := troupetest.Start(t, options...).Client(t)
-		_, err := must(Open(dir)).Restore(t.Context(), target, m, RestoreOptions{})
-		wantError(t, err, message)
-		wantError(t, err, "--no-tiering")
-	}
 	target, observer := troupetest.Start(t).Client(t), new(recorder)
+	_, err := must(Open(dir)).Restore(t.Context(), target, m, RestoreOptions{})
+	wantError(t, err, "but the cluster has no bucket; set one with")
+	wantError(t, err, "--no-tiering")
 	must(restore(t.Context(), target, dir, RestoreOptions{NoTiering: true, Observer: observer}))
 	if diff := cmp.Diff(contents(t, source, "orders"), contents(t, target, "orders")); diff != "" {
 		t.Errorf("restored (-want +got):\n%s", diff)

@@ -13,7 +13,6 @@ import (
 	"troupe/gateway/tools/mirror"
 	"troupe/partitions"
 	"troupe/partitions/catalog"
-	"troupe/partitions/id"
 )
 
 // aclExport holds the source's ACLs in the target's terms.
@@ -113,12 +112,8 @@ func (m *Migration) exportKafkaACLs(ctx context.Context) (aclExport, error) {
 	if err != nil {
 		return aclExport{}, err
 	}
-	target, err := m.Target.DescribeCluster(ctx)
-	if err != nil {
-		return aclExport{}, err
-	}
 	isFenced := func(topic string) bool { return fenced[topic] || fencedLater[topic] }
-	return translateACLs(resp.Resources, id.Level(target.Level), isFenced), nil
+	return translateACLs(resp.Resources, isFenced), nil
 }
 
 // lacksAPI reports whether the source is known not to support a request.
@@ -130,11 +125,8 @@ func (s *Source) lacksAPI(ctx context.Context, req kmsg.Request) bool {
 		!slices.ContainsFunc(resp.ApiKeys, func(k kmsg.ApiVersionsResponseApiKey) bool { return k.ApiKey == req.Key() })
 }
 
-// translateACLs leaves out the fences of cut-overs, which would lock out the producers that move. level
-// is the target's.
-func translateACLs(resources []kmsg.DescribeACLsResponseResource, level id.Level,
-	fenced func(topic string) bool,
-) (e aclExport) {
+// translateACLs leaves out the fences of cut-overs, which would lock out the producers that move.
+func translateACLs(resources []kmsg.DescribeACLsResponseResource, fenced func(topic string) bool) (e aclExport) {
 	var allows []protocol.Rule
 	for _, resource := range resources {
 		for _, acl := range resource.ACLs {
@@ -150,9 +142,6 @@ func translateACLs(resources []kmsg.DescribeACLsResponseResource, level id.Level
 				reason = "Troupe does not have the feature that it controls"
 			} else if err := r.Validate(); err != nil {
 				reason = partitions.Reason(err, catalog.ErrInvalidRule)
-				lostDeny = r.Permission != catalog.PermissionAllow
-			} else if needed := catalog.RulesLevel(catalog.PutRules{Rules: []catalog.Rule{r}}); level < needed {
-				reason = fmt.Sprintf("the target is below feature level %d", needed)
 				lostDeny = r.Permission != catalog.PermissionAllow
 			}
 			rule := protocol.Rule{

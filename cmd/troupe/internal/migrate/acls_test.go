@@ -8,7 +8,6 @@ import (
 	"github.com/twmb/franz-go/pkg/kmsg"
 
 	"troupe/gateway/protocol"
-	"troupe/partitions/catalog"
 )
 
 func TestTranslateACLs(t *testing.T) {
@@ -33,18 +32,20 @@ func TestTranslateACLs(t *testing.T) {
 		{User: "ann", Host: "::1", Operation: "write", Resource: "topic", Name: "orders"},
 		{User: "Group:sales", Host: "*", Operation: "write", Resource: "topic", Name: "orders"},
 	}
-	if e := translateACLs(resources, catalog.NewestLevel, fenced); !slices.Equal(e.rules, want) || len(e.warnings) != 1 {
+	if e := translateACLs(resources, fenced); !slices.Equal(e.rules, want) || len(e.warnings) != 1 {
 		t.Errorf("got %+v", e)
 	}
 
 	add(deny, "User:ann", "10.0.0.0/8", topic, "orders")
 	add(allow, "User:ann", "2001:DB8:0::/32", topic, "orders")
-	e := translateACLs(resources, catalog.NewestLevel, fenced)
+	e := translateACLs(resources, fenced)
 	if len(e.rules) != 5 || e.rules[1].Host != "10.0.0.0/8" || e.rules[4].Host != "2001:db8::/32" {
 		t.Errorf("with subnets, got %+v", e)
 	}
-	e = translateACLs(resources, catalog.CoordinatorSettings-1, fenced)
-	if !slices.Equal(e.rules, want[:1]) || !strings.HasPrefix(e.warnings[len(e.warnings)-1], "no allow ACL is copied") {
+	add(deny, "User:ann", "example.com", topic, "orders")
+	denials := e.rules[:2]
+	e = translateACLs(resources, fenced)
+	if !slices.Equal(e.rules, denials) || !strings.HasPrefix(e.warnings[len(e.warnings)-1], "no allow ACL is copied") {
 		t.Errorf("with a deny that cannot be copied, got %+v", e)
 	}
 }

@@ -189,10 +189,7 @@ func (m *Migration) carrySchemas(ctx context.Context, dryRun bool) (o mirror.Omi
 	if !dryRun && err == nil && (r == nil || r.State == schemacopy.StateMirroring) {
 		r, err = copier.Sync(ctx)
 	}
-	if errors.Is(err, protocol.CodeUpgradeNeeded) {
-		mirror.Addf(&o.Notes, "schemas: %v", err)
-		return o, nil
-	} else if err != nil {
+	if err != nil {
 		return o, err
 	}
 	o = mirror.Omissions{Notes: r.Warnings, Pending: r.Pending, Registry: r.State == schemacopy.StateMirroring}

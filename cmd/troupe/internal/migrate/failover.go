@@ -154,8 +154,8 @@ func (f *failover) leaveGaps(ctx context.Context, target *client.Client, t clien
 // note unless it fails over too. last reports that no mirror will remain.
 func (m *Migration) planRegistryFailover(ctx context.Context, left *mirror.Omissions, last bool) (func() error, error) {
 	nothing := func() error { return nil }
-	if exists, err := m.atLevel(ctx, catalog.Schemas); !exists || m.Native != nil && m.Native.NoSchemas {
-		return nothing, err
+	if m.Native != nil && m.Native.NoSchemas {
+		return nothing, nil
 	}
 	copier := schemacopy.New(nil, m.Target.CallRegistry)
 	switch state, err := copier.Reserve(ctx, true); {

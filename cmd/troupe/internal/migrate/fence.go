@@ -32,7 +32,6 @@ const (
 type cutover struct {
 	ends   map[int32]id.Offset
 	fenced bool
-	time   id.Timestamp
 }
 
 func (m *Migration) readCutovers(ctx context.Context) (map[string]*cutover, error) {
@@ -46,7 +45,7 @@ func (m *Migration) readCutovers(ctx context.Context) (map[string]*cutover, erro
 			all[o.Topic] = &cutover{ends: map[int32]id.Offset{}}
 		}
 		c := all[o.Topic]
-		c.ends[o.Partition], c.fenced, c.time = o.Offset, c.fenced || o.Metadata == fencedMetadata, max(c.time, o.Time)
+		c.ends[o.Partition], c.fenced = o.Offset, c.fenced || o.Metadata == fencedMetadata
 	}
 	return all, err
 }

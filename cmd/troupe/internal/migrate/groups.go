@@ -13,17 +13,14 @@ import (
 	"troupe/gateway/protocol"
 	"troupe/gateway/tools/mirror"
 	"troupe/gateway/tools/task"
-	"troupe/partitions/catalog"
 	"troupe/partitions/id"
 )
 
 const (
 	// maxGroupCopies limits the groups that are read and committed in the target at a time.
 	maxGroupCopies = 128
-	// Unchanged groups are compared with the target again after groupRecheckInterval. Their offsets are
-	// then committed again if they are older than groupRenewalAge, so that they do not expire.
+	// Unchanged groups are copied again after groupRecheckInterval, so that their offsets do not expire.
 	groupRecheckInterval = time.Hour
-	groupRenewalAge      = 12 * time.Hour
 )
 
 // groupCopier copies the committed offsets of consumer groups.
@@ -35,7 +32,6 @@ type groupCopier struct {
 	final     bool                                // a cut-over follows, so groups that still run are reported
 	stable    bool                                // an offset in an open transaction is an error
 	dryRun    bool
-	exact     bool // the target is known to be at feature level 18
 	rechecked time.Time
 
 	stateMu sync.Mutex
@@ -44,19 +40,18 @@ type groupCopier struct {
 	done map[string][]groupCommit
 }
 
-// groupCommit is an offset of the source. If capped is set, it is limited to what the target has.
+// groupCommit is an offset of the source. After a cut-over, it is limited to what was copied.
 type groupCommit struct {
 	committed
 	topicID id.TopicID
-	capped  bool
 }
 
 // copiedEnd describes a partition's copy at the start of a round.
 type copiedEnd struct {
 	topicID id.TopicID
-	end     id.Offset
+	end     id.Offset // only after the cut-over
 	known   bool
-	cutOver id.Timestamp // the time of the cut-over, or 0
+	cutOver bool
 }
 
 func newGroupCopier(m *Migration, w *warner, ends func() map[TopicPartition]copiedEnd, reset []string) *groupCopier {
@@ -83,23 +78,14 @@ func (m *Migration) groupsOnce(final, stable bool) carrier {
 		if err != nil || len(mirrors) == 0 {
 			return o, err
 		}
-		exact, err := m.atLevel(ctx, catalog.Interoperability)
-		var copied map[TopicPartition]id.Offset
-		if err == nil && !exact {
-			copied, err = m.targetEnds(ctx, mirrors)
-		}
-		if err != nil {
-			return o, err
-		}
 		ends := map[TopicPartition]copiedEnd{}
 		for _, t := range mirrors {
 			for i := range t.Partitions {
-				name := TopicPartition{t.Topic, i}
-				ends[name] = copiedEnd{topicID: t.TopicID, end: copied[name], known: true}
+				ends[TopicPartition{t.Topic, i}] = copiedEnd{topicID: t.TopicID, known: true}
 			}
 		}
 		g := newGroupCopier(m, &warner{warnf: m.warnf}, func() map[TopicPartition]copiedEnd { return ends }, nil)
-		g.final, g.stable, g.exact = final, stable, exact
+		g.final, g.stable = final, stable
 		return g.carry(ctx, dryRun)
 	}}
 }
@@ -112,13 +98,7 @@ func (m *Migration) atLevel(ctx context.Context, level id.Level) (bool, error) {
 
 // carry runs one round. A failure for some groups does not hold up the others.
 func (g *groupCopier) carry(ctx context.Context, dryRun bool) (sum mirror.Omissions, err error) {
-	if g.dryRun = dryRun; !g.exact {
-		if g.exact, err = g.atLevel(ctx, catalog.Interoperability); err != nil {
-			return sum, err
-		} else if g.exact {
-			g.rechecked = time.Time{} // so that the target learns which offsets are copies
-		}
-	}
+	g.dryRun = dryRun
 	groups, err := g.selectedGroups(ctx, false)
 	var hidden []string
 	g.forget(groups, err == nil)
@@ -183,10 +163,10 @@ func (r *runner) copiedEnds() map[TopicPartition]copiedEnd {
 			switch {
 			case t.cutover != nil:
 				if end, known := t.cutover.ends[p.name.Partition]; known {
-					ends[p.name] = copiedEnd{t.targetID, end, true, t.cutover.time}
+					ends[p.name] = copiedEnd{t.targetID, end, true, true}
 				}
 			case t.copying(): // the offsets of a diverged topic may mean other records
-				ends[p.name] = copiedEnd{topicID: t.targetID, end: p.progress.Copied, known: p.resumed}
+				ends[p.name] = copiedEnd{topicID: t.targetID, known: p.resumed}
 			}
 		}
 	}
@@ -200,10 +180,10 @@ func (g *groupCopier) copyGroup(ctx context.Context, group sourceGroup, offsets 
 		switch e, mirrored := ends[o.partition]; {
 		case !e.known:
 			complete = complete && !mirrored
-		case o.offset > e.end && (!g.exact || e.cutOver != 0): // the metadata belongs to the later offset
-			wanted = append(wanted, groupCommit{committed{partition: o.partition, offset: e.end}, e.topicID, true})
+		case o.offset > e.end && e.cutOver: // the metadata belongs to the later offset
+			wanted = append(wanted, groupCommit{committed{partition: o.partition, offset: e.end}, e.topicID})
 		default:
-			wanted = append(wanted, groupCommit{o, e.topicID, false})
+			wanted = append(wanted, groupCommit{o, e.topicID})
 		}
 	}
 	g.stateMu.Lock()
@@ -216,11 +196,7 @@ func (g *groupCopier) copyGroup(ctx context.Context, group sourceGroup, offsets 
 		g.warnings.once("group %q still has members in the source; keep `troupe migrate run` going until they have "+
 			"stopped, so that their last offsets are copied", group.name)
 	}
-	if g.exact {
-		left, err = g.copyOffsets(ctx, group.name, wanted, reset)
-	} else {
-		left, err = g.raiseOffsets(ctx, group.name, wanted, done, ends, reset)
-	}
+	left, err = g.copyOffsets(ctx, group.name, wanted, reset)
 	switch {
 	case errors.Is(err, protocol.CodeStaleMember): // a rebalance; the next round tries again
 		return left, errors.New(err.Error())

@@ -9,7 +9,6 @@ import (
 
 	"troupe/gateway/tools/mirror"
 	"troupe/gateway/troupetest"
-	"troupe/partitions/catalog"
 	"troupe/partitions/id"
 	"troupe/simulation/testenv"
 )
@@ -42,26 +41,16 @@ func TestLaggingGroupResumesAtItsNextRecord(t *testing.T) {
 	}
 }
 
-func TestGroupOffsetsAreCappedAndOnlyRaisedInAnOlderTarget(t *testing.T) {
+func TestResetGroupOverridesTheTargetsOffsets(t *testing.T) {
 	f := newFixture(t)
-	f.Target = troupetest.Start(t, troupetest.WithFeatureLevel(catalog.Interoperability-1)).Client(t)
 	f.createTopic("orders", 1)
 	f.produce("orders", "a", "b")
-	end := f.transact("open", "orders", "c")
-	f.produce("orders", "d", "e")
-	f.commitInSource("uncommitted-reader", "orders", 5, "at-5")
-	f.commitInSource("rewound", "orders", 2, "")
-	f.commitInSource(mirror.CutoverGroup, "orders", 1, "")
-	run := f.follow()
-	f.await("2\n", func() string { return f.committedInTarget("uncommitted-reader") })
-	f.await("2\n", func() string { return f.committedInTarget("rewound") })
 	f.commitInSource("rewound", "orders", 1, "")
-	end(true)
-	f.await("5 at-5", func() string { return f.committedInTarget("uncommitted-reader") })
-	f.await("--reset-group rewound", f.warned)
-	f.must(run.stop())
+	f.commitInSource(mirror.CutoverGroup, "orders", 1, "")
+	f.must(f.copyOnce(RunOptions{}))
+	f.ok(f.Target.SetGroupOffsets(f.ctx, "rewound", map[string]map[int32]id.Offset{"orders": {0: 2}}))
+	f.must(f.copyOnce(RunOptions{}))
 	f.expect(f.committedInTarget("rewound")+","+f.committedInTarget(mirror.CutoverGroup), "2,")
-	f.expectLoss(f.cutOverWith(CutoverOptions{}), `group "rewound" is at offset 1 of orders/0 in the source, but at 2`)
 
 	f.expectError(f.copyOnce(RunOptions{ResetGroups: []string{"typo"}}), `cannot reset group "typo"`)
 	f.must(f.copyOnce(RunOptions{ResetGroups: []string{"rewound"}}))
@@ -89,15 +78,7 @@ func TestGroupsAfterTheCutover(t *testing.T) {
 	f.commitInSource("moved", "orders", 3, "")
 	f.must(f.copyOnce(RunOptions{}))
 	f.must(f.cutOverWith(CutoverOptions{}))
-	cutovers, err := f.readCutovers(f.ctx)
-	f.must(err)
-	f.await("true", func() string { // until the commit has a later millisecond than the cut-over
-		_, err := f.Target.SetGroupOffsets(f.ctx, "moved", map[string]map[int32]id.Offset{"orders": {0: 0}})
-		f.must(err)
-		offsets, err := f.Target.GroupOffsets(f.ctx, "moved", nil)
-		f.must(err)
-		return fmt.Sprint(offsets[0].Time > cutovers["orders"].time)
-	})
+	f.ok(f.Target.SetGroupOffsets(f.ctx, "moved", map[string]map[int32]id.Offset{"orders": {0: 0}}))
 	f.commitInSource("draining", "orders", 3, "")
 	f.must(f.copyOnce(RunOptions{}))
 	f.expect(f.committedInTarget("draining")+" "+f.committedInTarget("moved"), "3 0")

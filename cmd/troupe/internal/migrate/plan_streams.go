@@ -16,12 +16,6 @@ func (p *planner) planStreamsGroups(ctx context.Context, names []string) error {
 	if len(names) == 0 {
 		return nil
 	}
-	if ready, err := p.atLevel(ctx, catalog.StreamsGroups); err != nil {
-		return err
-	} else if !ready {
-		p.addWarning("the streams groups %s need feature level %d in the target; upgrade it, or start them with "+
-			"group.protocol=classic", someNames(names), catalog.StreamsGroups)
-	}
 	if l, err := p.link(ctx); err != nil || l.client != nil { // see standby.Pass.CopyGroupSettings
 		return err
 	}

@@ -49,6 +49,4 @@ func TestStreamsGroupsMigrateLikeOthers(t *testing.T) {
 	}
 	f.expectLine([]string{f.warned()}, `"plain" has members in both clusters`)
 
-	f.Target = troupetest.Start(t, troupetest.WithFeatureLevel(catalog.StreamsGroups-1)).Client(t)
-	f.expectLine(f.planned().Warnings, `["app" "plain"] need feature level 30`)
 }

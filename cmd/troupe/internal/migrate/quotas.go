@@ -13,7 +13,6 @@ import (
 
 	"troupe/gateway/protocol"
 	"troupe/gateway/tools/quotatext"
-	"troupe/partitions/catalog"
 )
 
 // copyQuotas adds the source's client quotas that the target lacks, and reports those that are left
@@ -48,15 +47,7 @@ func (m *Migration) missingQuotas(ctx context.Context) (missing []protocol.Quota
 	if err != nil || len(wanted) == 0 {
 		return nil, warnings, err
 	}
-	cluster, err := m.Target.DescribeCluster(ctx)
-	if err == nil && cluster.Level < int64(catalog.Quotas) {
-		return nil, append(warnings, fmt.Sprintf("client quotas are not copied: the target is at feature level %d, "+
-			"and they need level %d", cluster.Level, catalog.Quotas)), nil
-	}
-	var listed []protocol.Quota
-	if err == nil {
-		listed, err = m.Target.ListQuotas(ctx)
-	}
+	listed, err := m.Target.ListQuotas(ctx)
 	if errors.Is(err, protocol.CodeNotAuthorized) {
 		return nil, append(warnings, "client quotas are not copied: "+err.Error()), nil
 	} else if err != nil {

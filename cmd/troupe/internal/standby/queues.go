@@ -20,7 +20,7 @@ func sourceError(err error) error { return fmt.Errorf("cannot read the source's 
 
 func listQueues(ctx context.Context, c *client.Client) (map[string]client.QueueInfo, error) {
 	listed, err := c.ListQueues(ctx)
-	if errors.Is(err, protocol.CodeUpgradeNeeded) {
+	if errors.Is(err, protocol.CodeUpgradeNeeded) { // a source from before queues
 		return nil, nil
 	}
 	all := map[string]client.QueueInfo{}
@@ -56,7 +56,7 @@ func (p *Pass) CopyQueues(ctx context.Context, mirrors func() (map[string]bool, 
 	if err != nil {
 		return err
 	}
-	c := queueCopier{p, mirrored, cluster.Level >= int64(catalog.Scheduling), cluster.Level >= int64(catalog.SafeDefaults)}
+	c := queueCopier{p, mirrored, cluster.Level >= int64(catalog.SafeDefaults)}
 	for name, q := range targets {
 		if !slices.Contains(p.ExcludeGroups, name) {
 			err = cmp.Or(err, c.followDeletion(ctx, q, sources[name]))
@@ -70,12 +70,6 @@ func (p *Pass) CopyQueues(ctx context.Context, mirrors func() (map[string]bool, 
 				mirror.Addf(&p.Notes, "the excluded queue %q is scheduled; create it with its schedule before its workers "+
 					"start, or they run jobs before they are due", name)
 			}
-		case cluster.Level < int64(catalog.Interoperability):
-			mirror.Addf(&p.Losses, "queue %q is not copied, because the target is below feature level %d; upgrade it, or "+
-				"pass --exclude-group", name, catalog.Interoperability)
-		case cluster.Level < int64(catalog.Scheduling) && catalog.Scheduled(q.Settings):
-			mirror.Addf(&p.Losses, "scheduled queue %q is not copied, because the target is below feature level %d; "+
-				"upgrade it, or pass --exclude-group", name, catalog.Scheduling)
 		default:
 			settings := maps.Clone(overrides)
 			maps.Copy(settings, q.Settings)
@@ -83,7 +77,7 @@ func (p *Pass) CopyQueues(ctx context.Context, mirrors func() (map[string]bool, 
 			err = cmp.Or(err, c.copy(ctx, q, targets[name]))
 		}
 	}
-	if cluster.Level >= int64(catalog.SafeDefaults) {
+	if c.kept {
 		err = cmp.Or(err, c.copyDeadLetterUsers(ctx, sources))
 	}
 	return err
@@ -116,8 +110,7 @@ func clusterSettings(ctx context.Context, c *client.Client) (map[string]string, 
 type queueCopier struct {
 	*Pass
 	mirrored map[string]bool
-	zones    bool // the target can restore scheduled records
-	kept     bool // and the dead records that a queue keeps, and delays
+	kept     bool // the target can restore the dead records that a queue keeps, and delays
 }
 
 func (c queueCopier) mirrorsAmong(topics []string) []string {
@@ -210,11 +203,7 @@ func (c queueCopier) copySettings(ctx context.Context, want, have client.QueueIn
 
 // export returns a queue's state in the mirrored topics. It is empty if there is no such queue.
 func (c queueCopier) export(ctx context.Context, from *client.Client, name string) ([]protocol.QueuePartition, error) {
-	export := from.ExportQueue // it has an error where there are zones
-	if c.zones {
-		export = from.ExportWholeQueue
-	}
-	q, err := export(ctx, name)
+	q, err := from.ExportWholeQueue(ctx, name)
 	if errors.Is(err, protocol.CodeUnknownQueue) {
 		return nil, nil
 	} else if err != nil {

@@ -18,6 +18,7 @@ import (
 	"troupe/cmd/troupe/login"
 	"troupe/cmd/troupe/terminal"
 	"troupe/gateway/client"
+	"troupe/gateway/tools/health"
 )
 
 const migrateHelp = `Copy a running Kafka or Troupe cluster into this one. Records keep their offsets, timestamps and headers.
@@ -138,11 +139,25 @@ func (f *migrateFlags) loadNative() error {
 	return nil
 }
 
+// checkTarget refuses a target whose feature level is too low.
+func checkTarget(ctx context.Context, target *client.Client) error {
+	cluster, err := target.DescribeCluster(ctx)
+	if errors.Is(err, client.CodeNotAuthorized) { // such a user can copy nothing, but may compare schemas
+		return nil
+	} else if err != nil {
+		return err
+	}
+	return health.CheckMinLevel(cluster)
+}
+
 // withTarget calls use with a migration that has no source.
 func (f *migrateFlags) withTarget(c *cobra.Command, s *cli.Session, use func(*migrate.Migration) error) error {
 	f.line.out = s.Hints(s.Problems)
 	defer f.line.show("")
 	err := s.WithClient(c.Context(), func(target *client.Client) error {
+		if err := checkTarget(c.Context(), target); err != nil {
+			return err
+		}
 		warn := func(message string) { f.line.print("warning: " + message) }
 		f.native.TargetSecret = s.User.Operator()
 		f.native.TargetUser = s.User.User != "" || s.User.Certificate != nil || s.User.Token != nil
