@@ -54,10 +54,9 @@ func (f *flags) processes(p printer, seeded bool, length time.Duration, run func
 		if f.fromLast || f.released {
 			level = lastReleaseLevel
 		}
-		release := releases[level]
-		c.FromLast, c.ReleasedLevel = release != released.Oldest, id.Level(level)
+		c.ReleasedLevel = id.Level(level)
 		var err error
-		if c.Released, err = release.Program(ctx); errors.Is(err, released.ErrAbsent) && f.upgrade && !strict() {
+		if c.Released, err = releases[level].Program(ctx); errors.Is(err, released.ErrAbsent) && f.upgrade && !strict() {
 			fmt.Fprintf(p.out, "skipped    upgrade not tested: %v\n", err) // a shallow clone has no releases, which is not a failure
 			return nil
 		} else if err != nil {

@@ -2,6 +2,7 @@ package real
 
 import (
 	"bufio"
+	"cmp"
 	"context"
 	"encoding/json"
 	"errors"
@@ -11,6 +12,7 @@ import (
 	"time"
 
 	"troupe/gateway/client"
+	"troupe/partitions/catalog"
 )
 
 // needsCompaction is the prerequisite of faults that damage the compacted topic.
@@ -49,9 +51,9 @@ func (c *Compaction) checkCoverage(length time.Duration) error {
 	return nil
 }
 
-// createCompacted creates the compacted topic, once the feature level allows it.
+// createCompacted creates the compacted topic, once the cluster has its brokers' feature level.
 func (r *run) createCompacted(ctx context.Context, c *client.Client) error {
-	if err := r.awaitLevel(ctx, r.firstLevel()); err != nil {
+	if err := r.awaitLevel(ctx, cmp.Or(r.config.ReleasedLevel, catalog.NewestLevel)); err != nil {
 		return err
 	}
 	if _, err := c.CreateTopic(ctx, compactedTopic, compactedPartitions, r.topicSettings(compactedSettings)); err != nil {

@@ -34,7 +34,7 @@ const (
 func Grow(ctx context.Context, c Config) (*Report, error) {
 	s := shape{replayFlags: "--growth", places: grown, partitions: 60, rate: 2000, filling: 2000, compacted: c.Released == ""}
 	if c.Released != "" {
-		s.replayFlags, s.programs = s.replayFlags+" --released"+c.fromFlag(), c.both()
+		s.replayFlags, s.programs = s.replayFlags+" --released", c.both()
 	}
 	return c.run(ctx, s, (*run).grow)
 }

@@ -1,11 +1,9 @@
 package real
 
 import (
-	"fmt"
 	"slices"
 
 	"troupe/partitions/catalog"
-	"troupe/partitions/id"
 )
 
 // withKafka returns the program under test, without a schema registry listener.
@@ -25,23 +23,13 @@ func (p program) holding() program {
 
 // released returns the released program, without a Kafka listener.
 func (c Config) released() program {
-	if c.FromLast && c.releasedLevel() >= catalog.Schemas {
+	if c.ReleasedLevel >= catalog.Schemas {
 		return program{path: c.Released, arguments: c.current().arguments}
 	}
-	if c.FromLast {
+	if c.ReleasedLevel > catalog.FirstLevel {
 		return program{path: c.Released, arguments: []string{"--kafka", ""}}
 	}
 	return program{path: c.Released}
-}
-
-func (c Config) releasedLevel() id.Level { return max(c.ReleasedLevel, catalog.Access) }
-
-// fromFlag returns the flag that selects the same release.
-func (c Config) fromFlag() string {
-	if c.FromLast {
-		return fmt.Sprintf(" --from-level %d", c.releasedLevel())
-	}
-	return ""
 }
 
 // both returns the programs of a half-upgraded cluster.

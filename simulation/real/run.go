@@ -32,10 +32,7 @@ type Config struct {
 	// set, Run and Grow start with brokers of both versions, and each switches version at every
 	// start. They need a release of catalog.MinLevel or above.
 	Released string
-	// FromLast is set if Released is not the oldest release, so it has a Kafka port, groups and
-	// retention.
-	FromLast bool
-	// ReleasedLevel is the highest feature level that Released knows, if FromLast is set. 0 means 3.
+	// ReleasedLevel is the highest feature level that Released knows, or 0 without one.
 	ReleasedLevel id.Level
 	// Loopback keeps all brokers on loopback, where links cannot be cut, even if namespaces are permitted.
 	Loopback bool
@@ -145,7 +142,7 @@ func Run(ctx context.Context, c Config) (*Report, error) {
 		action, s.rate = (*run).injectObserved, min(s.rate, observedRate)
 	}
 	if c.Released != "" {
-		s.replayFlags, s.programs = s.replayFlags+" --released"+c.fromFlag(), c.both()
+		s.replayFlags, s.programs = s.replayFlags+" --released", c.both()
 	}
 	return c.run(ctx, s, action)
 }

@@ -76,9 +76,6 @@ func (r *run) createTiered(ctx context.Context, c *client.Client) error {
 	if r.tiered == nil {
 		return nil
 	}
-	if err := r.awaitLevel(ctx, r.firstLevel()); err != nil {
-		return err
-	}
 	first, secret := r.brokers[0], filepath.Join(r.directory, secretName)
 	if !r.network.namespaces {
 		secret = filepath.Join(first.data(), secretName)

@@ -39,11 +39,8 @@ const txnSettleTimeout = settleTimeout + 2*txnClientTimeout
 // txnReplicated are the topics that must have all their replicas before a fault destroys one.
 var txnReplicated = append([]string{string(transactions.TopicName), string(groups.TopicName)}, txnTopics...)
 
-// createTransactional creates the workload's topics, once the feature level allows transactions.
+// createTransactional creates the workload's topics.
 func (r *run) createTransactional(ctx context.Context, c *client.Client) error {
-	if err := r.awaitLevel(ctx, r.firstLevel()); err != nil {
-		return err
-	}
 	for _, topic := range txnTopics {
 		settings := r.topicSettings(nil)
 		if topic == txnTableTopic {

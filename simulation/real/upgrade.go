@@ -19,11 +19,12 @@ import (
 // broker, and a produce and a consume of the outgoing version run throughout. No record may be lost
 // or duplicated. Config.Length is the duration of the quiet stage before the first upgrade.
 func Upgrade(ctx context.Context, c Config) (*Report, error) {
-	s := shape{replayFlags: "--upgrade" + c.fromFlag(), places: brokers, partitions: 12, rate: 1000, filling: 500, programs: []program{c.released()}}
-	if c.FromLast && c.releasedLevel() >= catalog.Queues {
+	s := shape{replayFlags: fmt.Sprintf("--upgrade --from-level %d", c.ReleasedLevel), places: brokers, partitions: 12,
+		rate: 1000, filling: 500, programs: []program{c.released()}}
+	if c.ReleasedLevel >= catalog.Queues {
 		s.compacted = true
 		s = c.withKafkaClients(s)
-		if c.releasedLevel() >= catalog.Tiering {
+		if c.ReleasedLevel >= catalog.Tiering {
 			s.tiered, s.programs[0].path = true, c.Released
 			s.rate /= 4 // leaves CPU time for the store and the many commands
 			s.places++  // for the source of a mirror
@@ -41,7 +42,7 @@ func (r *run) upgrade(ctx context.Context) {
 	if r.shape.kafka {
 		current, end = r.config.withKafka(), end[1:]
 	}
-	if r.config.FromLast {
+	if r.config.ReleasedLevel > catalog.FirstLevel {
 		begin, end = []stagePlan{{"released", (*run).writeKept}}, append(end, stagePlan{"kept", (*run).readKept})
 	}
 	r.runStages(ctx, slices.Concat(begin, upgradeAtOnce(r.shape.programs[0], current), end))
@@ -108,14 +109,6 @@ const whenHealthy = "cluster status --exit-when-healthy --interval 100ms --timeo
 
 // raised waits until every broker reports the newest feature level.
 func (r *run) raised(ctx context.Context) error { return r.awaitLevel(ctx, catalog.NewestLevel) }
-
-// firstLevel returns the feature level that the cluster reaches before its load starts.
-func (r *run) firstLevel() id.Level {
-	if r.config.Released != "" {
-		return r.config.releasedLevel()
-	}
-	return catalog.NewestLevel
-}
 
 // awaitLevel waits until every broker reports the given feature level.
 func (r *run) awaitLevel(ctx context.Context, level id.Level) error {

@@ -38,7 +38,7 @@ var keptTopics = []struct{ name, settings string }{
 // writeKept uses the release to write what readKept looks for: records under each kind of
 // retention, and the offsets of a group.
 func (r *run) writeKept(ctx context.Context) error {
-	if err := r.awaitLevel(ctx, r.config.releasedLevel()); err != nil {
+	if err := r.awaitLevel(ctx, r.config.ReleasedLevel); err != nil {
 		return err
 	}
 	for _, t := range keptTopics {

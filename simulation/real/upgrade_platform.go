@@ -50,7 +50,7 @@ func (r *run) upgradePlatform(ctx context.Context) {
 		{"let go", replacing(current)},
 		{"raised", (*run).raised},
 	}
-	if r.config.releasedLevel() < catalog.MinLevel {
+	if r.config.ReleasedLevel < catalog.MinLevel {
 		upgrade = upgradeAtOnce(released, current)
 	}
 	r.runStages(ctx, slices.Concat([]stagePlan{{"released", (*run).writeKept}, {"platform", p.write}}, upgrade,
