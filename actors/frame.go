@@ -40,7 +40,7 @@ const frameVersion = 1
 //	13 limits    limit_usage.go
 //	14 ping      frame_ping.go
 //	15 pong      likewise
-//	16 capacity  frame_capacity.go
+//	16           not to be reused
 //	17 startup   a ping with more fields
 //	18 beat      frame_beat.go
 //	20 to 22     frame_bulk.go
@@ -64,7 +64,6 @@ const (
 	frameLimits       = 13
 	framePing         = 14
 	framePong         = 15
-	frameCapacity     = 16
 	frameStartupPing  = 17
 	frameBeat         = 18
 

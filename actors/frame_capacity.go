@@ -5,11 +5,10 @@ import (
 	"troupe/partitions/id"
 )
 
-// Brokers send each other a capacity.Report, as changes: see frame_changes.go. Only earlier releases send
-// it in this form.
+// The parts of a capacity.Report, which brokers send each other as changes: see frame_changes.go.
 //
-//	16 capacity   measured u8 | opening u8 | file system u64 | free i64 | copy rate i64 |
-//	              count u32, count × { partition | replica u64 | bytes i64 | write rate i64 | incoming u8 }
+//	disk      measured u8 | opening u8 | file system u64 | free i64 | copy rate i64
+//	replica   partition | replica u64 | bytes i64 | write rate i64 | incoming u8
 //
 // No i64 is negative.
 const (
@@ -23,15 +22,6 @@ func appendCapacityDisk(b []byte, r *capacity.Report) []byte {
 
 func appendCapacityReplica(b []byte, r capacity.Replica) []byte {
 	return appendBool(appendNumbers(appendPartition(b, r.Partition), int64(r.ID), r.Bytes, r.WriteRate), r.Incoming)
-}
-
-func (r *frameReader) capacity() (*capacity.Report, error) {
-	report := r.capacityDisk()
-	report.Replicas = make([]capacity.Replica, r.count(capacityReplicaBytes))
-	for i := range report.Replicas {
-		report.Replicas[i] = r.capacityReplica()
-	}
-	return report, r.end("capacity")
 }
 
 // capacityDisk reads a report up to its replicas.

@@ -11,8 +11,7 @@ import (
 // A broker sends its periodic lists as changes to the ones that it sent before.
 //
 //	23 leader changes     changes of { partition | term u64 }, as in frame 5, ordered by partition
-//	24 capacity changes   measured u8 | opening u8 | file system u64 | free i64 | copy rate i64 |
-//	                      changes of the replicas of frame 16, ordered by replica
+//	24 capacity changes   disk | changes of replica, ordered by replica ID: see frame_capacity.go
 //	25 resend             kind u8, 23 or 24: such a frame did not fit the sender's copy
 //
 //	changes   from u64 | to u64 | count u32, count × removed position u32 |

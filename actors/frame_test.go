@@ -76,12 +76,6 @@ func sampleFrames(t testing.TB) []namedFrame {
 		{"full", startFrame(frameFull, 0)},
 		{"clock", clockFrame(0x0102030405060708)},
 		{"usage", usageFrame(partitions.Usage{DiskFree: 1, DiskTotal: 2, DiskReserve: 3, UnderReplicated: 4})},
-		{"capacity", capacityFrame(&capacity.Report{
-			Measured: true, FileSystem: 1, Free: 2, CopyRate: 3,
-			Replicas: []capacity.Replica{
-				{ID: 4, Partition: id.Partition{Topic: 17, Number: 2}, Bytes: 5, WriteRate: 6}, {ID: 7, Incoming: true},
-			},
-		})},
 		{"leader changes", leaderChangesFrame(sampleChanges(ledFormat,
 			[]led{{id.Partition{Topic: 16}, 9}, {id.Partition{Topic: 17}, 1}, {p, 5}},
 			[]led{{id.Partition{Topic: 16}, 9}, {p, 6}}))},
@@ -120,7 +114,7 @@ func sampleFrames(t testing.TB) []namedFrame {
 		&coordinatorCall[groups.Request, groups.Answer]{
 			kind: &groupKind, req: &groups.Leave{Group: "g", Members: []groups.Leaving{{Member: "m"}}},
 		},
-		&transferRequest{to: 5}, &producersRequest{}, &clientsRequest{query: []byte("query")},
+		&transferRequest{to: 5}, &clientsRequest{query: []byte("query")},
 		&boundsRequest{digest: 0x41},
 	}
 	for _, q := range requests {
@@ -190,8 +184,6 @@ func sampleFrames(t testing.TB) []namedFrame {
 		namedFrame{"answer 9 refused", head(reqCoordinate).errorFrame(elsewhere)},
 		namedFrame{"answer 20", head(reqTransfer).transferred(transferResponse{leads: true, term: 4})},
 		namedFrame{"answer 20 refused", head(reqTransfer).errorFrame(partitions.ErrUnavailable)},
-		namedFrame{"answer 21", head(reqProducers).activeProducers([]partitions.ActiveProducer{{Producer: 1, Epoch: 2, LastSequence: 3, LastTime: -1}}, nil)},
-		namedFrame{"answer 21 refused", head(reqProducers).errorFrame(elsewhere)},
 		namedFrame{"request 3 for an epoch", epochEnd},
 		namedFrame{"answer 3 with an epoch", encodeOffsets(head(reqOffsets), partitions.OffsetAnswer{Offset: 1, Term: 4, Epoch: 3})},
 		namedFrame{"answer 2 refused", head(reqFetch).errorFrame(partitions.ErrNotReady)},
@@ -263,9 +255,6 @@ func reencode(b []byte) ([]byte, error) {
 	case frameHealth:
 		problems, err := r.health()
 		return healthFrame(problems), err
-	case frameCapacity:
-		report, err := r.capacity()
-		return capacityFrame(report), err
 	case frameLeaderChanges:
 		changes, err := r.leaderChanges()
 		return leaderChangesFrame(changes), err
@@ -387,8 +376,8 @@ func reencodeResponse(r frameReader) ([]byte, error) {
 	case reqTransfer:
 		a, err := r.transferred()
 		return q.transferred(a), err
-	case reqProducers, reqOpenProducers:
-		all, respErr, err := r.activeProducers(q.kindNumber == reqOpenProducers)
+	case reqProducers:
+		all, respErr, err := r.activeProducers()
 		return q.activeProducers(all, respErr), err
 	case reqQueue:
 		return reencodeQueueResponse(q, r)
@@ -477,13 +466,4 @@ func FuzzFrame(f *testing.F) {
 			t.Fatalf("%x parses, and encodes to %x", b, got)
 		}
 	})
-}
-
-// capacityFrame encodes a whole report, as earlier releases send it.
-func capacityFrame(r *capacity.Report) []byte {
-	b := appendCount(appendCapacityDisk(startFrame(frameCapacity, 0), r), len(r.Replicas))
-	for _, one := range r.Replicas {
-		b = appendCapacityReplica(b, one)
-	}
-	return b
 }

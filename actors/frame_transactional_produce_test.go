@@ -47,9 +47,9 @@ func transactionalProduceFrames(p id.Partition) []namedFrame {
 		{"request 32 with a link", request(&produceRequest{Produce: linked})},
 		{"answer 32", head(reqTransactionalProduce).produced(partitions.ProduceAnswer{Base: 1, Term: 4})},
 		{"answer 32 refused", head(reqTransactionalProduce).errorFrame(partitions.ErrNotReady)},
-		{"request 33", request(&producersRequest{open: true})},
-		{"answer 33", head(reqOpenProducers).activeProducers(producers, nil)},
-		{"answer 33 refused", head(reqOpenProducers).errorFrame(partitions.ErrNotReady)},
+		{"request 33", request(&producersRequest{})},
+		{"answer 33", head(reqProducers).activeProducers(producers, nil)},
+		{"answer 33 refused", head(reqProducers).errorFrame(partitions.ErrNotReady)},
 	}
 }
 

@@ -12,42 +12,31 @@ import (
 
 // A request for a partition's idempotent producers has no body. Its response:
 //
-//	21 producers   count u32, count × { producer i64 | last time i64 | epoch u32 | last sequence u32 }
+//	33 producers   count u32, count × { producer i64 | last time i64 | epoch u32 | last sequence u32 | transaction }
 //
-// Only earlier releases send 21. In the response to 33, each producer continues with its open transaction:
-//
-//	number i64, and unless that is 0: first i64 | started i64 | epoch u32 | id: length u32, bytes
+//	transaction    number i64, and unless that is 0: first i64 | started i64 | epoch u32 | id: length u32, bytes
 const (
-	reqProducers        = 21
-	reqOpenProducers    = 33
+	reqProducers        = 33 // 21 is not to be reused
 	activeProducerBytes = 2*8 + 2*4
 )
 
 // Producers lists the idempotent producers that a partition's leader remembers.
 func (r *Router) Producers(p id.Partition, done func([]partitions.ActiveProducer, error)) {
-	r.send(p, &producersRequest{done: done, open: true})
+	r.send(p, &producersRequest{done: done})
 }
 
-var (
-	producersKind     = newProducersKind(reqProducers)
-	openProducersKind = newProducersKind(reqOpenProducers)
-)
-
-func newProducersKind(number byte) requestKind {
-	return requestKind{
-		number: number,
-		decode: func(in inbound, r frameReader) (forwarded, error) {
-			done := func(all []partitions.ActiveProducer, err error) { in.respond(in.activeProducers(all, err)) }
-			return &producersRequest{done: done, open: number == reqOpenProducers}, r.end("producers")
-		},
-		encodeError: func(head peerRequest, err error) []byte { return head.activeProducers(nil, err) },
-	}
+var producersKind = requestKind{
+	number: reqProducers,
+	decode: func(in inbound, r frameReader) (forwarded, error) {
+		done := func(all []partitions.ActiveProducer, err error) { in.respond(in.activeProducers(all, err)) }
+		return &producersRequest{done: done}, r.end("producers")
+	},
+	encodeError: func(head peerRequest, err error) []byte { return head.activeProducers(nil, err) },
 }
 
 type producersRequest struct {
 	redirectable
 	request partitions.Request
-	open    bool // a response from another broker includes the open transactions
 	done    resultCompletion[[]partitions.ActiveProducer]
 }
 
@@ -58,13 +47,7 @@ func (q *producersRequest) reject(err error)                           { q.respo
 func (q *producersRequest) size() int                                  { return 0 }
 func (q *producersRequest) until() time.Duration                       { return 0 }
 func (q *producersRequest) appendTo(b []byte, _ time.Duration) []byte  { return b }
-
-func (q *producersRequest) kindNumber() byte {
-	if q.open {
-		return reqOpenProducers
-	}
-	return reqProducers
-}
+func (q *producersRequest) kindNumber() byte                           { return reqProducers }
 
 func (q *producersRequest) respond(all []partitions.ActiveProducer, err error) {
 	if !q.routed.redirected(q, err) {
@@ -78,9 +61,6 @@ func (q peerRequest) activeProducers(all []partitions.ActiveProducer, err error)
 		b = appendNumbers(b, int64(p.Producer), int64(p.LastTime))
 		b = binary.LittleEndian.AppendUint32(b, uint32(p.Epoch))
 		b = binary.LittleEndian.AppendUint32(b, uint32(p.LastSequence))
-		if q.kindNumber != reqOpenProducers {
-			continue
-		}
 		b = appendNumbers(b, int64(p.Open.Number))
 		if p.Open.Number != 0 {
 			b = appendNumbers(b, int64(p.Open.First), int64(p.Open.Started))
@@ -90,16 +70,14 @@ func (q peerRequest) activeProducers(all []partitions.ActiveProducer, err error)
 	return b
 }
 
-func (r *frameReader) activeProducers(open bool) (all []partitions.ActiveProducer, respErr, err error) {
+func (r *frameReader) activeProducers() (all []partitions.ActiveProducer, respErr, err error) {
 	respErr = r.error()
 	for range r.count(activeProducerBytes) {
 		p := partitions.ActiveProducer{Producer: id.Producer(r.u64()), LastTime: id.Timestamp(r.u64())}
 		epoch := r.u32()
 		p.Epoch, p.LastSequence = int16(epoch), int32(r.u32())
 		r.short = r.short || uint32(p.Epoch) != epoch
-		if open {
-			p.Open = r.producerTransaction(p.Producer)
-		}
+		p.Open = r.producerTransaction(p.Producer)
 		all = append(all, p)
 	}
 	return all, respErr, r.end("producers")
@@ -118,7 +96,7 @@ func (r *frameReader) producerTransaction(p id.Producer) (t partitions.OpenTrans
 }
 
 func (q *producersRequest) readResponse(r *frameReader, h responseContext) error {
-	all, respErr, err := r.activeProducers(q.open)
+	all, respErr, err := r.activeProducers()
 	if err != nil {
 		return err
 	}

@@ -217,7 +217,7 @@ func (n *Node) receive(from *peer, frame []byte) error {
 		number, err := body.cancel()
 		from.incoming.endWait(number)
 		return err
-	case frameLeaders, frameLeaderChanges, frameCapacity, frameCapacityChanges, frameResend:
+	case frameLeaders, frameLeaderChanges, frameCapacityChanges, frameResend:
 		return from.receiveList(kind, &body)
 	case frameLost:
 		all, err := body.lost()

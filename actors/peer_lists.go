@@ -42,12 +42,6 @@ func (p *peer) receiveList(kind byte, body *frameReader) error {
 		return err
 	case frameLeaderChanges:
 		return p.receiveLeaderChanges(body)
-	case frameCapacity:
-		report, err := body.capacity()
-		if err == nil {
-			p.shared.capacities.put(p.node, report, p.shared.seams.Clock.Now().Elapsed)
-		}
-		return err
 	case frameCapacityChanges:
 		return p.receiveCapacityChanges(body)
 	}

@@ -16,7 +16,7 @@ import (
 )
 
 func isCapacity(frame []byte) bool {
-	return frame[1] == frameCapacity || frame[1] == frameCapacityChanges
+	return frame[1] == frameCapacityChanges
 }
 
 func isLeaders(frame []byte) bool { return frame[1] == frameLeaders || frame[1] == frameLeaderChanges }
@@ -47,7 +47,7 @@ func TestIdleListsCostTheSameForAnyNumberOfPartitions(t *testing.T) {
 		c.create(c.brokers[0], "t", count, c.brokers...)
 		c.pass(4 * leadersPeriod)
 		b := c.bytesByKind(2 * leadersPeriod)
-		return b[frameLeaders] + b[frameLeaderChanges] + b[frameCapacity] + b[frameCapacityChanges] + b[frameResend]
+		return b[frameLeaders] + b[frameLeaderChanges] + b[frameCapacityChanges] + b[frameResend]
 	}
 	if few, many := cost(1), cost(40); few == 0 || many != few {
 		t.Errorf("%d bytes with one partition, and %d with 40", few, many)

@@ -30,7 +30,6 @@ func init() {
 		&transactionalProduceKind,
 		&renamedProduceKind,
 		&reusedProduceKind,
-		&openProducersKind,
 		&compactKind,
 		&manifestKind,
 		&chunkKind,

@@ -9,8 +9,6 @@ const bulkKey = "troupe-link-bulk"
 // opened on first use. Its frames delay no others, and are not ordered with them. Reachable does not
 // report it. Its frames take the main connection while it waits to reconnect, and after a failed
 // attempt until one succeeds.
-//
-// The node must know about bulk connections: earlier versions take one for a new main connection.
 func (l *Link) SendBulk(to id.Node, parts [][]byte, release func()) bool {
 	return l.send(to, parts, release, (*peer).sendBulk)
 }
