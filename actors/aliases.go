@@ -11,19 +11,6 @@ type Clock = env.Clock
 // RealClock implements Clock with the system's clocks.
 type RealClock = env.RealClock
 
-// Crew is a protoactor dispatcher that reuses its goroutines. The default dispatcher starts one for
-// every wake-up, and growing its stack costs more than the tick that an idle partition woke for.
-//
-// Workers take actors from one queue, and only one worker is being woken at a time. So a burst of
-// actors costs its sender one wake-up, and further workers join only as fast as they get a CPU.
-//
-// Invariant: while actors are queued, a worker is waking or all maxWorkers are busy. So an actor
-// that blocks does not stall the others.
-type Crew = env.Crew
-
-// NewCrew creates a Crew that is sized for GOMAXPROCS. Its goroutines run until Stop.
-func NewCrew() *Crew { return env.NewCrew() }
-
 // JobQueue holds the jobs that wait for a Pool, and decides which starts next. Writes, openings,
 // compaction, plans and the rest each have a lane, so that none blocks another. Within a lane,
 // the oldest job of the most urgent kind goes first. Every eighth time the oldest of any kind does,
@@ -32,13 +19,6 @@ type JobQueue = env.JobQueue
 
 // NewJobQueue creates a queue for a disk that runs syncs fsyncs, and as many cold reads, at once.
 func NewJobQueue(syncs int) JobQueue { return env.NewJobQueue(syncs) }
-
-// RealPool runs jobs on goroutines, which it starts on demand.
-type RealPool = env.RealPool
-
-// NewPool creates a pool for a disk that runs n fsyncs, and n cold reads, at once. Its goroutines
-// exit when there are no jobs.
-func NewPool(n int) *RealPool { return env.NewPool(n) }
 
 // Pool bounds how much blocking work runs at once.
 type Pool = env.Pool

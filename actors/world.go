@@ -17,7 +17,7 @@ func NewStopwatch() func() time.Duration {
 	return func() time.Duration { return time.Since(began) }
 }
 
-// RealSeams returns the seams of a broker on a real machine. syncs is passed to NewPool, and peers
+// RealSeams returns the seams of a broker on a real machine. syncs is passed to NewJobQueue, and peers
 // may be nil. Call release after the node has stopped, to end the goroutines that ran its actors and jobs.
 func RealSeams(disk Disk, syncs int, peers Peers) (seams Seams, release func()) {
 	return RealSeamsWithQueue(disk, env.NewJobQueue(syncs), peers)

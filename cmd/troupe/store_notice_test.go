@@ -81,7 +81,7 @@ func TestStoreOutageIsNamedAsTheCause(t *testing.T) {
 	if text := cli.Explain(err, b.Addr()).Error(); !strings.Contains(text, "tier check") || !strings.Contains(text, "fire") {
 		t.Errorf("explained as: %s", text)
 	}
-	if _, err := backup.Create(t.Context(), c, dir, backup.CreateOptions{}); err != nil {
+	if _, err := backup.NewDirectory(dir).Create(t.Context(), c, backup.CreateOptions{}); err != nil {
 		t.Fatal(err)
 	}
 	wantExit(t, cli.ExitIncomplete, "orders/0 lacks offsets 0 to 0 (the brokers could not read them from the object store)",

@@ -111,9 +111,6 @@ func (rec *Record) encode(w *writer, bin func(*writer, []byte)) {
 // Len returns the number of records so far.
 func (b *RecordsWriter) Len() int { return b.n }
 
-// Bytes returns the encoded size so far.
-func (b *RecordsWriter) Bytes() int { return b.w.buf.Len() }
-
 // Records returns the records so far. Nothing may be appended afterwards.
 func (b *RecordsWriter) Records() Records { return Records{n: b.n, raw: b.w.buf.Bytes()} }
 

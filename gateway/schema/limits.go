@@ -14,8 +14,6 @@ const (
 	MaxDepth = format.MaxDepth
 	// MaxSubschemas limits the objects and booleans in a JSON Schema and its references.
 	MaxSubschemas = format.MaxSubschemas
-	// MaxCheckSteps limits the work of one compatibility check, or of validating one value.
-	MaxCheckSteps = format.MaxSteps
 	// MaxPayloadBytes limits a payload that is decoded or encoded.
 	MaxPayloadBytes = format.MaxPayloadBytes
 	// MaxJSONBytes limits the JSON form of a payload.

@@ -54,11 +54,6 @@ type creation struct {
 	stable  map[partitionRef]id.Offset // the last stable offset, read together with the partition's End
 }
 
-// Create is Directory.Create for the local directory at path.
-func Create(ctx context.Context, c *client.Client, path string, o CreateOptions) (*Manifest, error) {
-	return NewDirectory(path).Create(ctx, c, o)
-}
-
 // Create adds a backup of a running cluster to the directory, which it creates if necessary. It reads
 // only records that the directory lacks, so it also resumes an interrupted backup. If it had to leave
 // out acknowledged records, it succeeds, and the manifest's Omissions lists them.

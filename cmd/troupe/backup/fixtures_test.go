@@ -191,3 +191,8 @@ func writeSegment(dir string, topic *Topic, first, next id.Offset, batches ...[]
 	check(w.finish(context.Background()))
 	return w.Segment
 }
+
+// Create is Directory.Create for the local directory at path.
+func Create(ctx context.Context, c *client.Client, path string, o CreateOptions) (*Manifest, error) {
+	return NewDirectory(path).Create(ctx, c, o)
+}

@@ -62,8 +62,8 @@ func TestSearch(t *testing.T) {
 		search, tries, fails := NewSearch(500_000, searchTries), 0, 500_000.0
 		for rate, ok := search.Next(); ok; rate, ok = search.Next() {
 			tries++
-			if rate <= search.Found() || rate >= fails {
-				t.Fatalf("threshold %g: tried %g, although %g passed and %g failed", threshold, rate, search.Found(), fails)
+			if rate <= search.passed || rate >= fails {
+				t.Fatalf("threshold %g: tried %g, although %g passed and %g failed", threshold, rate, search.passed, fails)
 			}
 			if rate > threshold {
 				fails = rate
@@ -71,8 +71,8 @@ func TestSearch(t *testing.T) {
 			search.Tell(rate, rate <= threshold)
 		}
 		want := min(threshold, 500_000)
-		if tries > searchTries || search.Found() > max(want, 0) || want > 5000 && search.Found() < want*0.95 {
-			t.Errorf("threshold %g: found %g in %d tries", threshold, search.Found(), tries)
+		if tries > searchTries || search.passed > max(want, 0) || want > 5000 && search.passed < want*0.95 {
+			t.Errorf("threshold %g: found %g in %d tries", threshold, search.passed, tries)
 		}
 	}
 }

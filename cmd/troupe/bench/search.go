@@ -37,9 +37,6 @@ func (s *Search) Tell(rate float64, passed bool) {
 	}
 }
 
-// Found returns the highest rate that passed, or 0.
-func (s *Search) Found() float64 { return s.passed }
-
 // searchTries keeps a search short enough to wait for, at a few seconds per try.
 const searchTries = 8
 

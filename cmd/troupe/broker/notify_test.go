@@ -11,6 +11,8 @@ import (
 	"testing"
 	"time"
 
+	"github.com/asynkron/protoactor-go/actor"
+
 	"troupe/actors"
 	"troupe/cmd/troupe/metrics"
 	"troupe/wal/directory"
@@ -125,24 +127,24 @@ func (g *gate) set(shut bool) {
 
 // gatedCrew runs actors, and gatedPool their disk jobs, unless their gates are closed.
 type gatedCrew struct {
-	*actors.Crew
+	actor.Dispatcher
 	gate
 }
 
 func (c *gatedCrew) Schedule(run func()) {
 	if !c.holds(run) {
-		c.Crew.Schedule(run)
+		c.Dispatcher.Schedule(run)
 	}
 }
 
 type gatedPool struct {
-	*actors.RealPool
+	actors.Pool
 	gate
 }
 
 func (p *gatedPool) Run(kind actors.Work, job func()) {
 	if !p.holds(job) {
-		p.RealPool.Run(kind, job)
+		p.Pool.Run(kind, job)
 	}
 }
 
@@ -152,9 +154,12 @@ func TestWatchdog(t *testing.T) {
 	if err != nil {
 		t.Fatal(err)
 	}
-	crew, pool := &gatedCrew{Crew: actors.NewCrew()}, &gatedPool{RealPool: actors.NewPool(2)}
+	seams, release := actors.RealSeams(directory, 2, nil)
+	defer release()
+	crew, pool := &gatedCrew{Dispatcher: seams.Dispatcher}, &gatedPool{Pool: seams.Pool}
+	seams.Dispatcher, seams.Pool = crew, pool
 	node, err := actors.NewNode(actors.Options{
-		Seams:   actors.Seams{Clock: actors.RealClock{}, Disk: directory, Pool: pool, Stopwatch: actors.NewStopwatch(), Dispatcher: crew},
+		Seams:   seams,
 		Cluster: 1, Node: directory.Identity().Node, Bootstrap: true,
 	})
 	if err != nil {

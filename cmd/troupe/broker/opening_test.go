@@ -21,8 +21,9 @@ func TestTellOpening(t *testing.T) {
 		t.Fatal(err)
 	}
 	defer directory.Close()
-	node, err := actors.NewNode(actors.Options{Cluster: 1, Node: 1,
-		Seams: actors.Seams{Clock: actors.RealClock{}, Disk: directory, Pool: actors.NewPool(1)}})
+	seams, release := actors.RealSeams(directory, 1, nil)
+	defer release()
+	node, err := actors.NewNode(actors.Options{Cluster: 1, Node: 1, Seams: seams})
 	if err != nil {
 		t.Fatal(err)
 	}

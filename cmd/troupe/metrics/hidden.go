@@ -20,12 +20,8 @@ var resourceLabels = map[string]catalog.ResourceType{
 	"transactional_id": catalog.ResourceTransactionalID,
 }
 
-// Handler serves the metrics in the text format of Prometheus.
-func (m *Metrics) Handler() http.Handler {
-	return m.HandlerWithout(func(*http.Request, catalog.ResourceType, string) bool { return false })
-}
-
-// HandlerWithout is like Handler, but omits the series that name a resource that is hidden from the request.
+// HandlerWithout serves the metrics in the text format of Prometheus. It omits the series that name a
+// resource that is hidden from the request.
 func (m *Metrics) HandlerWithout(hidden func(*http.Request, catalog.ResourceType, string) bool) http.Handler {
 	scrapes := make(chan struct{}, maxScrapes)
 	return http.HandlerFunc(func(w http.ResponseWriter, r *http.Request) {

@@ -6,6 +6,7 @@ import (
 	"flag"
 	"fmt"
 	"math/rand/v2"
+	"net/http"
 	"net/http/httptest"
 	"os"
 	"slices"
@@ -35,7 +36,8 @@ const page = "../../../docs/reference/METRICS.md"
 func scrape(t *testing.T, m *Metrics) (samples map[string]string, comments []string) {
 	t.Helper()
 	w := httptest.NewRecorder()
-	m.Handler().ServeHTTP(w, httptest.NewRequest("GET", "/metrics", nil))
+	hidesNothing := func(*http.Request, catalog.ResourceType, string) bool { return false }
+	m.HandlerWithout(hidesNothing).ServeHTTP(w, httptest.NewRequest("GET", "/metrics", nil))
 	if w.Code != 200 {
 		t.Fatalf("%d %s", w.Code, w.Body)
 	}
@@ -76,8 +78,11 @@ func runningWith(t *testing.T, m *Metrics, wrap func(*directory.Directory) actor
 	if err != nil {
 		t.Fatal(err)
 	}
+	seams, release := actors.RealSeams(wrap(directory), 2, nil)
+	t.Cleanup(release)
+	seams.Store = store
 	node, err := actors.NewNode(actors.Options{
-		Seams:   actors.Seams{Clock: actors.RealClock{}, Disk: wrap(directory), Pool: actors.NewPool(2), Stopwatch: actors.NewStopwatch(), Store: store},
+		Seams:   seams,
 		Cluster: 1, Node: directory.Identity().Node, Bootstrap: true, Meter: m.Actors, Level: catalog.NewestLevel,
 		Limits: actors.Limits{SpaceEvery: 20 * time.Millisecond},
 	})
