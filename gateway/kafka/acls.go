@@ -23,13 +23,10 @@ func (c *call) withSecurity(then func(*catalog.Security, error)) {
 	c.withCatalog(func(exchange.CatalogView) bool { return false }, func(seen exchange.CatalogView) { then(seen.State.Security, seen.Doubt) })
 }
 
-// securityError is codeAndMessage for users and ACLs. It reports ErrLevel as not retriable, because
-// that lasts until the brokers are upgraded.
+// securityError is codeAndMessage for users and ACLs.
 func (c *call) securityError(err error) (int16, *string) {
 	code, message := c.codeAndMessage(err)
 	switch {
-	case errors.Is(err, catalog.ErrLevel):
-		code = codeUnsupportedVersion
 	case errors.Is(err, errMechanism):
 		code = codeUnsupportedMechanism
 	case errors.Is(err, errRepeated):

@@ -12,6 +12,7 @@ import (
 	"troupe/gateway/protocol"
 	"troupe/partitions"
 	"troupe/partitions/batch"
+	"troupe/partitions/catalog"
 	"troupe/partitions/id"
 )
 
@@ -21,6 +22,9 @@ import (
 func (s *Session) clientError(subject string, err error) *protocol.Error {
 	if err == nil {
 		return nil
+	}
+	if errors.Is(err, catalog.ErrLevel) { // not retriable: it lasts until the brokers are upgraded
+		return protocol.NewError(protocol.CodeUpgradeNeeded, "%s", withoutSentinel(err.Error(), catalog.ErrLevel))
 	}
 	code, sentinel := exchange.CodeOf(err)
 	text := err.Error()

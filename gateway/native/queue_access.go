@@ -1,7 +1,6 @@
 package native
 
 import (
-	"errors"
 	"fmt"
 	"slices"
 	"strings"
@@ -133,8 +132,5 @@ func queuePartitions(state *catalog.State, name string, more ...string) (n int) 
 
 // queueError is clientError for a request about a queue.
 func (s *Session) queueError(name string, err error) *protocol.Error {
-	if errors.Is(err, catalog.ErrLevel) { // retries would not help
-		return protocol.NewError(protocol.CodeUpgradeNeeded, "%s", withoutSentinel(err.Error(), catalog.ErrLevel))
-	}
 	return s.clientError("queue "+exchange.Quote(name), err)
 }

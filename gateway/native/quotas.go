@@ -50,7 +50,7 @@ var alterQuotasAPI = api{
 func (s *Session) alterQuotas(c call, r *protocol.AlterQuotasRequest, _ exchange.CatalogView) {
 	done := func(err error) {
 		if err != nil {
-			c.reject(s.securityError("client quotas", err))
+			c.reject(s.clientError("client quotas", err))
 			return
 		}
 		c.reply(&protocol.AlterQuotasResponse{})

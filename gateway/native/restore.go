@@ -18,14 +18,6 @@ import (
 // restorePhases holds the protocol's name of each catalog.RestorePhase.
 var restorePhases = []string{"", protocol.RestoreLoading, protocol.RestoreLoaded, protocol.RestoreConfirmed}
 
-// restoreError returns the client's error for a failed step of a restore.
-func (s *Session) restoreError(subject string, err error) *protocol.Error {
-	if errors.Is(err, catalog.ErrLevel) { // retries would not help
-		return protocol.NewError(protocol.CodeUpgradeNeeded, "%s", withoutSentinel(err.Error(), catalog.ErrLevel))
-	}
-	return s.clientError(subject, err)
-}
-
 var restoreUserAPI = api{
 	number: protocol.APIRestoreUser, ordering: afterChanges,
 	needs: administrator, run: by((*Session).restoreUser),
@@ -39,7 +31,7 @@ func (s *Session) restoreUser(c call, r *protocol.RestoreUserRequest, _ exchange
 	}
 	s.broker.ChangeSecurity(change, func(err error) {
 		if err != nil {
-			c.reject(s.restoreError("restore user", err))
+			c.reject(s.clientError("restore user", err))
 			return
 		}
 		// Salts are random, so they identify a credential without revealing anything about its keys.
@@ -67,7 +59,7 @@ var restoreGroupAPI = api{
 func (s *Session) restoreGroup(c call, r *protocol.RestoreGroupRequest, _ exchange.CatalogView) {
 	done := func(err error) {
 		if err != nil {
-			c.reject(s.restoreError("group "+exchange.Quote(r.Group), err))
+			c.reject(s.clientError("group "+exchange.Quote(r.Group), err))
 			return
 		}
 		c.reply(&protocol.RestoreGroupResponse{})
@@ -85,7 +77,7 @@ func (s *Session) restoreGroup(c call, r *protocol.RestoreGroupRequest, _ exchan
 // restoreGroupCommand returns the command that stores a group's settings, and reports whether it is
 // valid and needed. It is not needed if the group has settings, or if all of the backup's are obsolete.
 func restoreGroupCommand(state *catalog.State, g protocol.ExportedGroup) (catalog.AlterSettings, bool, error) {
-	settings := catalog.UpgradeGroupSettings(g.Settings, state.Level)
+	settings := catalog.UpgradeGroupSettings(g.Settings)
 	state.ClampSessionTimeouts(settings)
 	command := catalog.AlterSettings{Scope: catalog.ScopeGroup, Name: g.Group, Set: settings}
 	if len(settings) == 0 && len(g.Settings) > 0 {
@@ -128,7 +120,7 @@ func (s *Session) restoreTopic(c call, r *protocol.RestoreTopicRequest, seen exc
 			}
 		}
 		if err != nil {
-			c.reject(s.restoreError(subject(r.Topic), err))
+			c.reject(s.clientError(subject(r.Topic), err))
 			return
 		}
 		c.reply(&protocol.RestoreTopicResponse{TopicID: t.ID, Phase: restorePhases[t.Restore.Phase]})
@@ -164,7 +156,7 @@ func (s *Session) advanceRestore(c call, r *protocol.AdvanceRestoreRequest, seen
 	}
 	done := func(err error) {
 		if err != nil {
-			c.reject(s.restoreError(subject(r.Topic), err))
+			c.reject(s.clientError(subject(r.Topic), err))
 			return
 		}
 		c.reply(&protocol.AdvanceRestoreResponse{})

@@ -60,19 +60,19 @@ type restoreTrial struct {
 func (t *restoreTrial) run() *protocol.Error {
 	s, r := t.session, t.request
 	if err := t.restoreAccess(); err != nil {
-		return s.restoreError("users and ACLs", err)
+		return s.clientError("users and ACLs", err)
 	}
 	if err := t.restoreSettings(); err != nil {
-		return s.restoreError("cluster settings", err)
+		return s.clientError("cluster settings", err)
 	}
 	for i := range r.Topics {
 		if err := t.createTopic(restoreTopicCommand(&r.Topics[i])); err != nil {
-			return s.restoreError(subject(r.Topics[i].Topic), err)
+			return s.clientError(subject(r.Topics[i].Topic), err)
 		}
 	}
 	for _, topic := range r.Trimmed {
 		if err := s.identity.CheckTopic(t.state.Security, deleteRecordsAPI.needs, topic); err != nil {
-			return s.restoreError(subject(topic), err)
+			return s.clientError(subject(topic), err)
 		}
 	}
 	for _, g := range r.Groups {
@@ -81,21 +81,21 @@ func (t *restoreTrial) run() *protocol.Error {
 			err = t.apply(command)
 		}
 		if err != nil {
-			return s.restoreError("group "+exchange.Quote(g.Group), err)
+			return s.clientError("group "+exchange.Quote(g.Group), err)
 		}
 	}
 	for _, g := range r.Commits {
 		if err := t.authorize(commitOffsetsAPI.needs, g); err != nil {
-			return s.restoreError("group "+exchange.Quote(g.Name), err)
+			return s.clientError("group "+exchange.Quote(g.Name), err)
 		}
 	}
 	for _, q := range r.Queues {
 		if err := cmp.Or(t.authorize(workerNeeds, q), t.openQueue(q)); err != nil {
-			return s.restoreError("queue "+exchange.Quote(q.Name), err)
+			return s.clientError("queue "+exchange.Quote(q.Name), err)
 		}
 	}
 	if err := t.restoreQuotas(); err != nil {
-		return s.restoreError("client quotas", err)
+		return s.clientError("client quotas", err)
 	}
 	return nil
 }

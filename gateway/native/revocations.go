@@ -55,7 +55,7 @@ func (s *Session) revokeCertificates(c call, req *protocol.RevokeCertificatesReq
 	}
 	s.broker.ChangeSecurity(command, func(err error) {
 		if err != nil {
-			c.reject(s.securityError("revoke certificates", err))
+			c.reject(s.clientError("revoke certificates", err))
 			return
 		}
 		resp, security := new(protocol.RevokeCertificatesResponse), s.broker.Catalog().Security

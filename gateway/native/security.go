@@ -1,14 +1,12 @@
 package native
 
 import (
-	"errors"
 	"fmt"
 
 	"troupe/gateway/access"
 	"troupe/gateway/aclrule"
 	"troupe/gateway/exchange"
 	"troupe/gateway/protocol"
-	"troupe/partitions"
 	"troupe/partitions/catalog"
 )
 
@@ -127,7 +125,7 @@ func (s *Session) putRules(c call, r *protocol.PutRulesRequest, seen exchange.Ca
 	command := catalog.PutRules{Rules: aclrule.ToCatalog(r.Rules)}
 	for i := 0; i < len(command.Rules) && !r.Restored; i++ {
 		if err := seen.Security.CheckNewRule(command.Rules[i]); err != nil {
-			c.reject(s.securityError("users and ACLs", err))
+			c.reject(s.clientError("users and ACLs", err))
 			return
 		}
 	}
@@ -150,17 +148,9 @@ func (s *Session) deleteRules(c call, r *protocol.DeleteRulesRequest, _ exchange
 func (s *Session) changeSecurity(c call, command catalog.SecurityCommand, resp protocol.Message) {
 	s.broker.ChangeSecurity(command, func(err error) {
 		if err != nil {
-			c.reject(s.securityError("users and ACLs", err))
+			c.reject(s.clientError("users and ACLs", err))
 			return
 		}
 		c.reply(resp)
 	})
-}
-
-// securityError returns the error for a failed ChangeSecurity.
-func (s *Session) securityError(subject string, err error) *protocol.Error {
-	if errors.Is(err, catalog.ErrLevel) { // not retriable: it lasts until the brokers are upgraded
-		return protocol.NewError(protocol.CodeUpgradeNeeded, "%s", partitions.Reason(err, catalog.ErrLevel))
-	}
-	return s.clientError(subject, err)
 }

@@ -6,7 +6,6 @@ import (
 	"net/http"
 
 	"troupe/partitions"
-	"troupe/partitions/catalog"
 	"troupe/partitions/schemas"
 )
 
@@ -36,7 +35,6 @@ const (
 	codeTooManyRequests       = 42901
 	codeStoreError            = 50001
 	codeTimeout               = 50002
-	codeUpgradeNeeded         = 50301
 )
 
 // apiError is an error response.
@@ -73,7 +71,6 @@ var storeCodes = []struct {
 	{schemas.ErrTooLarge, codeSchemaTooLarge},
 	{schemas.ErrInvalid, http.StatusUnprocessableEntity},
 	{partitions.ErrOutcomeUnknown, codeTimeout},
-	{catalog.ErrLevel, codeUpgradeNeeded},
 }
 
 // codeOf returns the API's code for an error.
