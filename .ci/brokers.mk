@@ -19,7 +19,7 @@ torture-briefly: build bin/volume
 growth: build ## grow a real cluster from 3 to 5 brokers and back under load; check for loss, duplicates and balance
 	bin/troupe-sim --growth
 
-upgrade: ## test rolling upgrades under load from every release, including the feature level
+upgrade: ## test upgrades under load from every release, including the feature level
 	@$(MAKE) --no-print-directory --jobs 1 upgrade-oldest upgrade-others upgrade-last
 
 upgrade-oldest: build

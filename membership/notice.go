@@ -12,7 +12,7 @@ import (
 
 // A notice is a message from a broker to one gossip address. It is sent over both UDP and TCP, because
 // a cluster also forms on a network that drops UDP. It is encrypted like all gossip, is not relayed,
-// and may be lost, repeated or reordered. Brokers send notices only from feature level 5. Big endian:
+// and may be lost, repeated or reordered. Big endian:
 //
 //	 0      1         9      17         25      33
 //	+------+---------+------+----------+-------+
@@ -20,7 +20,7 @@ import (
 //	+------+---------+------+----------+-------+
 //	| 0x81 | cluster | node | sender's ip:port ...  MissingBroker
 //	+------+---------+------+-----------------
-//	| 0x82 | cluster | node |                       outdatedStart, from feature level 20
+//	| 0x82 | cluster | node |                       outdatedStart
 //	+------+---------+------+
 //
 // Serf's own messages start with a byte below 0x80.

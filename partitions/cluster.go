@@ -22,7 +22,7 @@ type ClusterView struct {
 	// BrokenLinks has the links that this broker or one that it reaches reports as broken. Each is also
 	// among the Problems of one of its ends.
 	BrokenLinks []BrokenLink
-	// FillingDisks is ordered by node, and empty below feature level 22.
+	// FillingDisks is ordered by node.
 	FillingDisks []FillingDisk
 }
 

@@ -39,18 +39,18 @@ type Produce struct {
 	Link      Link      // the zero value links the batch to no other
 	// AnySequence lets a producer that the partition does not know start at any sequence, as in
 	// Kafka. ErrDuplicate then proves nothing about its older batches, so the caller must not
-	// report that error as a success. It needs a Link, and feature level 4.
+	// report that error as a success. It needs a Link.
 	AnySequence bool
 	Restore     Restore // the zero value is an ordinary produce
-	// Transaction is set if and only if the batch is transactional. It needs feature level 7.
+	// Transaction is set if and only if the batch is transactional.
 	Transaction Transactional
 	// Reserve lets a coordinator's decision use the disk's reserve. It is never sent between brokers.
 	Reserve bool
 	// Renamed identifies the topic's name in the catalog that resolved it. It is 0 for the first name, and
-	// rises with each rename. It is never compared with a clock, and needs feature level 25.
+	// rises with each rename. It is never compared with a clock.
 	Renamed id.Timestamp
 	// Reused rises whenever the topic takes a name that another one may have had. It is 0 for clients that
-	// count sequences by topic ID, and needs feature level 26.
+	// count sequences by topic ID.
 	Reused id.Timestamp
 }
 
@@ -82,7 +82,7 @@ type Fetch struct {
 	// Follower lets a follower serve the fetch. It is never sent between brokers.
 	Follower bool
 	// CachedOnly makes a fetch of tiered records return nothing at once if they would have to be
-	// downloaded, and starts no download. It needs feature level 15.
+	// downloaded, and starts no download.
 	CachedOnly bool
 }
 
@@ -130,22 +130,18 @@ const (
 	OffsetLatest   OffsetAt = 2 // the high watermark, confirmed with a quorum (ReadIndex)
 	OffsetAtTime   OffsetAt = 3 // the first record at or after a time, or else the end of ListOffsets.Isolation
 	// OffsetEpochEnd is where the first term above ListOffsets.Epoch begins, but at least the log
-	// start. If there is no such term it is OffsetLatest. It needs feature level 4.
+	// start. If there is no such term it is OffsetLatest.
 	OffsetEpochEnd OffsetAt = 4
 	// OffsetAppended is OffsetAtTime by the time at which a leader appended a record, whatever its
-	// timestamp is. OffsetAnswer.Found does not apply to it. It needs feature level 9.
+	// timestamp is. OffsetAnswer.Found does not apply to it.
 	OffsetAppended OffsetAt = 5
 	// OffsetLocalStart is the first offset that is not read from the bucket: the tier end, or the log
-	// start if that is higher. It needs feature level 15.
+	// start if that is higher.
 	OffsetLocalStart OffsetAt = 6
 )
 
 // OffsetAnswer is the response to ListOffsets. If a search by time finds no record (see Found),
 // Offset is the high watermark, or the stable offset for ReadCommitted, and Time is -1.
-//
-// A leader of the first release returns the base offset and max timestamp of the record's batch.
-// That response is passed on unchanged: a reader that starts there gets a few older records, and
-// misses none.
 type OffsetAnswer struct {
 	Request       Request
 	Err           error
@@ -157,7 +153,7 @@ type OffsetAnswer struct {
 	Withheld      Withheld
 	Term          id.Term
 	// Epoch is the term of the record at Offset, or for OffsetEpochEnd the newest term that is not
-	// above the requested one. It is 0 if unknown, as from another broker below feature level 4.
+	// above the requested one. It is 0 if unknown.
 	Epoch id.Term
 }
 
@@ -226,7 +222,7 @@ type StateMachine interface {
 	Restore([]byte) error
 }
 
-// Restore marks a Produce as part of a restore. It needs feature level 5.
+// Restore marks a Produce as part of a restore.
 type Restore struct {
 	// Next is the offset that follows the batch or gap. It is 0 in an ordinary produce.
 	Next id.Offset

@@ -1,6 +1,6 @@
 package partitions
 
-// Startup says how far a broker has returned to service. Other brokers know it from feature level 27 on.
+// Startup says how far a broker has returned to service.
 type Startup struct {
 	Readiness Readiness
 	// Delayed is set while clients may not know the broker's address yet, so that it avoids leading.

@@ -37,7 +37,7 @@ type Status struct {
 	LogStart      id.Offset
 	HighWatermark id.Offset
 	Withheld      Withheld
-	// Gaps lists the largest gaps above LogStart. Other brokers report them from feature level 10 on.
+	// Gaps lists the largest gaps above LogStart.
 	Gaps id.Gaps
 	// OpenTransactions counts the open transactions. The oldest one determines the stable offset.
 	OpenTransactions  int

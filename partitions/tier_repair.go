@@ -17,7 +17,7 @@ const (
 )
 
 // TierRepair asks a leader to compare its objects with the committed state now. That may take long, so
-// the caller repeats the request until the response is Done. It needs feature level 16.
+// the caller repeats the request until the response is Done.
 type TierRepair struct {
 	Request Request
 	// ID is the same in the repetitions of a request.

@@ -14,7 +14,6 @@ import (
 	recordscmd "troupe/cmd/troupe/internal/command/records"
 	"troupe/gateway/client"
 	"troupe/gateway/tools/position"
-	"troupe/partitions/catalog"
 	"troupe/simulation/testenv"
 )
 
@@ -154,7 +153,7 @@ func checkHeldPartition(t *testing.T, c transactionTest, broker *client.Client) 
 	c.run("", "transaction describe payments", cli.ExitOK, "has been open for", "TOPIC PARTITION open 0")
 	c.run("", "transaction describe payments --output json", cli.ExitOK, `"timeout_ms": 3600000`, `"topic": "open"`)
 	notices := func(after time.Duration) string {
-		return strings.Join(view.TransactionNotices(t.Context(), broker, int64(catalog.Transactions), time.Now().Add(after)), "\n")
+		return strings.Join(view.TransactionNotices(t.Context(), broker, time.Now().Add(after)), "\n")
 	}
 	if got := notices(-time.Hour); got != "" {
 		t.Errorf("notices about short transactions: %s", got)

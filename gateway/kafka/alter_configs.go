@@ -126,7 +126,7 @@ func (a alteration) topicCommand(t *catalog.Topic, state *catalog.State) (comman
 		return command, err
 	}
 	if t.LegacyPolicy && !a.choosesPolicy(command, own) {
-		if err := keepLegacyPolicy(&command, t, state); err != nil {
+		if err := keepLegacyPolicy(&command, t); err != nil {
 			return command, err
 		}
 	}

@@ -22,13 +22,13 @@ func (a alteration) choosesPolicy(command catalog.AlterTopic, own map[string]str
 }
 
 // keepLegacyPolicy rewrites a command so that it leaves the topic in the legacy encoding.
-func keepLegacyPolicy(command *catalog.AlterTopic, t *catalog.Topic, state *catalog.State) error {
+func keepLegacyPolicy(command *catalog.AlterTopic, t *catalog.Topic) error {
 	wanted := t.KafkaSettings()
 	for _, name := range command.Unset {
 		delete(wanted, name)
 	}
 	maps.Copy(wanted, command.Set)
-	stored, err := catalog.LegacySettings(wanted, len(t.Partitions[0].Replicas), state.Level)
+	stored, err := catalog.LegacySettings(wanted)
 	if err != nil {
 		return err
 	}

@@ -180,7 +180,7 @@ var kinds = []ErrorKind{
 	{CodeInvalidTopicName, "INVALID_TOPIC_NAME", false, NotDone,
 		"A topic name must be 1 to 249 ASCII letters, digits, periods, underscores or hyphens. It must not be \".\", " +
 			"\"..\" or an " +
-			"internal name such as \"__catalog\". Below feature level 4 it must not start with \"__\".", detailsNone},
+			"internal name such as \"__catalog\".", detailsNone},
 	{CodeInvalidSetting, "INVALID_SETTING", false, NotDone,
 		"The setting is unknown or not implemented, or its value is out of range.", detailsNone},
 	{CodeInvalidPartitions, "INVALID_PARTITIONS", false, NotDone,

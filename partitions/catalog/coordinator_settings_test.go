@@ -47,7 +47,7 @@ func TestGroupDefaultsKeepHeartbeatsBelowTimeouts(t *testing.T) {
 		for want, backup := range map[string]settings{
 			"50000": {b.heartbeat: "50000"}, "20000": {b.heartbeat: "70000"}, "3000": {b.timeout: "9000"},
 		} {
-			own := UpgradeGroupSettings(backup, CoordinatorSettings)
+			own := UpgradeGroupSettings(backup)
 			if s.machine.State().ClampSessionTimeouts(own); own[b.heartbeat] != want {
 				t.Errorf("%v is restored as %v, want a heartbeat interval of %s", backup, own, want)
 			}

@@ -3,8 +3,6 @@ package catalog
 import (
 	"maps"
 	"strings"
-
-	"troupe/partitions/id"
 )
 
 // Below KafkaParity the catalog has no cleanup.policy. A topic whose policy includes compact has
@@ -40,25 +38,14 @@ func (t *Topic) KafkaSettings() map[string]string {
 }
 
 // LegacySettings returns topic settings in canonical form, with cleanup.policy in the legacy
-// encoding. Below KafkaParity it also omits new settings whose values hold without being stored.
-func LegacySettings(given map[string]string, replicas int, level id.Level) (map[string]string, error) {
+// encoding.
+func LegacySettings(given map[string]string) (map[string]string, error) {
 	settings, err := canonical(given, NewestLevel)
 	if err != nil {
 		return nil, err
 	}
 	encodeLegacyPolicy(settings)
-	if level >= KafkaParity {
-		return settings, nil
-	}
-	if v, ok := settings[MinInsyncReplicas]; ok {
-		delete(settings, MinInsyncReplicas)
-		err = checkMinInsync(storedNumber(v), replicas)
-	}
-	maps.DeleteFunc(settings, func(name, value string) bool {
-		s := topicTable.lookup(name)
-		return s.since == KafkaParity && value == s.Default
-	})
-	return settings, err
+	return settings, nil
 }
 
 // encodeLegacyPolicy replaces cleanup.policy in canonical settings by its legacy encoding. Where

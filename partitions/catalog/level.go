@@ -19,6 +19,8 @@ import (
 //     level that package actors tracks;
 //   - applies a command by a changed rule for a name, a limit or a setting's value. A new setting
 //     states its level in its table row.
+//
+// LEVELS.md also lists the features that no code tells apart by their level.
 const (
 	// FirstLevel is the level of the first release. A broker that reports no level supports this
 	// one.
@@ -65,8 +67,6 @@ const (
 	Schemas id.Level = 12
 	// OIDC adds logins with an identity provider's tokens, and ACLs for the groups in a token.
 	OIDC id.Level = 13
-	// FollowerReads lets followers serve fetches, under a lease that heartbeats carry.
-	FollowerReads id.Level = 13
 	// Quotas adds client quotas.
 	Quotas id.Level = 14
 	// Tiering adds tiered storage.
@@ -90,8 +90,6 @@ const (
 	Capacity id.Level = 22
 	// CoordinatorSettings adds cluster-wide settings for groups and transactions, and ACLs for subnets.
 	CoordinatorSettings id.Level = 23
-	// MemberRacks adds the racks of the members of heartbeat groups.
-	MemberRacks id.Level = 23
 	// Undo adds deleted topics that can be undeleted, and protected topics.
 	Undo id.Level = 24
 	// Renames restarts producers' sequences when a topic is undeleted under another name.
@@ -100,8 +98,6 @@ const (
 	SafeDeletion id.Level = 26
 	// Maintenance lets brokers exchange their readiness and their leader delays.
 	Maintenance id.Level = 27
-	// Sleep lets idle partitions sleep, and has brokers report only what has changed.
-	Sleep id.Level = 28
 	// Scheduling adds queues that deliver a record at a chosen time.
 	Scheduling id.Level = 29
 	// StreamsGroups adds the group protocol of Kafka Streams, and cluster-wide defaults for its settings.
@@ -110,42 +106,9 @@ const (
 	SafeDefaults id.Level = 31
 )
 
-// levels summarizes the features of each level.
+// levels summarizes the features of each level above MinLevel.
 var levels = [...]string{
-	FirstLevel: "the features of Troupe's first release",
-	NodeLevels: "Kafka clients, consumer groups, adding partitions, retention limits, a limit on future timestamps " +
-		"in new topics, and tracking of each broker's feature level",
-	Access:       "authentication, users and ACLs",
-	KafkaParity:  "all of Kafka's topic settings, cluster-wide defaults, group settings, batches above 4 MiB, several Kafka listeners, topic names that begin with two underscores, and online migration of consumer groups",
-	Operations:   "restoring backups, and revoking client certificates",
-	Compaction:   "log compaction",
-	Transactions: "transactions",
-	Journal:      "the commit journal, and segment indexes on disk",
-	Queues:       "queues (share groups)",
-	Expiry:       "expiry of idle producers, groups and transactional IDs, and recovery of partitions without an intact replica",
-	Mirrors:      "mirrored topics, for `troupe migrate`",
-	Schemas:      "the schema registry",
-	OIDC:         "logins with OIDC tokens, ACLs for groups, and fetching from followers",
-	Quotas:       "client quotas",
-	Tiering:      "tiered storage",
-	Safeguards:   "ownership and replacement of the bucket for tiered storage",
-
-	BoundedHistory:   "removal of old metadata about deleted topics",
-	Interoperability: "queues in standby clusters, exact group offsets in migrations, and more OIDC settings",
-	Demotions:        "demotion of brokers, and detection of slow brokers and broken links",
-	Integrity:        "detection of diverged replicas, and protection against second clusters and wrong clocks",
-	SteadyState:      "deletions and starts that do not read old records",
-	Capacity:         "balancing by topic and by free space, and a second connection for catch-ups",
-
-	CoordinatorSettings: "cluster-wide defaults for groups, longer transaction timeouts, and ACLs for subnets",
-	Undo:                "undeleting and protecting topics",
-	Renames:             "undeleting topics under another name",
-	SafeDeletion:        "undeleting a topic whose name is in use, and keeping more deleted topics",
-	Maintenance:         "sharing readiness and leader delays between brokers",
-	Sleep:               "sleeping of idle partitions, and shorter reports between brokers",
-	Scheduling:          "scheduled queues",
-	StreamsGroups:       "streams groups",
-	SafeDefaults:        "keeping exhausted jobs, and the other state behind safe defaults",
+	SafeDefaults: "keeping exhausted jobs, and the other state behind safe defaults",
 }
 
 // MinLevel is the lowest feature level at which this release serves. It raises an older cluster to that
@@ -156,9 +119,9 @@ const MinLevel = StreamsGroups
 // NewestLevel is the highest feature level that this release supports.
 const NewestLevel = id.Level(len(levels) - 1)
 
-// Brings summarizes the features of a level. It returns "" for an unsupported level.
+// Brings summarizes the features of a level. It returns "" unless the level is supported and above MinLevel.
 func Brings(l id.Level) string {
-	if l < FirstLevel || l > NewestLevel {
+	if l > NewestLevel {
 		return ""
 	}
 	return levels[l]

@@ -135,7 +135,7 @@ func TestSettingWaitsForItsLevel(t *testing.T) {
 }
 
 func TestEveryLevelIsDescribed(t *testing.T) {
-	for l := FirstLevel; l <= NewestLevel; l++ {
+	for l := MinLevel + 1; l <= NewestLevel; l++ {
 		if Brings(l) == "" {
 			t.Errorf("level %d", l)
 		}

@@ -179,19 +179,16 @@ func (c AlterSettings) checkQueueSettings(s *State, settings groupValues) error 
 }
 
 // UpgradeGroupSettings returns a copy of the settings of a group in a backup, with the values that
-// they have at the given feature level. It leaves out those that can no longer be set.
-func UpgradeGroupSettings(stored map[string]string, level id.Level) map[string]string {
+// they have today. It leaves out those that can no longer be set.
+func UpgradeGroupSettings(stored map[string]string) map[string]string {
 	settings := groupValues(maps.Clone(stored))
-	if level < Queues {
-		return settings
-	}
 	for name, value := range stored { // any order: settings are independent
 		s := groupTable.lookup(name)
 		if s == nil || s.previous == nil {
 			continue
 		}
 		_, oldErr := s.previous.canonical(value, KafkaParity)
-		switch _, newErr := s.canonical(value, level); {
+		switch _, newErr := s.canonical(value, NewestLevel); {
 		case oldErr != nil || newErr == nil:
 		case s.Type == TypeInt:
 			settings[name] = strconv.FormatInt(settings.number(name), 10)
@@ -202,7 +199,7 @@ func UpgradeGroupSettings(stored map[string]string, level id.Level) map[string]s
 		}
 	}
 	// A timeout that depends on the cluster's settings is left to ClampSessionTimeouts.
-	known := level < CoordinatorSettings || settings[QueueSessionTimeout] != ""
+	known := settings[QueueSessionTimeout] != ""
 	if known && settings.number(QueueHeartbeatInterval) >= settings.number(QueueSessionTimeout) {
 		delete(settings, QueueHeartbeatInterval)
 	}

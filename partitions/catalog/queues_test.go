@@ -182,10 +182,12 @@ func TestEarlierQueueSettingsAreClamped(t *testing.T) {
 		QueueDeliveryLimit: "5000", QueueMaxLocks: "50000", QueueLockDuration: "86400000",
 		QueueOffsetReset: "by_duration:P1W", QueueHeartbeatInterval: "60000",
 	}
-	upgraded, restored := withTopics(t, Queues-1), withTopics(t, Queues)
+	upgraded, restored := withTopics(t, Queues-1), withTopics(t, MinLevel)
 	upgraded.want(AlterSettings{Scope: ScopeGroup, Name: "q", Set: stored}, nil)
 	upgraded.want(Raise{Level: Queues}, nil)
-	restored.want(AlterSettings{Scope: ScopeGroup, Name: "q", Set: UpgradeGroupSettings(stored, Queues)}, nil)
+	own := UpgradeGroupSettings(stored)
+	restored.machine.State().ClampSessionTimeouts(own)
+	restored.want(AlterSettings{Scope: ScopeGroup, Name: "q", Set: own}, nil)
 	for _, s := range []*story{upgraded, restored} {
 		s.want(setQueue(QueueRenew, "false"), nil)
 		want := queues.Config{

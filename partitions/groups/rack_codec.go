@@ -6,7 +6,7 @@ import (
 	"troupe/partitions/codec"
 )
 
-// From feature level catalog.MemberRacks, the members of a heartbeat group can have racks. A message,
+// From feature level 23, the members of a heartbeat group can have racks. A message,
 // command or snapshot with such a rack has its own kind or version, and the racks follow its other
 // fields. Without racks, its bytes are those of earlier levels.
 //

@@ -23,7 +23,7 @@ func (r *Replica) OldestProducerTime() id.Timestamp {
 func (r *Replica) ProducerCount() int { return r.applied.producers.order.Len() }
 
 // ExpireProducers makes a leader remove the producers that have been idle for the given time. It
-// needs feature level 10. It does nothing if it cannot write now, so the owner must call it again.
+// does nothing if it cannot write now, so the owner must call it again.
 //
 // After an outage or a jump of the clock, even a producer that is still retrying a batch looks idle.
 // So nothing expires until the replica has been open, with a steady clock, for a while.

@@ -15,7 +15,7 @@ import (
 // whose tombstones are gone.
 //
 // The lease travels in fields of heartbeats that Raft does not use. They are 0 unless
-// Options.FollowerReads is true on the follower, which needs feature level 13:
+// Options.FollowerReads is true on the follower:
 //
 //	                  log term              index                   reject hint
 //	heartbeat reply   0                     the follower's clock    flags: 1 current, 2 has readers

@@ -49,8 +49,7 @@ type Options struct {
 	DatesRecords func() bool
 	// ExtendCheckpoints reports whether the cluster has reached feature level 10. nil: it has not.
 	ExtendCheckpoints func() bool
-	// FollowerReads reports whether the replica should serve fetches while it follows. That needs
-	// feature level 13. nil: it should not.
+	// FollowerReads reports whether the replica should serve fetches while it follows. nil: it should not.
 	FollowerReads func() bool
 	// Demoted returns why a broker, which may be this one, should not lead, apart from its disk. nil: all
 	// may lead.
@@ -87,8 +86,8 @@ type Options struct {
 	BackgroundReads bool
 	// Contact returns what is known of a broker from its link, or the incarnation of this one. nil: nothing is.
 	Contact func(id.Node) Contact
-	// MaySleep reports whether an idle partition may sleep: see sleep.go. That needs feature level 28, and
-	// Contact. nil: it may not.
+	// MaySleep reports whether an idle partition may sleep: see sleep.go. That needs Contact.
+	// nil: it may not.
 	MaySleep func() bool
 }
 

@@ -170,8 +170,8 @@ const (
 	LatestVersion int32 = -1
 )
 
-// Undelete reverses the soft delete of a version, and responds like Register. It needs ModeImport, and
-// the sender must check for feature level 18. A retry is safe.
+// Undelete reverses the soft delete of a version, and responds like Register. It needs ModeImport.
+// A retry is safe.
 type Undelete struct {
 	request
 	Subject string

@@ -13,16 +13,12 @@ import (
 	"troupe/gateway/protocol"
 	"troupe/gateway/tools/display"
 	"troupe/gateway/tools/mirror"
-	"troupe/partitions/catalog"
 	"troupe/partitions/transactions"
 )
 
 // TransactionNotices names the oldest open transactions. They are not problems: Flink, for example,
 // keeps one open from each checkpoint to the next. It returns what it could read in time.
-func TransactionNotices(ctx context.Context, broker *client.Client, level int64, now time.Time) (notices []string) {
-	if level < int64(catalog.Transactions) {
-		return nil
-	}
+func TransactionNotices(ctx context.Context, broker *client.Client, now time.Time) (notices []string) {
 	ctx, cancel := context.WithTimeout(ctx, cli.TransactionNoticeWait)
 	defer cancel()
 	open, _ := broker.ListTransactions(ctx, OpenStates...) // an offline coordinator is reported as a problem
@@ -57,10 +53,7 @@ func MirrorStatuses(ctx context.Context, broker *client.Client, topics []protoco
 }
 
 // MirrorNotices returns the notices of `cluster status` about mirrors.
-func MirrorNotices(ctx context.Context, broker *client.Client, level int64) []string {
-	if level < int64(catalog.Mirrors) {
-		return nil
-	}
+func MirrorNotices(ctx context.Context, broker *client.Client) []string {
 	ctx, cancel := context.WithTimeout(ctx, mirrorWait)
 	defer cancel()
 	topics, _ := broker.ListTopics(ctx) // notices are advice, and the status shows why a request fails

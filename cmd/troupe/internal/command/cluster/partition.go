@@ -119,8 +119,6 @@ func recoverOne(ctx context.Context, s *cli.Session, broker *client.Client, req 
 	p := plannedRecovery{topic: req.Topic, number: req.Partition}
 	err := p.fetch(ctx, broker, req.From, time.Now().Add(planTimeout))
 	switch {
-	case errors.Is(err, protocol.CodeInvalidRequest) && !flags.dryRun: // an earlier release has no dry run
-		return recoverPartition(ctx, s, broker, req, flags.wait)
 	case err != nil:
 		return err
 	case p.State == protocol.RecoveryWaiting:

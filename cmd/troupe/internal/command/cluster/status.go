@@ -102,8 +102,8 @@ func showCluster(ctx context.Context, s *cli.Session, out io.Writer, wanted int)
 		if err != nil {
 			return err
 		}
-		cluster.Notices = append(cluster.Notices, view.TransactionNotices(ctx, broker, cluster.Level, time.Now())...)
-		cluster.Notices = append(cluster.Notices, view.MirrorNotices(ctx, broker, cluster.Level)...)
+		cluster.Notices = append(cluster.Notices, view.TransactionNotices(ctx, broker, time.Now())...)
+		cluster.Notices = append(cluster.Notices, view.MirrorNotices(ctx, broker)...)
 		return clusterStatus(s, out, cluster, wanted)
 	})
 }
