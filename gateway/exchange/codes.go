@@ -118,7 +118,7 @@ var Codes = []struct {
 	{catalog.ErrBootstrapped, protocol.CodeInternal},
 	{catalog.ErrInvalidCommand, protocol.CodeInternal},
 	{catalog.ErrInvalidSnapshot, protocol.CodeInternal},
-	{catalog.ErrLevel, protocol.CodeUnavailable},
+	{catalog.ErrLevel, protocol.CodeUpgradeNeeded},
 
 	{batch.ErrMalformed, protocol.CodeInvalidBatch},
 	{batch.ErrChecksum, protocol.CodeInvalidBatch},

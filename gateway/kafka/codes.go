@@ -83,6 +83,7 @@ var codes = map[protocol.Code]int16{
 	protocol.CodeThrottled:          codeNotEnoughReplicas,
 	protocol.CodeOutcomeUnknown:     codeRequestTimedOut, // an idempotent producer can retry safely
 	protocol.CodeUnavailable:        codeStorageError,
+	protocol.CodeUpgradeNeeded:      codeStorageError,
 	protocol.CodeDamaged:            codeStorageError,
 	protocol.CodeDiskFull:           codeStorageError,
 	protocol.CodeOffsetOutOfRange:   codeOffsetOutOfRange,

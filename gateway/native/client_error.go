@@ -12,7 +12,6 @@ import (
 	"troupe/gateway/protocol"
 	"troupe/partitions"
 	"troupe/partitions/batch"
-	"troupe/partitions/catalog"
 	"troupe/partitions/id"
 )
 
@@ -22,9 +21,6 @@ import (
 func (s *Session) clientError(subject string, err error) *protocol.Error {
 	if err == nil {
 		return nil
-	}
-	if errors.Is(err, catalog.ErrLevel) { // not retriable: it lasts until the brokers are upgraded
-		return protocol.NewError(protocol.CodeUpgradeNeeded, "%s", withoutSentinel(err.Error(), catalog.ErrLevel))
 	}
 	code, sentinel := exchange.CodeOf(err)
 	text := err.Error()

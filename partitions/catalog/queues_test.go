@@ -184,7 +184,7 @@ func TestEarlierQueueSettingsAreClamped(t *testing.T) {
 	}
 	upgraded, restored := withTopics(t, Queues-1), withTopics(t, MinLevel)
 	upgraded.want(AlterSettings{Scope: ScopeGroup, Name: "q", Set: stored}, nil)
-	upgraded.want(Raise{Level: Queues}, nil)
+	upgraded.want(Raise{Level: MinLevel}, nil)
 	own := UpgradeGroupSettings(stored)
 	restored.machine.State().ClampSessionTimeouts(own)
 	restored.want(AlterSettings{Scope: ScopeGroup, Name: "q", Set: own}, nil)
@@ -192,7 +192,7 @@ func TestEarlierQueueSettingsAreClamped(t *testing.T) {
 		s.want(setQueue(QueueRenew, "false"), nil)
 		want := queues.Config{
 			Name: "q", Start: queues.StartEarliest, LockDuration: queues.MaxDelay, DeliveryLimit: queues.MaxDeliveries,
-			MaxLocks: queues.MaxLocks, MaxBackoff: 15 * time.Minute,
+			MaxLocks: queues.MaxLocks, MaxBackoff: 15 * time.Minute, StoreKeys: true, IsolateSuspects: true,
 		}
 		if d := cmp.Diff(want, s.machine.State().QueueSettings("q")); d != "" {
 			t.Errorf("(-want +got):\n%s", d)
