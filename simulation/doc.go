@@ -46,7 +46,7 @@
 //     The oracle checks their assignments and commits (oracle/groups.go). At the end, every group
 //     must be stable and have read everything.
 //   - Some clusters start half upgraded: brokers that behave like the last release are upgraded
-//     one by one (upgrade.go). Others start from an older release's catalog (old_catalog.go).
+//     one by one (upgrade.go). Others start from an older release's catalog (released_catalog.go).
 //   - An operator adds and removes brokers and moves replicas under load (operator.go,
 //     drain_task.go).
 //

@@ -14,7 +14,7 @@ import (
 // In some runs, some brokers run the last release when the cluster is created, and reject what
 // that release rejects. They are upgraded one by one, under load and at the end. No broker may
 // encounter data that requires a newer version (see logbook). Once all are upgraded, the cluster's
-// feature level rises. An older release is represented only by its catalog: see old_catalog.go.
+// feature level rises. An older release is represented only by its catalog: see released_catalog.go.
 
 // drawEarlier draws the brokers that start with an earlier release.
 func drawEarlier(r *rand.Rand, nodes int) []int {

@@ -49,7 +49,7 @@ var confined = []struct {
 		"cmd/dev/peers/internal/rehearsal/records.go", "cmd/troupe/internal/command/queue/redrive.go",
 		"cmd/troupe/internal/command/serve/dev.go", "cmd/troupe-sim/internal/gotest/build.go",
 		"cmd/troupe-sim/strict.go", "simulation/broker.go", "simulation/logbook.go",
-		"simulation/real/rolling_restart.go", "simulation/real/upgrade_checks.go",
+		"simulation/real/rolling_restart.go",
 		// The text is what is checked: it must tell the operator the cause.
 		"simulation/disaster_checker.go",
 		// The text is only shortened or reworded for display. No decision depends on it.

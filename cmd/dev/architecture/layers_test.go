@@ -233,7 +233,7 @@ var layers = []layer{
 	{folder: "cmd/troupe/internal/delivery", imports: []string{"gateway/client", "partitions/id"}, banned: []string{"os", "net"}},
 	{folder: "cmd/troupe/internal/offline", imports: append([]string{"cmd/troupe/broker", "cmd/troupe/terminal"}, brokerPackages...), banned: []string{"net"}},
 	{folder: "cmd/troupe/accesslog", banned: []string{"os", "net"}},
-	{folder: "cmd/troupe/backup", imports: []string{"gateway/aclrule", "cmd/troupe/internal/objectstore", "gateway/tools/schemaclient", "gateway/access", "partitions/catalog", "gateway/schema/wire", "gateway/client", "gateway/protocol", "partitions/batch", "partitions/id", "wal"},
+	{folder: "cmd/troupe/backup", imports: []string{"gateway/tools/health", "gateway/aclrule", "cmd/troupe/internal/objectstore", "gateway/tools/schemaclient", "gateway/access", "partitions/catalog", "gateway/schema/wire", "gateway/client", "gateway/protocol", "partitions/batch", "partitions/id", "wal"},
 		tests: []string{"cmd/troupe/internal/objectstore/s3test", "gateway/troupetest", "github.com/twmb/franz-go"}},
 	{folder: "cmd/troupe/bench", imports: []string{"gateway/client", "gateway/protocol", "partitions/batch", "partitions/id"},
 		libraries: []string{"github.com/HdrHistogram/hdrhistogram-go", "github.com/dustin/go-humanize", "github.com/twmb/franz-go/pkg/kmsg", "golang.org/x/sys/unix"},

@@ -11,8 +11,6 @@ import (
 	"testing"
 	"time"
 
-	"github.com/asynkron/protoactor-go/actor"
-
 	"troupe/actors"
 	"troupe/cmd/troupe/metrics"
 	"troupe/wal/directory"
@@ -126,14 +124,19 @@ func (g *gate) set(shut bool) {
 }
 
 // gatedCrew runs actors, and gatedPool their disk jobs, unless their gates are closed.
+type dispatcher interface {
+	Schedule(run func())
+	Throughput() int
+}
+
 type gatedCrew struct {
-	actor.Dispatcher
+	dispatcher
 	gate
 }
 
 func (c *gatedCrew) Schedule(run func()) {
 	if !c.holds(run) {
-		c.Dispatcher.Schedule(run)
+		c.dispatcher.Schedule(run)
 	}
 }
 
@@ -156,7 +159,7 @@ func TestWatchdog(t *testing.T) {
 	}
 	seams, release := actors.RealSeams(directory, 2, nil)
 	defer release()
-	crew, pool := &gatedCrew{Dispatcher: seams.Dispatcher}, &gatedPool{Pool: seams.Pool}
+	crew, pool := &gatedCrew{dispatcher: seams.Dispatcher}, &gatedPool{Pool: seams.Pool}
 	seams.Dispatcher, seams.Pool = crew, pool
 	node, err := actors.NewNode(actors.Options{
 		Seams:   seams,
