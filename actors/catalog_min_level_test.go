@@ -92,3 +92,21 @@ func TestHeldOldLevelEndsTheStart(t *testing.T) {
 	holder.start()
 	c.awaitMinLevel(c.brokers...)
 }
+
+func TestFailedRaiseIsProposedAgain(t *testing.T) {
+	c := newOldCluster(t)
+	founder, old := c.brokers[0], c.brokers[2]
+	old.program = catalog.Tiering
+	old.start()
+	founder.start()
+	c.pass(time.Second)
+	log, failed := founder.disk.replicas[catalog.FirstReplica], false
+	log.onAppend = func() error {
+		log.onAppend, failed = nil, true
+		return errors.New("the disk fails once")
+	}
+	old.kill()
+	if c.awaitMinLevel(founder); !failed {
+		t.Error("the raise did not fail")
+	}
+}
