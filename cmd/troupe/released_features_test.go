@@ -61,19 +61,21 @@ func TestReleasedFeatures(t *testing.T) {
 	}
 }
 
+// TestReleasedBackupRestores restores the backups of feature levels 9, 19 and 25, on one broker and on three.
 func TestReleasedBackupRestores(t *testing.T) {
 	testenv.Long(t)
 	t.Parallel()
-	directory := t.TempDir()
-	unpack(t, filepath.Join("..", "dev", "released", "directories", "features-one.tar.gz"), directory)
-	b := processAt(t, t.TempDir(), "127.0.0.1:0")
-	if b == nil {
-		t.FailNow()
+	for _, name := range []string{"features-one", "history-three", "deletions-three"} {
+		for _, count := range []int{1, 3} {
+			t.Run(fmt.Sprint(name, " on ", count), func(t *testing.T) {
+				c := unpackCluster(t, name)
+				backup, at := filepath.Join(c.directory, "backup"), []string{"--broker", cluster(t, count)[0].Gateway}
+				must(t, "", "backup", "verify", backup)
+				must(t, "", append([]string{"restore", backup, "--accept-new-readers"}, at...)...)
+				continueReleasedFeatures(t, at)
+			})
+		}
 	}
-	backup, at := filepath.Join(directory, "backup"), []string{"--broker", b.Gateway}
-	must(t, "", "backup", "verify", backup)
-	must(t, "", append([]string{"restore", backup, "--accept-new-readers"}, at...)...)
-	continueReleasedFeatures(t, at)
 }
 
 // continueReleasedHistory checks what feature levels 17 to 19 have stored.

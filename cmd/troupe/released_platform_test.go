@@ -160,13 +160,16 @@ func TestReleasedBuckets(t *testing.T) {
 	}
 }
 
-// TestReleasedPlatformBackupsRestore restores the backups in formats 5 and 6.
+// TestReleasedPlatformBackupsRestore restores the backups in formats 5 and 6, on one broker and on three.
 func TestReleasedPlatformBackupsRestore(t *testing.T) {
 	testenv.Long(t)
 	t.Parallel()
-	for name, format := range map[string]int{"platform-one": 5, "consumers-three": 6} {
-		t.Run(name, func(t *testing.T) {
-			t.Parallel()
+	for _, test := range []struct {
+		name            string
+		format, brokers int
+	}{{"platform-one", 5, 1}, {"platform-one", 5, 3}, {"consumers-three", 6, 1}, {"consumers-three", 6, 3}} {
+		name, format := test.name, test.format
+		t.Run(fmt.Sprint(name, " on ", test.brokers), func(t *testing.T) {
 			c := unpackCluster(t, name)
 			backup := filepath.Join(c.directory, "backup")
 			manifests, _ := filepath.Glob(filepath.Join(backup, "manifests", "*")) // the pattern is valid
@@ -174,15 +177,10 @@ func TestReleasedPlatformBackupsRestore(t *testing.T) {
 			if err != nil || !regexp.MustCompile(fmt.Sprintf(`"format": ?%d,`, format)).Match(manifest) {
 				t.Fatalf("the backup does not have format %d: %.100s: %v", format, manifest, err)
 			}
-			directory := t.TempDir()
-			c.kafka = []string{freeAddress(t)}
-			c.brokers = []*local.Process{processAt(t, directory, "127.0.0.1:0", "--kafka", c.kafka[0])}
-			if t.Failed() {
-				t.FailNow()
-			}
+			first := cluster(t, test.brokers, "--kafka", "127.0.0.1:0", "--secret-file", c.secret())[0]
+			c.brokers, c.kafka = []*local.Process{first.Process}, []string{first.Kafka}
 			must(t, "", "backup", "verify", backup)
-			must(t, "", "restore", backup, "--no-tiering", "--broker", c.brokers[0].Gateway,
-				"--secret-file", filepath.Join(directory, "data", "secret"))
+			must(t, "", "restore", backup, "--no-tiering", "--broker", first.Gateway, "--secret-file", c.secret())
 			continueReleasedFeatures(t, c.at())
 			c.continueSchemas()
 			c.want("consume tiered --until end", "^only in the bucket\n$")
