@@ -34,3 +34,6 @@ func TestDeletionOfAnACLOutlastsItsBroker(t *testing.T) { wantPass(t, 114400146,
 
 // The last passes have over a megabyte to compact, at 16 KiB/s.
 func TestCompactionFinishesAtTheLowestRate(t *testing.T) { wantPass(t, 114500198, 1) }
+
+// The initial checkpoint of a log that does not start at offset 0 is damaged.
+func TestDamagedInitialCheckpointHidesTheFirstOffset(t *testing.T) { wantPass(t, 118000367, 5) }

@@ -177,17 +177,17 @@ func (t *Twin) dense(base id.Offset) {
 	if len(t.bases) > 0 && t.recovered.Base == nil && t.front == 0 {
 		return // the base checkpoint is invalid, so the start offset is unknown
 	}
-	due := t.front
+	due, known := t.front, t.recovered.Base != nil || t.front != 0 // an initial checkpoint need not be at offset 0
 	for i := len(t.entries) - 1; i >= 0; i-- {
 		if t.entries[i].lost {
 			return
 		}
 		if t.entries[i].batch || t.entries[i].gap {
-			due = t.entries[i].next
+			due, known = t.entries[i].next, true
 			break
 		}
 	}
-	if base != due {
+	if known && base != due {
 		t.disk.checks.Violate(oracle.NewViolation("dense-offsets", "entry %d of %s starts at offset %d, expected %d",
 			t.last()+1, t.directory, base, due))
 	}
