@@ -177,7 +177,8 @@ func (t *Twin) dense(base id.Offset) {
 	if len(t.bases) > 0 && t.recovered.Base == nil && t.front == 0 {
 		return // the base checkpoint is invalid, so the start offset is unknown
 	}
-	due, known := t.front, t.recovered.Base != nil || t.front != 0 // an initial checkpoint need not be at offset 0
+	// An initial checkpoint that is invalid need not have been at offset 0.
+	due, known := t.front, t.recovered.Newest == nil || t.recovered.Base != nil || t.front != 0
 	for i := len(t.entries) - 1; i >= 0; i-- {
 		if t.entries[i].lost {
 			return
