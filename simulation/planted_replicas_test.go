@@ -138,7 +138,7 @@ var plantedInReplicas = []bug{
 	},
 	{
 		name:    "a snapshot is sent without producers",
-		changes: []change{{"partitions/replica/peers.go", "	c, to := *r.trimmer.snapshotBase(), id.Replica(m.GetTo())", "	c, to := *r.trimmer.snapshotBase(), id.Replica(m.GetTo())\n	c.Producers = nil"}},
+		changes: []change{{"partitions/replica/peers.go", "	c, to := *r.trimmer.snapshotBase(), id.Replica(m.GetTo())", "	c, to := *r.trimmer.snapshotBase(), id.Replica(m.GetTo())\n	c.Producers, c.ProducerTimes = nil, nil"}},
 		found:   []string{"sequence-twice", "duplicate", "sequence-forgotten", "producer-forgotten"},
 		nodes:   "3",
 	},
