@@ -4,6 +4,7 @@ import (
 	"context"
 	"errors"
 	"fmt"
+	"slices"
 	"strings"
 	"time"
 
@@ -80,26 +81,16 @@ func setDraining(ctx context.Context, broker *client.Client, node id.Node, on, a
 
 // awaitEmpty waits until a broker has no replicas, and prints the number left whenever it changes.
 func awaitEmpty(ctx context.Context, s *cli.Session, broker *client.Client, node id.Node) error {
-	watch, last := stallWatch{now: time.Now}, int64(-1)
+	watch, drain, last := stallWatch{now: time.Now}, drainWatch{started: time.Now()}, int64(-1)
 	return poll(ctx, func() (bool, error) {
 		cluster, err := broker.DescribeCluster(ctx)
 		if err != nil {
 			return false, err
 		}
-		left := int64(-1)
-		for _, n := range cluster.Nodes {
-			if n.Node != node {
-				continue
-			}
-			left = int64(n.Replicas)
-			if n.State != "draining" {
-				return false, fmt.Errorf("broker %v is no longer draining: another command changed its state to %s",
-					node, n.State)
-			}
-		}
+		left, known, err := drain.left(cluster, node, time.Now())
 		switch {
-		case left < 0:
-			return false, errors.New("the broker has already left the cluster")
+		case err != nil || !known:
+			return false, err
 		case left == 0:
 			return true, nil
 		case left != last:
@@ -112,6 +103,36 @@ func awaitEmpty(ctx context.Context, s *cli.Session, broker *client.Client, node
 		}
 		return false, nil
 	})
+}
+
+// drainWatch follows a drain through descriptions of the cluster. Any broker may give them, and its
+// catalog may not have the drain yet.
+type drainWatch struct {
+	started time.Time
+	seen    id.Offset // the newest version of the catalog that showed the drain; 0 if none has
+}
+
+// left returns how many replicas the broker has. known is false if the description may be older than the
+// drain. It fails if the drain has ended, or if no description has shown it within stallTime.
+func (w *drainWatch) left(cluster *protocol.DescribeClusterResponse, node id.Node, now time.Time) (
+	replicas int64, known bool, err error) {
+	at := slices.IndexFunc(cluster.Nodes, func(n protocol.ClusterNode) bool { return n.Node == node })
+	switch {
+	case at >= 0 && cluster.Nodes[at].State == catalog.Draining.String():
+		w.seen = max(w.seen, cluster.Catalog)
+		return cluster.Nodes[at].Replicas, true, nil
+	case cluster.Catalog < w.seen:
+		return 0, false, nil
+	case at < 0:
+		return 0, false, errors.New("the broker has already left the cluster")
+	case w.seen > 0:
+		return 0, false, fmt.Errorf("broker %v is no longer draining: another command changed its state to %s",
+			node, cluster.Nodes[at].State)
+	case now.Sub(w.started) >= stallTime:
+		return 0, false, fmt.Errorf("broker %v is not draining: another command has cancelled the drain, or broker %v "+
+			"has not received it; see `troupe cluster status`", node, cluster.Self)
+	}
+	return 0, false, nil
 }
 
 // stallWatch detects that a value has not changed for stallTime, and reports that again every

@@ -1,6 +1,7 @@
 package cluster
 
 import (
+	"strings"
 	"testing"
 	"time"
 
@@ -27,6 +28,35 @@ func TestStillness(t *testing.T) {
 	}
 	if diff := cmp.Diff([]int{15, 30, 55}, reported); diff != "" {
 		t.Error(diff)
+	}
+}
+
+func TestDrainIsFollowedThroughBrokersThatLag(t *testing.T) {
+	type step struct {
+		version id.Offset
+		state   string
+		after   time.Duration
+		want    string
+	}
+	for name, steps := range map[string][]step{
+		"lagging at first": {{4, "active", 0, "unknown"}, {5, "draining", 0, "known"}},
+		"lagging later":    {{5, "draining", 0, "known"}, {4, "active", stallTime, "unknown"}},
+		"cancelled":        {{5, "draining", 0, "known"}, {6, "active", 0, "no longer draining"}},
+		"never shown":      {{6, "active", 0, "unknown"}, {6, "active", stallTime, "is not draining"}},
+	} {
+		var w drainWatch
+		for i, s := range steps {
+			cluster := &protocol.DescribeClusterResponse{Catalog: s.version, Nodes: []protocol.ClusterNode{{Node: 1, State: s.state}}}
+			got := "unknown"
+			if _, known, err := w.left(cluster, 1, w.started.Add(s.after)); err != nil {
+				got = err.Error()
+			} else if known {
+				got = "known"
+			}
+			if got != s.want && !strings.Contains(got, " "+s.want) {
+				t.Errorf("%s, step %d: got %q, want %q", name, i, got, s.want)
+			}
+		}
 	}
 }
 
