@@ -17,7 +17,7 @@ type Kind string
 // The kinds of workload.
 const (
 	Write   Kind = "write"   // one producer writes as fast as it can
-	Single  Kind = "single"  // 64 producers each wait for one record at a time
+	Single  Kind = "single"  // producers each wait for one record at a time
 	Read    Kind = "read"    // one consumer reads a fixed set of records as fast as it can
 	Latency Kind = "latency" // one producer writes at a fixed rate, and one consumer follows it
 	Memory  Kind = "memory"  // one producer writes a fixed amount to every partition
@@ -39,6 +39,7 @@ type Workload struct {
 	valueBytes int // random bytes; 0 means access log lines, compressed with lz4
 	records    int // the size of the data set of Read and Memory
 	batch      int // records per batch in replayed requests and in the data set of Read
+	singles    int // the clients of Single
 	// connections is the number of connections to each leader that replay writes, or 0 for franz-go.
 	connections int
 
@@ -54,7 +55,8 @@ func (w Workload) Replayed() bool { return w.connections > 0 }
 // All lists the workloads in the order in which they run. Those with many partitions come last,
 // because idle partitions use CPU while another system is measured.
 var All = []Workload{
-	franz("single-6", "64 clients, one record at a time, 6 partitions", Single, "small", 6, 100, 0, 0),
+	single("lone-6", "1 client, one record at a time, 6 partitions", "small", 6, 1),
+	single("single-6", "64 clients, one record at a time, 6 partitions", "small", 6, 64),
 	franz("latency-6", "end to end, 6 partitions", Latency, "small", 6, 100, 0, 0),
 	franz("write-100", "write 100 B", Write, "write-100", 6, 100, 0, 0),
 	franz("write-1k", "write 1 KiB", Write, "write-1k", 6, 1024, 0, 0),
@@ -67,7 +69,7 @@ var All = []Workload{
 	replay1K.as(Long),
 	replay500.as(Write), replay500.as(Read),
 	franz("read-500", "read 100 B, 500 partitions", Read, "read-500", 500, 100, 1_000_000, 50),
-	franz("single-500", "64 clients, one record at a time, 500 partitions", Single, "wide", 500, 100, 0, 0),
+	single("single-500", "64 clients, one record at a time, 500 partitions", "wide", 500, 64),
 	franz("latency-500", "end to end, 500 partitions", Latency, "wide", 500, 100, 0, 0),
 	franz("write-500", "write 100 B, 500 partitions", Write, "wide", 500, 100, 0, 0),
 	// 3 MiB per partition fills a whole segment of each of Troupe's logs.
@@ -82,6 +84,12 @@ var All = []Workload{
 func franz(name, title string, kind Kind, topic string, partitions, valueBytes, records, batch int) Workload {
 	return Workload{Name: name, Title: title, Kind: kind, Topic: topic, Partitions: partitions,
 		valueBytes: valueBytes, records: records, batch: batch}
+}
+
+func single(name, title, topic string, partitions, clients int) Workload {
+	w := franz(name, title, Single, topic, partitions, 100, 0, 0)
+	w.singles = clients
+	return w
 }
 
 func followed(name, title string, partitions, groups int) Workload {

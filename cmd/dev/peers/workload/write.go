@@ -17,8 +17,7 @@ const (
 	window = 50_000
 	chunk  = 250
 
-	linger        = 5 * time.Millisecond
-	singleClients = 64
+	linger = 5 * time.Millisecond
 )
 
 // producers holds the producing clients of a load and counts what they wrote.
@@ -151,12 +150,12 @@ func (w *writer) Run(ctx context.Context, d time.Duration) (Result, error) {
 // singles is the load of Single.
 type singles struct {
 	producers
-	sent [singleClients]int
+	sent []int // by each client
 }
 
 func openSingles(ctx context.Context, t target) (Load, error) {
-	s := &singles{producers: producers{target: t}}
-	return s, s.connect(ctx, singleClients, kgo.ProducerLinger(0), kgo.RecordPartitioner(kgo.ManualPartitioner()))
+	s := &singles{producers: producers{target: t}, sent: make([]int, t.singles)}
+	return s, s.connect(ctx, t.singles, kgo.ProducerLinger(0), kgo.RecordPartitioner(kgo.ManualPartitioner()))
 }
 
 // Run has each client write to the partitions in turn, starting at evenly spaced partitions.
@@ -171,7 +170,7 @@ func (s *singles) Run(ctx context.Context, d time.Duration) (Result, error) {
 					acked <- struct{}{}
 				}
 				for ; time.Since(began) < d; s.sent[i]++ {
-					n := i*s.Partitions/singleClients + s.sent[i]
+					n := i*s.Partitions/len(s.clients) + s.sent[i]
 					c.Produce(context.Background(), &kgo.Record{Value: s.value(n), Partition: int32(n % s.Partitions)}, done)
 					select {
 					case <-acked:
