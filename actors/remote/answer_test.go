@@ -1,83 +1,89 @@
 package remote
 
 import (
-	"net"
-	"sync/atomic"
+	"crypto/tls"
+	"errors"
 	"testing"
-	"time"
 
-	"github.com/asynkron/protoactor-go/remote"
-	"google.golang.org/grpc"
-	"google.golang.org/grpc/metadata"
+	"troupe/partitions/id"
 )
 
-// fakePeer is a dialed peer that responds as a test says.
-type fakePeer struct {
-	remote.UnimplementedRemotingServer
-	hello   string // "": none
-	answers []*remote.RemoteMessage
-}
-
-// Receive implements remote.RemotingServer.
-func (a *fakePeer) Receive(s remote.Remoting_ReceiveServer) error {
-	if a.hello != "" {
-		if err := s.SendHeader(metadata.Pairs(helloKey, a.hello)); err != nil {
-			return err
-		}
-	}
-	for _, m := range a.answers {
-		if err := s.Send(m); err != nil {
-			return err
-		}
-	}
-	<-s.Context().Done()
-	return nil
-}
-
-// TestAnswersRefused dials peers that respond with every wrong hello, and with extra or wrong
-// messages.
+// TestAnswersRefused dials peers that respond with every wrong hello, and with what may not follow it.
 func TestAnswersRefused(t *testing.T) {
-	var minutes atomic.Int64 // no pause between attempts
-	p := newPair(t, func(o *Options) {
-		o.Now = func() time.Time { return time.Now().Add(time.Duration(minutes.Add(1)) * time.Minute) }
-	})
-	response := &remote.RemoteMessage{MessageType: &remote.RemoteMessage_ConnectResponse{ConnectResponse: &remote.ConnectResponse{}}}
-	disconnect := &remote.RemoteMessage{MessageType: &remote.RemoteMessage_DisconnectRequest{DisconnectRequest: &remote.DisconnectRequest{}}}
-	batch, _ := frameMessage([]byte("frame"))
-	good := helloOf(guest)
-	for _, c := range []struct {
-		name, hello string
-		answers     []*remote.RemoteMessage
-		cause       string
-	}{
-		{"garbage", "hello", nil, "no handshake"},
-		{"no hello", "", []*remote.RemoteMessage{response}, "no handshake"},
-		{"newer version", "\xf5TRL\x03" + good[5:], nil, "incompatible version"},
-		{"another cluster", helloOf(Identity{Cluster: 0xC2, Node: guest.Node, Incarnation: 1}), nil, "another cluster"},
-		{"another epoch", helloOf(Identity{Cluster: testCluster, Node: guest.Node, Incarnation: 1, Epoch: 1 << 32}), nil, "another epoch"},
-		{"another node", helloOf(Identity{Cluster: testCluster, Node: 10, Incarnation: 1}), nil, "another broker met"},
-		{"the dialer itself", helloOf(Identity{Cluster: testCluster, Node: 1, Incarnation: 9}), nil, "copied directory"},
-		{"a farewell first", good, []*remote.RemoteMessage{disconnect}, "foreign message"},
-		{"a frame first", good, []*remote.RemoteMessage{batch}, "foreign message"},
-		{"nothing first", good, []*remote.RemoteMessage{{}}, "foreign message"},
-		{"a frame", good, []*remote.RemoteMessage{response, batch}, "foreign message"},
+	p := newPair(t, withoutBackoff())
+	good := responseOf(guest)
+	for _, c := range []struct{ name, answer, cause string }{
+		{"garbage", "hello, world", "no handshake"},
+		{"a frame first", framed("frame"), "no handshake"},
+		{"a dialer's hello", helloOf(guest), "no handshake"},
+		{"newer version", "\xf5TRL\x04" + good[5:], "incompatible version"},
+		{"another cluster", responseOf(Identity{Cluster: 0xC2, Node: guest.Node, Incarnation: 1}), "another cluster"},
+		{"another epoch", responseOf(Identity{Cluster: testCluster, Node: guest.Node, Incarnation: 1, Epoch: 1 << 32}), "another epoch"},
+		{"another node", responseOf(Identity{Cluster: testCluster, Node: 10, Incarnation: 1}), "another broker met"},
+		{"the dialer itself", responseOf(Identity{Cluster: testCluster, Node: 1, Incarnation: 9}), "copied directory"},
+		{"a rejection", string(hello{kind: helloRejected, reason: "line\nlevel=ERROR"}.encode()), `line\nlevel=ERROR`},
+		{"a frame", good + framed("frame"), "foreign message"},
+		{"too large a frame", good + "\x7f\x00\x00\x00", "foreign message"},
 	} {
 		t.Run(c.name, func(t *testing.T) {
-			listener, err := net.Listen("tcp", "127.0.0.1:0")
-			if err != nil {
-				t.Fatal(err)
-			}
-			server := grpc.NewServer()
-			defer server.Stop()
-			remote.RegisterRemotingServer(server, &fakePeer{hello: c.hello, answers: c.answers})
-			go server.Serve(listener)
-			p.move(guest.Node, listener.Addr().String())
+			address := listenAs(t, p, func(s stranger) { s.send(c.answer) })
 			p.a.fails(t, guest.Node)
-			p.a.log.says(t, "cannot connect to peer", c.cause, listener.Addr().String())
+			p.a.log.says(t, "cannot connect to peer", c.cause, address)
 			p.undisturbed(t)
 			if frames := p.a.strays(); len(frames) > 0 {
 				t.Errorf("came through: %.100q", frames)
 			}
 		})
+	}
+}
+
+// Brokers before protocol version 3 speak HTTP/2. Each direction names the version as the cause.
+func TestOlderProtocolIsNamed(t *testing.T) {
+	watch := func(t *testing.T, change func(*Options)) (*pair, chan Refusal) {
+		refusals := make(chan Refusal, 16)
+		return newPair(t, change, func(o *Options) { o.Refused = func(r Refusal) { refusals <- r } }), refusals
+	}
+	check := func(t *testing.T, p *pair, refusals chan Refusal) {
+		p.a.log.says(t, "peer handshake failed", "incompatible version", "UPGRADING.md")
+		p.a.fails(t, guest.Node)
+		p.a.log.says(t, "cannot connect to peer", "incompatible version", "UPGRADING.md")
+		if r := <-refusals; r != (Refusal{Node: guest.Node, Cause: PeerVersion}) {
+			t.Errorf("got %+v", r)
+		}
+		p.undisturbed(t)
+	}
+	t.Run("secret", func(t *testing.T) {
+		p, refusals := watch(t, withSecrets(first))
+		client, server := credentialsOf(t, guest, first), keyringOf(t, guest, first).serverTLS()
+		client.NextProtos, server.NextProtos, server.GetConfigForClient = []string{"h2"}, []string{"h2"}, nil
+		dial(t, p.a.Addr(), client).ends(t)
+		listenAs(t, p, func(s stranger) { _ = tls.Server(s, server).Handshake() }) // it fails
+		check(t, p, refusals)
+	})
+	t.Run("plain", func(t *testing.T) {
+		p, refusals := watch(t, func(o *Options) {
+			o.CheckVersion = func(n id.Node) error {
+				if n == guest.Node {
+					return errors.New("gossip shows an older version")
+				}
+				return nil
+			}
+		})
+		s := dial(t, p.a.Addr(), nil)
+		s.send("PRI * HTTP/2.0\r\n\r\nSM\r\n\r\n")
+		s.ends(t)
+		listenAs(t, p, func(s stranger) { s.Close() })
+		check(t, p, refusals)
+	})
+}
+
+// A later version offers this one too, so that a cluster can roll to it.
+func TestNewerPeerFindsTheCommonProtocol(t *testing.T) {
+	p := newPair(t, withSecrets(first))
+	config := credentialsOf(t, guest, first)
+	config.NextProtos = []string{"troupe/4", protocolName}
+	s := dial(t, p.a.Addr(), config).join(t, guest)
+	if got := s.Conn.(*tls.Conn).ConnectionState().NegotiatedProtocol; got != protocolName {
+		t.Errorf("negotiated %q", got)
 	}
 }

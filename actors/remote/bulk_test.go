@@ -5,10 +5,6 @@ import (
 	"sync/atomic"
 	"testing"
 	"time"
-
-	"github.com/asynkron/protoactor-go/actor"
-
-	"troupe/partitions/id"
 )
 
 func (p *pair) sendBulk(t *testing.T, text string) {
@@ -21,13 +17,7 @@ func (p *pair) sendBulk(t *testing.T, text string) {
 	}
 }
 
-func (p *pair) breakBulk() {
-	bulk := p.a.peers[2].bulk
-	bulk.mu.Lock()
-	d := bulk.dialed
-	bulk.mu.Unlock()
-	d.end(errBroken)
-}
+func (p *pair) breakBulk() { p.a.peers[2].bulk.current().end(errBroken) }
 
 // The clock stands still, so the bulk connection is not opened again.
 func TestBulkConnectionLeavesTheMainOneAlone(t *testing.T) {
@@ -83,17 +73,21 @@ func TestMainConnectionStandsInWhileDialsHang(t *testing.T) {
 	p.sendBulk(t, "over the bulk connection")
 }
 
-func TestBulkStreamOfAnEarlierInstanceEnds(t *testing.T) {
-	stream := func(incarnation uint64, bulk bool) *inbound {
-		conn, _ := net.Pipe()
-		return &inbound{peer: Identity{Node: 1, Incarnation: incarnation}, bulk: bulk, conn: &secureConn{conn: conn}, name: &actor.PID{}}
-	}
-	for _, order := range [][]*inbound{{stream(1, true), stream(2, false)}, {stream(2, false), stream(1, true)}} {
-		r := &receiver{streams: map[string]*inbound{}, newest: map[id.Node]*inbound{}, bulk: map[id.Node]*inbound{}}
-		r.arrive(order[0])
-		r.arrive(order[1])
-		if r.bulk[1] != nil || r.newest[1] == nil {
-			t.Errorf("bulk stream %v, main stream %v", r.bulk[1], r.newest[1])
+func TestBulkConnectionOfAnEarlierInstanceEnds(t *testing.T) {
+	for _, bulkFirst := range []bool{true, false} {
+		aborted := false
+		bulk := &inbound{peer: Identity{Node: 1, Incarnation: 1}, bulk: true, abort: func() { aborted = true }}
+		main := &inbound{peer: Identity{Node: 1, Incarnation: 2}}
+		r := newReceiver(nil)
+		if bulkFirst {
+			r.arrive(bulk)
+			r.arrive(main)
+		} else {
+			r.arrive(main)
+			r.arrive(bulk)
+		}
+		if !aborted || bulk.current || r.bulk[1] != nil || !main.current {
+			t.Errorf("bulk connection %+v, main connection %+v", bulk, main)
 		}
 	}
 }

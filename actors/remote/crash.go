@@ -17,19 +17,14 @@ import (
 // listener after its connections.
 var probePauses = [...]time.Duration{0, 5 * time.Millisecond, 20 * time.Millisecond}
 
-// portClosed tells the receiver that a node's port has refused a connection.
-type portClosed struct{ node id.Node }
-
 // probe finds out whether a broken link's address still accepts connections, without waiting for the
 // backoff and the next frame.
 func (l *Link) probe(node id.Node, address string) {
 	for _, pause := range probePauses {
-		select {
-		case <-l.ended:
+		if !l.pause(pause) {
 			return
-		case <-time.After(pause):
 		}
-		conn, err := net.DialTimeout("tcp", address, connectTimeout)
+		conn, err := (&net.Dialer{Timeout: l.options.timeouts.handshake}).DialContext(l.closing, "tcp", address)
 		if err == nil {
 			conn.Close()
 		} else if l.noteRefusal(node, err) || !errors.Is(err, syscall.ECONNRESET) {
@@ -41,8 +36,11 @@ func (l *Link) probe(node id.Node, address string) {
 // noteRefusal reports whether a dial's error is a refusal, which it passes on to the receiver.
 func (l *Link) noteRefusal(node id.Node, err error) bool {
 	refused := errors.Is(err, syscall.ECONNREFUSED)
-	if refused {
-		l.notifyReceiver(portClosed{node})
+	if r := l.receiver; refused {
+		r.post(func() {
+			r.closed[node] = true
+			r.reportCrash(node)
+		})
 	}
 	return refused
 }

@@ -4,91 +4,36 @@ import (
 	"context"
 	"errors"
 	"fmt"
-	"slices"
 	"time"
-
-	"github.com/asynkron/protoactor-go/remote"
-	"google.golang.org/protobuf/types/known/wrapperspb"
 )
 
-// dialedLink is one connection attempt to a node, and the link that results. The library knows it
-// by its key, which it takes for the address of an actor system. No two attempts share any state
-// there, so whatever the library still does for an ended one (sleeping, reporting its end late,
-// silently dropping its queue) affects no other.
+// dialedLink is one connection attempt to a node, and the link that results. No two attempts share any
+// state, so whatever the goroutines of an ended one still do affects no other.
 type dialedLink struct {
 	to      *peer
-	key     string        // the address that the library sees
-	address string        // host:port that is dialed
-	wake    chan struct{} // makes its stream's writer look at waiting and ended
+	address string                  // host:port that is dialed
+	cancel  context.CancelCauseFunc // closes the connection
+	// wake passes the turn to write to the link's writer. Only the holder of the turn sends, so its one
+	// slot is always free.
+	wake chan struct{}
 
 	// The peer's lock guards the fields below.
 	//
-	// Invariants: waiting holds the unsent frames, in order. bytes is their total charge, at most
-	// PeerBytes. An ended dialedLink holds nothing.
-	waiting    []queuedFrame
-	bytes      int
-	cancel     context.CancelCauseFunc // of its stream; nil until it dials
-	identity   Identity                // the peer that responded; zero until then
-	conn       *secureConn             // nil until then
-	upSince    time.Time               // zero: not yet
-	connectErr error                   // why the connection could not be established
-	ended      bool
-}
-
-// queuedFrame is a frame that waits to be sent: the concatenation of its parts.
-type queuedFrame struct {
-	parts [][]byte
-	size  int
-	lease *frameLease // may be nil
-}
-
-// placeholder is the only message that a dialedLink passes to the library; see outbound.SendMsg.
-var placeholder = new(wrapperspb.BytesValue)
-
-func (d *dialedLink) wakeWriter() {
-	select {
-	case d.wake <- struct{}{}:
-	default:
-	}
-}
-
-// oldest appends up to n of the oldest frames to dst. ok is false if the link has ended.
-func (d *dialedLink) oldest(dst []queuedFrame, n int) (frames []queuedFrame, ok bool) {
-	d.to.mu.Lock()
-	defer d.to.mu.Unlock()
-	if d.ended {
-		return dst, false
-	}
-	return append(dst, d.waiting[:min(n, len(d.waiting))]...), true
-}
-
-// sent drops the oldest n frames.
-func (d *dialedLink) sent(n int) {
-	d.to.mu.Lock()
-	defer d.to.mu.Unlock()
-	if d.ended {
-		return
-	}
-	for _, f := range d.waiting[:n] {
-		d.bytes -= charge(f.size)
-	}
-	if n == len(d.waiting) {
-		d.waiting = slices.Delete(d.waiting, 0, n) // keeps the array
-		return
-	}
-	clear(d.waiting[:n])
-	d.waiting = d.waiting[n:]
-}
-
-// claim registers the link's only stream. It fails if there already was one, or the link has ended.
-func (d *dialedLink) claim(cancel context.CancelCauseFunc) error {
-	d.to.mu.Lock()
-	defer d.to.mu.Unlock()
-	if d.ended || d.cancel != nil {
-		return errReplaced
-	}
-	d.cancel = cancel
-	return nil
+	// Invariants: waiting holds the unsent frames, in order. bytes is their total charge plus taken, and at
+	// most PeerBytes. While writing is false, nothing waits or is owed, the buffers are empty, and the
+	// link is up. An ended dialedLink holds nothing.
+	waiting []queuedFrame
+	bytes   int
+	taken   int  // the charge of the frames that the writer has taken from waiting
+	owed    bool // a keepalive is due
+	// writing is whether someone has the turn to use writer: at first the dialer, and then the link's
+	// writer or the caller of an eager frame.
+	writing  bool
+	writer   frameWriter
+	identity Identity    // the peer that responded; zero until then
+	conn     *secureConn // nil until then
+	upSince  time.Time   // zero: not yet
+	ended    bool
 }
 
 // up records that the peer has responded.
@@ -122,35 +67,25 @@ func (d *dialedLink) end(err error) {
 		return
 	}
 	d.ended = true
-	if d.connectErr != nil {
-		err = d.connectErr
-	}
-	d.waiting, d.bytes = nil, 0
-	now := l.now()
-	if !d.upSince.IsZero() && now.Sub(d.upSince) > stableLink {
+	d.waiting, d.bytes, d.taken = nil, 0, 0
+	d.cancel(err)
+	d.wakeWriterLocked()
+	now, wasUp := l.now(), !d.upSince.IsZero()
+	if wasUp && now.Sub(d.upSince) > stableLink {
 		p.failures = 0
 	}
 	p.retry = now.Add(min(minBackoff<<min(p.failures, 10), maxBackoff))
 	p.failures++
-	p.dialed, p.dialFailed = nil, d.upSince.IsZero()
-	cancel := d.cancel
+	p.dialed, p.dialFailed = nil, !wasUp
 	p.report(false)
 	p.mu.Unlock()
 
-	if cancel != nil {
-		cancel(err)
-	}
-	l.dialed.Delete(d.key)
 	l.reportRefusal(p.node, err)
-	if errors.Is(err, errBroken) && !d.upSince.IsZero() && !p.isBulk() {
-		go l.probe(p.node, d.address)
-	}
 	switch left := errors.Is(err, errBroken) && l.options.Left(p.node); {
-	case p.isBulk() && !d.upSince.IsZero(): // the main connection reports a peer that has gone
+	case p.isBulk() && wasUp: // the main connection reports a peer that has gone
 	case !left:
 		l.peerLog.warn("cannot connect to peer", d.name(), err)
-	case !d.upSince.IsZero():
+	case wasUp:
 		l.peerLog.left(d.name())
 	}
-	l.system.EventStream.Publish(&remote.EndpointTerminatedEvent{Address: d.key})
 }

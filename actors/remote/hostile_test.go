@@ -1,7 +1,7 @@
 package remote
 
 import (
-	"context"
+	"cmp"
 	"crypto/tls"
 	"errors"
 	"net"
@@ -9,17 +9,7 @@ import (
 	"testing"
 	"time"
 
-	"github.com/asynkron/protoactor-go/actor"
-	"github.com/asynkron/protoactor-go/remote"
-	"github.com/google/go-cmp/cmp"
-	"google.golang.org/grpc"
-	"google.golang.org/grpc/codes"
-	"google.golang.org/grpc/credentials"
-	"google.golang.org/grpc/credentials/insecure"
-	"google.golang.org/grpc/metadata"
-	"google.golang.org/grpc/status"
-	"google.golang.org/protobuf/proto"
-	"google.golang.org/protobuf/types/known/wrapperspb"
+	gocmp "github.com/google/go-cmp/cmp"
 
 	"troupe/partitions/id"
 )
@@ -69,82 +59,6 @@ func (p *pair) passes(t testing.TB, from, to *broker, frame []byte) {
 	}
 }
 
-// stranger is a gRPC client that a test drives by hand.
-type stranger struct {
-	remote.RemotingClient
-	conn *grpc.ClientConn
-}
-
-func dial(t testing.TB, address string, c credentials.TransportCredentials) *stranger {
-	t.Helper()
-	conn, err := grpc.NewClient("passthrough:///"+address, grpc.WithTransportCredentials(c), grpc.WithNoProxy())
-	if err != nil {
-		t.Fatal(err)
-	}
-	t.Cleanup(func() { conn.Close() })
-	return &stranger{remote.NewRemotingClient(conn), conn}
-}
-
-// credentialsOf returns the credentials of a broker with a secret.
-func credentialsOf(t testing.TB, i Identity, secret string) credentials.TransportCredentials {
-	t.Helper()
-	k := &keyring{self: i, now: time.Now}
-	if err := k.setSecrets(secrets(secret)); err != nil {
-		t.Fatal(err)
-	}
-	c := k.clientTLS("")
-	c.VerifyConnection = nil // strangers talk to anyone
-	return credentials.NewTLS(c)
-}
-
-// stream opens a stream with a hello.
-func (s *stranger) stream(t testing.TB, hello string) remote.Remoting_ReceiveClient {
-	t.Helper()
-	ctx, cancel := context.WithTimeout(t.Context(), 20*time.Second)
-	t.Cleanup(cancel)
-	if hello != "" {
-		ctx = metadata.AppendToOutgoingContext(ctx, helloKey, hello)
-	}
-	r, err := s.Receive(ctx)
-	if err != nil {
-		t.Fatal(err)
-	}
-	return r
-}
-
-// streamError returns the error that ends a stream.
-func streamError(s remote.Remoting_ReceiveClient) error {
-	for {
-		if _, err := s.Recv(); err != nil {
-			return err
-		}
-	}
-}
-
-var guest = Identity{Cluster: testCluster, Node: 9, Incarnation: 1, Nonce: 5}
-
-func helloOf(i Identity) string { return string(appendHello(nil, i)) }
-
-func connectRequest() *remote.RemoteMessage {
-	return &remote.RemoteMessage{MessageType: &remote.RemoteMessage_ConnectRequest{ConnectRequest: &remote.ConnectRequest{
-		ConnectionType: &remote.ConnectRequest_ServerConnection{ServerConnection: &remote.ServerConnection{SystemId: "x", Address: "y"}},
-	}}}
-}
-
-// frameMessage returns a valid message, for tests to corrupt.
-func frameMessage(frame []byte) (*remote.RemoteMessage, *remote.MessageBatch) {
-	data, err := proto.Marshal(wrapperspb.Bytes(frame))
-	if err != nil {
-		panic(err)
-	}
-	b := &remote.MessageBatch{
-		TypeNames: []string{frameType},
-		Targets:   []*actor.PID{{Address: "z", Id: receiverName}},
-		Envelopes: []*remote.MessageEnvelope{{MessageData: data}},
-	}
-	return &remote.RemoteMessage{MessageType: &remote.RemoteMessage_MessageBatch{MessageBatch: b}}, b
-}
-
 // TestHellosRefused sends every kind of invalid hello, with and without TLS.
 func TestHellosRefused(t *testing.T) {
 	for _, mode := range []string{"plain", "secret"} {
@@ -159,13 +73,17 @@ func TestHellosRefused(t *testing.T) {
 			hello string
 			cause string
 		}{
-			{"none", "", "no handshake"},
-			{"garbage", "hello", "no handshake"},
-			{"cut", helloOf(good)[:39], "no handshake"},
-			{"longer", helloOf(good) + "x", "no handshake"},
-			{"no epoch where one is said", "\xf5TRL\x02" + helloOf(good)[5:] + string(make([]byte, 8)), "no handshake"},
-			{"an epoch that is left out", "\xf5TRL\x02" + helloOf(good)[5:], "no handshake"},
-			{"newer version", "\xf5TRL\x03" + helloOf(good)[5:], "incompatible version"},
+			{"garbage", "hello, world", "no handshake"},
+			{"a frame", framed("frame"), "no handshake"},
+			{"a response", responseOf(good), "no handshake"},
+			{"a rejection", string(hello{kind: helloDisowned}.encode()), "no handshake"},
+			{"no kind", "\xf5TRL\x03\x00" + helloOf(good)[6:], "no handshake"},
+			{"unknown kind", "\xf5TRL\x03\x06" + helloOf(good)[6:], "no handshake"},
+			{"shorter", "\xf5TRL\x03\x01\x00\x2f" + helloOf(good)[8:55], "no handshake"},
+			{"longer", "\xf5TRL\x03\x01\x00\x31" + helloOf(good)[8:] + "x", "no handshake"},
+			{"much longer", "\xf5TRL\x03\x04\xff\xff", "no handshake"},
+			{"older version", "\xf5TRL\x02" + helloOf(good)[5:], "incompatible version"},
+			{"newer version", "\xf5TRL\x04" + helloOf(good)[5:], "incompatible version"},
 			{"much newer version", "\xf5TRL\x09whatever may come", "incompatible version"},
 			{"no node", helloOf(Identity{Cluster: testCluster, Incarnation: 1}), "no handshake"},
 			{"another cluster", helloOf(Identity{Cluster: 0xC2, Node: 9, Incarnation: 1}), "another cluster"},
@@ -174,18 +92,19 @@ func TestHellosRefused(t *testing.T) {
 			{"a copied directory", helloOf(Identity{Cluster: testCluster, Node: 2, Incarnation: 1, Nonce: 99}), "copied directory"},
 		} {
 			t.Run(mode+"/"+c.name, func(t *testing.T) {
-				creds := insecure.NewCredentials()
+				var config *tls.Config
 				if mode == "secret" {
-					claimed, err := parseHello([]byte(c.hello))
-					if err != nil {
-						claimed = guest
-					}
-					creds = credentialsOf(t, claimed, first)
+					claimed, _ := readHello(strings.NewReader(c.hello))
+					config = credentialsOf(t, cmp.Or(claimed.from, guest), first)
 				}
-				err := streamError(dial(t, p.a.Addr(), creds).stream(t, c.hello))
-				if code := status.Code(err); code != codes.PermissionDenied && (code != twinCode || c.cause != "copied directory") {
-					t.Errorf("it ends with %v", err)
+				s, want := dial(t, p.a.Addr(), config), helloRejected
+				if c.cause == "copied directory" {
+					want = helloDisowned
 				}
+				if h := s.greet(t, c.hello); h.kind != want {
+					t.Errorf("the response is %+v", h)
+				}
+				s.ends(t)
 				p.a.log.says(t, "level=WARN", c.cause, "next=")
 				p.undisturbed(t)
 			})
@@ -198,16 +117,10 @@ func TestOlderLifeRefused(t *testing.T) {
 	p := newPair(t)
 	instance := guest
 	instance.Incarnation = 3
-	s := dial(t, p.a.Addr(), insecure.NewCredentials()).stream(t, helloOf(instance))
-	if err := s.Send(connectRequest()); err != nil {
-		t.Fatal(err)
-	}
-	if _, err := s.Recv(); err != nil {
-		t.Fatal(err)
-	}
+	dial(t, p.a.Addr(), nil).join(t, instance)
 	instance.Incarnation = 2
-	if err := streamError(dial(t, p.a.Addr(), insecure.NewCredentials()).stream(t, helloOf(instance))); status.Code(err) != twinCode || !strings.Contains(err.Error(), "incarnation 2, but incarnation 3") {
-		t.Errorf("start 2 ends with %v", err)
+	if h := dial(t, p.a.Addr(), nil).greet(t, helloOf(instance)); h.kind != helloDisowned || !strings.Contains(h.reason, "incarnation 2, but incarnation 3") {
+		t.Errorf("start 2 gets %+v", h)
 	}
 	p.open(t, guest.Node, func(o *Options) { o.Identity = instance }) // now the broker dials it
 	p.a.Send(guest.Node, []byte("hello?"))
@@ -241,7 +154,7 @@ func TestLivesBeforeTheStart(t *testing.T) {
 	p.undisturbed(t)
 	a.known.mu.Lock()
 	defer a.known.mu.Unlock()
-	if diff := cmp.Diff([]Identity{{Cluster: testCluster, Node: 2, Incarnation: 8, Nonce: 14}}, met); diff != "" {
+	if diff := gocmp.Diff([]Identity{{Cluster: testCluster, Node: 2, Incarnation: 8, Nonce: 14}}, met); diff != "" {
 		t.Error(diff)
 	}
 }
@@ -259,23 +172,6 @@ func TestCopiedDirectory(t *testing.T) {
 	p.undisturbed(t)
 }
 
-// TestPeerThatIsTooOld checks that the peer is rejected with a status that does not make it stop as a copy.
-func TestPeerThatIsTooOld(t *testing.T) {
-	p := newPair(t, func(o *Options) {
-		o.CheckVersion = func(n id.Node) error {
-			if n == guest.Node {
-				return errors.New("it lacks a level")
-			}
-			return nil
-		}
-	})
-	if err := streamError(dial(t, p.a.Addr(), insecure.NewCredentials()).stream(t, helloOf(guest))); status.Code(err) != codes.PermissionDenied {
-		t.Errorf("the stream ends with %v", err)
-	}
-	p.a.log.says(t, "incompatible version", "it lacks a level")
-	p.undisturbed(t)
-}
-
 // TestNotTheStartThatGossipShows checks that a later start of a node is rejected, and not
 // remembered, while the earlier one is alive elsewhere.
 func TestNotTheStartThatGossipShows(t *testing.T) {
@@ -289,17 +185,11 @@ func TestNotTheStartThatGossipShows(t *testing.T) {
 	})
 	instance := guest
 	instance.Incarnation++
-	if err := streamError(dial(t, p.a.Addr(), insecure.NewCredentials()).stream(t, helloOf(instance))); status.Code(err) != codes.PermissionDenied {
-		t.Errorf("the later start ends with %v", err)
+	if h := dial(t, p.a.Addr(), nil).greet(t, helloOf(instance)); h.kind != helloRejected {
+		t.Errorf("the later start gets %+v", h)
 	}
 	p.a.log.says(t, "not this start", "its earlier start lives")
-	s := dial(t, p.a.Addr(), insecure.NewCredentials()).stream(t, helloOf(guest))
-	if err := s.Send(connectRequest()); err != nil {
-		t.Fatal(err)
-	}
-	if _, err := s.Recv(); err != nil {
-		t.Errorf("the earlier start is refused: %v", err)
-	}
+	dial(t, p.a.Addr(), nil).join(t, guest)
 	p.undisturbed(t)
 }
 
@@ -333,9 +223,8 @@ func TestMeantAnother(t *testing.T) {
 func TestImpostor(t *testing.T) {
 	p := newPair(t, withSecrets(first))
 	claimed := Identity{Cluster: testCluster, Node: 2, Incarnation: 5}
-	err := streamError(dial(t, p.a.Addr(), credentialsOf(t, guest, first)).stream(t, helloOf(claimed)))
-	if status.Code(err) != codes.PermissionDenied {
-		t.Errorf("it ends with %v", err)
+	if h := dial(t, p.a.Addr(), credentialsOf(t, guest, first)).greet(t, helloOf(claimed)); h.kind != helloRejected {
+		t.Errorf("the response is %+v", h)
 	}
 	p.a.log.says(t, "false name", "claims to be broker 0000000000000002")
 	p.undisturbed(t)
@@ -366,8 +255,17 @@ func TestWithoutTheSecret(t *testing.T) {
 			}
 		})
 	}
+	t.Run("no protocol", func(t *testing.T) {
+		config := credentialsOf(t, guest, first)
+		config.NextProtos = nil
+		s := dial(t, p.a.Addr(), config)
+		s.send(helloOf(guest))
+		if h, err := readHello(s); err == nil {
+			t.Errorf("the response is %+v", h)
+		}
+	})
 	t.Run("no certificate", func(t *testing.T) {
-		conn, err := tls.Dial("tcp", p.a.Addr(), &tls.Config{InsecureSkipVerify: true, NextProtos: []string{"h2"}})
+		conn, err := tls.Dial("tcp", p.a.Addr(), &tls.Config{InsecureSkipVerify: true, NextProtos: []string{protocolName}})
 		if err == nil {
 			_, err = conn.Read(make([]byte, 1)) // TLS 1.3 tells a client only now
 			conn.Close()
@@ -388,13 +286,13 @@ func TestGarbageOnThePort(t *testing.T) {
 		}
 		p := newPair(t, change...)
 		for name, text := range map[string]string{
-			"random":    strings.Repeat("\x00\xff\x17garbage\r\n", 1000),
-			"http":      "GET / HTTP/1.1\r\nHost: x\r\n\r\n",
-			"tls":       "\x16\x03\x01\x40\x00\x01" + strings.Repeat("\x00", 100),
-			"preface":   preface + "\xff\xff\xff\x00\x00\x00\x00\x00\x00",
-			"half":      preface[:10],
-			"nothing":   "",
-			"huge ping": preface + "\x00\x00\x00\x04\x00\x00\x00\x00\x00" + strings.Repeat("\x7f", 1<<16),
+			"random":  strings.Repeat("\x00\xff\x17garbage\r\n", 1000),
+			"http":    "GET / HTTP/1.1\r\nHost: x\r\n\r\n",
+			"http/2":  "PRI * HTTP/2.0\r\n\r\nSM\r\n\r\n\xff\xff\xff\x00\x00\x00\x00\x00\x00",
+			"tls":     "\x16\x03\x01\x40\x00\x01" + strings.Repeat("\x00", 100),
+			"header":  helloOf(guest)[:5],
+			"half":    helloOf(guest)[:30],
+			"nothing": "",
 		} {
 			t.Run(mode+"/"+name, func(t *testing.T) {
 				conn, err := net.Dial("tcp", p.a.Addr())
@@ -413,60 +311,18 @@ func TestGarbageOnThePort(t *testing.T) {
 	}
 }
 
-// TestCallsRefused makes every gRPC call other than a link's stream.
-func TestCallsRefused(t *testing.T) {
-	p := newPair(t, withSecrets(first))
-	s := dial(t, p.a.Addr(), credentialsOf(t, guest, first))
-	_, err := s.ListProcesses(t.Context(), &remote.ListProcessesRequest{Pattern: ".*", Type: remote.ListProcessesMatchType_MatchRegex})
-	if status.Code(err) != codes.PermissionDenied {
-		t.Errorf("ListProcesses: %v", err)
-	}
-	p.a.log.says(t, "foreign message", "ListProcesses")
-	_, err = s.GetProcessDiagnostics(t.Context(), &remote.GetProcessDiagnosticsRequest{Pid: &actor.PID{Id: receiverName}})
-	if status.Code(err) != codes.PermissionDenied {
-		t.Errorf("GetProcessDiagnostics: %v", err)
-	}
-	for _, method := range []string{"/remote.Remoting/Unheard", "/grpc.reflection.v1.ServerReflection/ServerReflectionInfo", "/grpc.health.v1.Health/Check", "nonsense"} {
-		err := s.conn.Invoke(t.Context(), method, &wrapperspb.BytesValue{}, &wrapperspb.BytesValue{})
-		if code := status.Code(err); code != codes.Unimplemented && code != codes.Internal {
-			t.Errorf("%s: %v", method, err)
-		}
-	}
-	p.undisturbed(t)
-}
-
-// TestNewestStreamWins opens two streams for one node. The older one's frames are no longer
+// TestNewestConnectionWins opens two connections for one node. The older one's frames are no longer
 // delivered.
-func TestNewestStreamWins(t *testing.T) {
+func TestNewestConnectionWins(t *testing.T) {
 	p := newPair(t)
-	open := func() remote.Remoting_ReceiveClient {
-		s := dial(t, p.a.Addr(), insecure.NewCredentials()).stream(t, helloOf(guest))
-		if err := s.Send(connectRequest()); err != nil {
-			t.Fatal(err)
-		}
-		if _, err := s.Recv(); err != nil {
-			t.Fatal(err)
-		}
-		return s
-	}
-	frame := func(text string) *remote.RemoteMessage {
-		m, _ := frameMessage([]byte(text))
-		return m
-	}
-	older := open()
-	if err := older.Send(frame("older")); err != nil {
-		t.Fatal(err)
-	}
+	older := dial(t, p.a.Addr(), nil).join(t, guest)
+	older.send(framed("older"))
 	if got := p.a.next(t); string(got.frame) != "older" || got.from != guest.Node {
 		t.Fatalf("got %q of node %v", got.frame, got.from)
 	}
-	newer := open()
-	if err := streamError(older); status.Code(err) != codes.Unavailable {
-		t.Fatalf("the older stream ends with %v", err)
-	}
-	if err := newer.Send(frame("newer")); err != nil {
-		t.Fatal(err)
-	}
+	newer := dial(t, p.a.Addr(), nil).join(t, guest)
+	older.ends(t)
+	newer.send(framed("newer"))
 	if got := p.a.next(t); string(got.frame) != "newer" {
 		t.Fatalf("got %q", got.frame)
 	}

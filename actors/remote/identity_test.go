@@ -1,6 +1,7 @@
 package remote
 
 import (
+	"bytes"
 	"crypto/ed25519"
 	"crypto/x509"
 	"encoding/hex"
@@ -12,78 +13,48 @@ import (
 	"testing"
 	"time"
 
-	"github.com/asynkron/protoactor-go/remote"
 	"github.com/google/go-cmp/cmp"
-	"google.golang.org/protobuf/proto"
 
 	"troupe/partitions/id"
 )
 
 // TestHelloStays pins the bytes of a hello, which brokers of other versions read.
 func TestHelloStays(t *testing.T) {
-	i := Identity{Cluster: 0x0102030405060708, Node: 0x1112131415161718, Incarnation: 3, Nonce: 0xF1F2F3F4F5F6F7F8}
-	const want = "f554524c" + "01000000" + "0102030405060708" + "1112131415161718" + "0000000000000003" + "f1f2f3f4f5f6f7f8"
-	if got := hex.EncodeToString(appendHello(nil, i)); got != want {
-		t.Errorf("got  %s\nwant %s", got, want)
+	i := Identity{Cluster: 0x0102030405060708, Node: 0x1112131415161718, Incarnation: 3, Nonce: 0xF1F2F3F4F5F6F7F8, Epoch: 0x212345678}
+	const body = "0030" + "0102030405060708" + "1112131415161718" + "0000000000000003" + "f1f2f3f4f5f6f7f8" + "0000000212345678" + "0000000000000009"
+	for want, h := range map[string]hello{
+		"f554524c0301" + body:       {kind: helloMain, from: i, to: 9},
+		"f554524c0302" + body:       {kind: helloBulk, from: i, to: 9},
+		"f554524c0303" + body:       {kind: helloAccepted, from: i, to: 9},
+		"f554524c0304" + "00026e6f": {kind: helloRejected, reason: "no"},
+		"f554524c0305" + "0000":     {kind: helloDisowned},
+	} {
+		if got := hex.EncodeToString(h.encode()); got != want {
+			t.Errorf("got  %s\nwant %s", got, want)
+		}
 	}
-	i.Epoch = 0x0000000212345678
-	const recovered = "f554524c" + "02000000" + "0102030405060708" + "1112131415161718" + "0000000000000003" + "f1f2f3f4f5f6f7f8" + "0000000212345678"
-	if got := hex.EncodeToString(appendHello(nil, i)); got != recovered {
-		t.Errorf("got  %s\nwant %s", got, recovered)
+	long := hello{kind: helloRejected, reason: strings.Repeat("x", 1<<16)}
+	if h, err := readHello(bytes.NewReader(long.encode())); err != nil || len(h.reason) != maxReasonBytes {
+		t.Errorf("a long reason arrives with %d bytes, %v", len(h.reason), err)
 	}
 }
 
-func FuzzParseHello(f *testing.F) {
-	f.Add(appendHello(nil, guest))
-	f.Add(appendHello(nil, Identity{Cluster: 1, Node: 2, Incarnation: 3, Epoch: 1 << 32}))
-	f.Add([]byte("\xf5TRL\x03"))
+func FuzzReadHello(f *testing.F) {
+	f.Add([]byte(helloOf(guest)))
+	f.Add(hello{kind: helloRejected, reason: "no"}.encode())
+	f.Add([]byte("\xf5TRL\x04"))
 	f.Add([]byte{})
 	f.Fuzz(func(t *testing.T, b []byte) {
-		i, err := parseHello(b)
+		r := bytes.NewReader(b)
+		h, err := readHello(r)
 		if err != nil {
-			if !errors.Is(err, errHandshake) && !errors.Is(err, errVersion) {
+			if !errors.Is(err, errHandshake) && !errors.Is(err, errVersion) && len(b) >= helloHeader {
 				t.Fatal(err)
 			}
 			return
 		}
-		if again := appendHello(nil, i); string(again) != string(b) {
+		if again := h.encode(); !bytes.Equal(again, b[:len(b)-r.Len()]) {
 			t.Fatalf("%x parses and encodes to %x", b, again)
-		}
-	})
-}
-
-// FuzzGuard passes arbitrary library messages to the guard. Those that it accepts must have the one
-// valid form.
-func FuzzGuard(f *testing.F) {
-	whole, _ := frameMessage([]byte("frame"))
-	for _, m := range []*remote.RemoteMessage{connectRequest(), whole, {}} {
-		b, err := proto.Marshal(m)
-		if err != nil {
-			f.Fatal(err)
-		}
-		f.Add(b)
-	}
-	f.Fuzz(func(t *testing.T, b []byte) {
-		m := new(remote.RemoteMessage)
-		if proto.Unmarshal(b, m) != nil {
-			return
-		}
-		g := guard{connected: true}
-		if err := g.pass(m); err != nil {
-			if !errors.Is(err, errNotPermitted) {
-				t.Fatal(err)
-			}
-			return
-		}
-		for _, e := range m.GetMessageBatch().GetEnvelopes() {
-			frame, err := remote.Deserialize(e.MessageData, m.GetMessageBatch().TypeNames[e.TypeId], e.SerializerId)
-			if err != nil {
-				t.Fatal(err)
-			}
-			if n := len(frame.(interface{ GetValue() []byte }).GetValue()); n > MaxFrame {
-				t.Fatalf("a frame of %d bytes passed", n)
-			}
-			_, _ = m.GetMessageBatch().Targets[e.Target], m.GetMessageBatch().Senders[e.Sender-1]
 		}
 	})
 }

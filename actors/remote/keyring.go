@@ -144,6 +144,7 @@ func (k *keyring) verifyAt(now time.Time, chain []*x509.Certificate, use x509.Ex
 func (k *keyring) serverTLS() *tls.Config {
 	c := k.baseTLS()
 	c.ClientAuth = tls.RequireAnyClientCert // VerifyConnection checks it against the current secrets
+	c.GetConfigForClient = func(h *tls.ClientHelloInfo) (*tls.Config, error) { return nil, checkProtocols(h.SupportedProtos) }
 	c.GetCertificate = func(*tls.ClientHelloInfo) (*tls.Certificate, error) { return k.certificate() }
 	c.VerifyConnection = func(s tls.ConnectionState) error {
 		return k.verify(s.PeerCertificates, x509.ExtKeyUsageClientAuth, "")
@@ -163,7 +164,10 @@ func (k *keyring) clientTLS(host string) *tls.Config {
 }
 
 // baseTLS disables session tickets, because a resumed session would outlive the secret that it
-// began under.
+// began under. Records have their full size from the start, because a frame is used only once it is whole.
 func (k *keyring) baseTLS() *tls.Config {
-	return &tls.Config{MinVersion: tls.VersionTLS13, SessionTicketsDisabled: true, Time: k.now}
+	return &tls.Config{
+		MinVersion: tls.VersionTLS13, NextProtos: []string{protocolName}, Time: k.now,
+		SessionTicketsDisabled: true, DynamicRecordSizingDisabled: true,
+	}
 }

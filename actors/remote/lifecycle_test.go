@@ -8,6 +8,7 @@ import (
 	"errors"
 	"math/rand/v2"
 	"net"
+	"runtime"
 	"strings"
 	"sync"
 	"sync/atomic"
@@ -15,7 +16,6 @@ import (
 	"time"
 
 	"troupe/partitions/id"
-	"troupe/simulation/testenv"
 )
 
 // TestLargestFrames checks that frames of the max size arrive whole, and that one more byte is
@@ -33,7 +33,7 @@ func TestLargestFrames(t *testing.T) {
 	}
 }
 
-// TestManyLargeFrames has more large frames in flight than fit in one gRPC message.
+// TestManyLargeFrames has more large frames in flight than the kernel buffers.
 func TestManyLargeFrames(t *testing.T) {
 	p := newPair(t, func(o *Options) { o.PeerBytes = 40 * charge(MaxFrame) })
 	for i := range uint64(40) {
@@ -56,11 +56,7 @@ func TestEmptyFrame(t *testing.T) {
 
 // TestFarewell has a broker leave gracefully. No warning is logged, then or while it is away.
 func TestFarewell(t *testing.T) {
-	var minutes atomic.Int64 // no pause between attempts
-	p := newPair(t, func(o *Options) {
-		o.Left = func(n id.Node) bool { return n == 2 }
-		o.Now = func() time.Time { return time.Now().Add(time.Duration(minutes.Add(1)) * time.Minute) }
-	})
+	p := newPair(t, withoutBackoff(), func(o *Options) { o.Left = func(n id.Node) bool { return n == 2 } })
 	p.b.Close()
 	p.a.log.says(t, "peer left", "node 0000000000000002")
 	for range 3 {
@@ -184,9 +180,7 @@ func (b *broker) dialedTo(n id.Node) *dialedLink {
 	b.mu.RLock()
 	p := b.peers[n]
 	b.mu.RUnlock()
-	p.mu.Lock()
-	defer p.mu.Unlock()
-	return p.dialed
+	return p.current()
 }
 
 // TestCertificateIsRenewed lets a year pass, week by week.
@@ -233,11 +227,7 @@ func TestPeerRestarts(t *testing.T) {
 func TestAnswersLost(t *testing.T) {
 	p := newPair(t)
 	p.a.reaches(t, reached{2, true})
-	back := p.b.peers[1]
-	back.mu.Lock()
-	d := back.dialed
-	back.mu.Unlock()
-	d.end(errBroken)
+	p.b.dialedTo(1).end(errBroken)
 	p.a.reaches(t, reached{2, false})
 	p.a.reaches(t, reached{2, true})
 	p.undisturbed(t)
@@ -317,56 +307,28 @@ func TestBudget(t *testing.T) {
 	conn.Close()
 	p.a.reaches(t, reached{mutely, false})
 	p.a.fails(t, mutely)
-	if n := p.a.peers[mutely].held(); n != 0 {
+	if n := p.a.Queued(mutely); n != 0 {
 		t.Errorf("%d bytes are still held for a peer without a link", n)
 	}
 }
 
 // TestAttemptsLeaveNothing repeatedly tries to reach a peer that is gone.
 func TestAttemptsLeaveNothing(t *testing.T) {
-	testenv.Long(t)
-	var minutes atomic.Int64 // no pause between attempts
-	p := newPair(t, func(o *Options) {
-		o.Now = func() time.Time { return time.Now().Add(time.Duration(minutes.Add(1)) * time.Minute) }
-	})
+	p := newPair(t, withoutBackoff())
 	p.b.Close()
-	p.a.fails(t, 2)
+	p.a.reaches(t, reached{2, false})
+	resident := runtime.NumGoroutine()
 	for range 100 {
 		p.a.fails(t, 2)
 	}
 	poll := time.NewTicker(10 * time.Millisecond)
 	defer poll.Stop()
-	resident := p.open(t, 3).processes() // of a link that has sent nothing
-	for range 2000 {
-		if p.a.processes() <= resident {
-			break
-		}
+	for i := 0; i < 2000 && runtime.NumGoroutine() > resident; i++ {
 		<-poll.C
 	}
-	left := 0
-	p.a.dialed.Range(func(any, any) bool { left++; return true })
-	if n := p.a.processes(); n > resident || left > 0 {
-		t.Errorf("100 attempts left %d processes, of %d, and %d dialed links", n, resident, left)
+	if n, left := runtime.NumGoroutine(), len(p.a.dialedLinks()); n > resident || left > 0 {
+		t.Errorf("100 attempts left %d goroutines, of %d, and %d dialed links", n, resident, left)
 	}
-}
-
-// processes counts the entries in the process registry of a link's actor system.
-func (l *Link) processes() (n int) {
-	for _, bucket := range l.system.ProcessRegistry.LocalPIDs.LocalPIDs {
-		n += bucket.Count()
-	}
-	return n
-}
-
-// TestSilentPeer checks the timeout for a peer that accepts connections and never responds.
-func TestSilentPeer(t *testing.T) {
-	testenv.Long(t)
-	p := newPair(t)
-	listenSilently(t, p)
-	p.a.Send(mutely, []byte("hello?"))
-	p.a.reaches(t, reached{mutely, false})
-	p.a.log.says(t, "no answer", mutely.String())
-	p.undisturbed(t)
 }
 
 const mutely id.Node = 6
@@ -383,19 +345,10 @@ func listenSilently(t *testing.T, p *pair) net.Listener {
 	return l
 }
 
-func (p *peer) held() int {
-	p.mu.Lock()
-	defer p.mu.Unlock()
-	if p.dialed == nil {
-		return 0
-	}
-	return p.dialed.bytes
-}
-
 // TestSlowReceiverHoldsPeersBack blocks Receive: the sender's budget fills, and nothing grows without bound.
 func TestSlowReceiverHoldsPeersBack(t *testing.T) {
 	w := newDirectory()
-	a := w.open(t, 1, func(o *Options) { o.PeerBytes = 2 * charge(MaxFrame) })
+	a := w.open(t, 1, func(o *Options) { o.PeerBytes, o.timeouts = 2*charge(MaxFrame), patient })
 	gate := make(chan struct{})
 	var got atomic.Int64
 	w.open(t, 2, func(o *Options) {
@@ -416,7 +369,8 @@ func TestSlowReceiverHoldsPeersBack(t *testing.T) {
 			t.Fatalf("%d MiB were taken for a peer that handles nothing", taken)
 		}
 	}
-	if limit := (2*windowBytes + mergedFrames*size + 2*MaxFrame) / size * 2; taken > limit {
+	const kernelBytes = 40 << 20 // Linux's default limits for both ends
+	if limit := (a.options.PeerBytes + kernelBytes + 2*size) / size; taken > limit {
 		t.Errorf("%d MiB are under way, expected below %d", taken, limit)
 	}
 	close(gate)
@@ -489,7 +443,7 @@ func TestListenEverywhere(t *testing.T) {
 	}
 }
 
-// TestPortTaken checks that a port in use gives an error, not the library's panic.
+// TestPortTaken checks that a port in use gives an error.
 func TestPortTaken(t *testing.T) {
 	w := newDirectory()
 	a := w.open(t, 1)

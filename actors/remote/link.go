@@ -1,34 +1,32 @@
 package remote
 
 import (
+	"context"
 	"fmt"
 	"log/slog"
 	"net"
 	"sync"
-	"sync/atomic"
 	"time"
-
-	"github.com/asynkron/protoactor-go/actor"
-	"github.com/asynkron/protoactor-go/remote"
 
 	"troupe/partitions/id"
 )
 
 // Link is one broker's end of the links to all others.
 type Link struct {
-	options   Options
-	log       *slog.Logger
-	now       func() time.Time
-	keys      *keyring
-	transport *transport
-	known     *knownPeers
-	peerLog   *peerLog
-	system    *actor.ActorSystem // private, so that a peer can address nothing but the receiver
-	remote    *remote.Remote
-	receiver  *actor.PID
-	ended     chan struct{}
-	numbers   atomic.Uint64 // of streams and dialed links
-	dialed    sync.Map      // key to *dialedLink, until they end
+	options  Options
+	log      *slog.Logger
+	now      func() time.Time
+	keys     *keyring
+	known    *knownPeers
+	peerLog  *peerLog
+	listener *net.TCPListener
+	inbound  inboundSet
+	receiver *receiver
+
+	closing context.Context // done once Close has ended the dialed links
+	stop    context.CancelFunc
+	running sync.WaitGroup // the goroutines of the listener and of all connections
+	close   sync.Once
 
 	mu     sync.RWMutex // held for reading while a frame is queued
 	closed bool
@@ -38,35 +36,30 @@ type Link struct {
 // Open starts listening for other brokers. It returns ErrOptions, ErrUnsecured, or an error from
 // binding the port.
 func Open(o Options) (*Link, error) {
-	host, port, err := o.complete()
-	if err != nil {
+	if err := o.complete(); err != nil {
 		return nil, err
 	}
 	l := &Link{
 		options: o, log: o.Log, now: o.Now, keys: &keyring{self: o.Identity, now: o.Now},
 		known:   &knownPeers{self: o.Identity, remember: o.Remember, lastSeen: map[id.Node]Identity{}},
 		peerLog: &peerLog{log: o.Log, now: o.Now, throttles: map[logKey]*logThrottle{}},
-		ended:   make(chan struct{}),
+		inbound: inboundSet{open: map[*socket]*secureConn{}, handshakes: map[string]int{}},
 		peers:   map[id.Node]*peer{},
 	}
 	for _, i := range o.Met {
 		l.known.lastSeen[i.Node] = i
 	}
-	l.transport = &transport{
-		keys: l.keys, peerLog: l.peerLog, host: l.hostDialed, failed: l.connectionFailed,
-		accepting: make(chan struct{}), handshakes: map[string]int{}, open: map[*secureConn]struct{}{},
-	}
 	if err := l.loadKeys(); err != nil {
 		return nil, err
 	}
-	l.system = actor.NewActorSystem(actor.WithLoggerFactory(func(*actor.ActorSystem) *slog.Logger { return libraryLog(o.Log) }))
-	if err := l.start(host, port); err != nil {
-		return nil, err
+	listener, err := net.Listen("tcp", o.Listen)
+	if err != nil {
+		return nil, fmt.Errorf("remote: cannot listen on %s: %w; check whether another broker is using the port",
+			o.Listen, err)
 	}
-	if err := l.awaitListener(); err != nil {
-		l.Close()
-		return nil, err
-	}
+	l.listener, l.receiver = listener.(*net.TCPListener), newReceiver(l)
+	l.closing, l.stop = context.WithCancel(context.Background())
+	l.running.Go(l.accept)
 	l.log.Info("listening for peers", "address", l.Addr(), "advertised", o.Advertise, "encrypted", l.keys.secured())
 	return l, nil
 }
@@ -81,56 +74,8 @@ func (l *Link) loadKeys() error {
 	return nil
 }
 
-// start starts listening. The library panics if it cannot bind the port.
-func (l *Link) start(host string, port int) (err error) {
-	defer func() {
-		if r := recover(); r != nil {
-			l.system.Shutdown()
-			err = fmt.Errorf("remote: cannot listen on %s: %v; check whether another broker is using the port",
-				l.options.Listen, r)
-		}
-	}()
-	if host == "" || net.ParseIP(host) != nil && net.ParseIP(host).To4() == nil {
-		host = "[" + host + "]" // the library joins host and port by a colon
-	}
-	l.remote = remote.NewRemote(l.system, remote.Configure(host, port,
-		remote.WithServerOptions(l.serverOptions()...),
-		remote.WithDialOptions(l.dialOptions()...),
-		remote.WithEndpointWriterBatchSize(mergedFrames),
-		remote.WithEndpointWriterQueueSize(queueFrames),
-		remote.WithEndpointManagerQueueSize(queueFrames),
-		oneAttempt))
-	r := &receiver{
-		link: l, streams: map[string]*inbound{}, newest: map[id.Node]*inbound{}, bulk: map[id.Node]*inbound{},
-		up: map[id.Node]bool{}, closed: map[id.Node]bool{}, turns: map[id.Node]*sync.Mutex{}, ended: l.ended,
-	}
-	props := actor.PropsFromFunc(r.Receive, actor.WithMailbox(func() actor.Mailbox { return &inlineMailbox{receiver: r} }))
-	l.receiver, err = l.system.Root.SpawnNamed(props, receiverName)
-	if err != nil {
-		return err
-	}
-	l.remote.Start() // peers can connect from here on
-	return nil
-}
-
-// awaitListener waits until the server accepts connections. The library starts it on another
-// goroutine, and a link that is closed before then would leave the port in use for a while.
-func (l *Link) awaitListener() error {
-	conn, err := net.DialTimeout("tcp", l.Addr(), connectTimeout)
-	if err == nil {
-		defer conn.Close()
-		select {
-		case <-l.transport.accepting:
-			return nil
-		case <-time.After(connectTimeout):
-			err = errTimeout
-		}
-	}
-	return fmt.Errorf("remote: the peer listener at %s is not responding: %w", l.Addr(), err)
-}
-
 // Addr returns the listen address, with the port that was chosen.
-func (l *Link) Addr() string { return l.system.Address() }
+func (l *Link) Addr() string { return l.listener.Addr().String() }
 
 // Send queues a frame for a node. The frame must not be modified afterwards. Send never blocks, and
 // the frames of one caller arrive in order.
@@ -138,24 +83,24 @@ func (l *Link) Addr() string { return l.system.Address() }
 // It returns false if the frame is too large, the node's address is unknown, the next connection
 // attempt is not due yet, the peer's budget is exhausted, or the link is closed. true does not
 // guarantee delivery.
-func (l *Link) Send(to id.Node, frame []byte) bool { return l.SendParts(to, [][]byte{frame}) }
+func (l *Link) Send(to id.Node, frame []byte) bool {
+	return l.send(to, queuedFrame{parts: [][]byte{frame}}, (*peer).send)
+}
 
 // SendParts is like Send for the frame that is the concatenation of parts. It does not copy them:
-// neither the slice nor the bytes may be changed afterwards.
+// neither the slice nor the bytes may be changed afterwards. If the connection is idle, the caller makes
+// the system call, so it should merge small messages into one frame.
 func (l *Link) SendParts(to id.Node, parts [][]byte) bool { return l.SendLeased(to, parts, nil) }
 
 // SendLeased is like SendParts. Unless release is nil, the link calls it at most once, on any
-// goroutine, and does not read the parts afterwards. It need not call it for a frame that is lost.
+// goroutine, and does not read the parts afterwards. It need not call it for a frame that is lost. release
+// must not use the link.
 func (l *Link) SendLeased(to id.Node, parts [][]byte, release func()) bool {
-	return l.send(to, parts, release, (*peer).send)
+	return l.send(to, queuedFrame{parts: parts, release: release, eager: true}, (*peer).send)
 }
 
-func (l *Link) send(to id.Node, parts [][]byte, release func(), queue func(*peer, queuedFrame) bool) bool {
-	frame := queuedFrame{parts: parts}
-	if release != nil {
-		frame.lease = &frameLease{release: release}
-	}
-	for _, part := range parts {
+func (l *Link) send(to id.Node, frame queuedFrame, queue func(*peer, queuedFrame) bool) bool {
+	for _, part := range frame.parts {
 		frame.size += len(part)
 	}
 	if frame.size > MaxFrame || to == l.options.Identity.Node || to == 0 {
@@ -241,25 +186,43 @@ func (l *Link) SetCertificates(c Certificates) error {
 	return nil
 }
 
-func (l *Link) notifyReceiver(m any) { l.system.Root.Send(l.receiver, m) }
-
-// Close ends all links, and returns once the port is free and Receive is no longer called. It must
-// not be called from Receive or Reachable.
-func (l *Link) Close() {
-	l.mu.Lock()
-	wasClosed := l.closed
-	l.closed = true
-	l.mu.Unlock()
-	if wasClosed {
-		<-l.ended
-		return
+// closeUntrusted ends the connections whose peer is no longer trusted.
+func (l *Link) closeUntrusted() {
+	l.inbound.closeUntrusted(l.keys)
+	for _, d := range l.dialedLinks() {
+		if d.untrusted() {
+			d.end(errWithdrawn)
+		}
 	}
-	l.dialed.Range(func(_, o any) bool {
-		o.(*dialedLink).end(errReplaced)
-		return true
+}
+
+// dialedLinks returns the links and attempts that have not ended.
+func (l *Link) dialedLinks() (all []*dialedLink) {
+	l.mu.RLock()
+	defer l.mu.RUnlock()
+	for _, p := range l.peers {
+		for _, d := range [...]*dialedLink{p.current(), p.bulk.current()} {
+			if d != nil {
+				all = append(all, d)
+			}
+		}
+	}
+	return all
+}
+
+// Close ends all links, and returns once the port is free and no callback is called any more. It must
+// not be called from a callback.
+func (l *Link) Close() {
+	l.close.Do(func() {
+		l.mu.Lock()
+		l.closed = true
+		l.mu.Unlock()
+		l.listener.Close() // first, so that a peer's probe is refused
+		for _, d := range l.dialedLinks() {
+			d.end(errReplaced)
+		}
+		l.stop()
+		l.running.Wait()
+		l.receiver.end()
 	})
-	l.remote.Shutdown(false)
-	l.system.Root.Stop(l.receiver)
-	<-l.ended
-	l.system.Shutdown()
 }

@@ -8,7 +8,6 @@ import (
 	"time"
 
 	"troupe/partitions/id"
-	"troupe/simulation/testenv"
 )
 
 const testCluster = 0xC1
@@ -23,6 +22,12 @@ type broker struct {
 	// repeated has the frames that were sent to this broker more than once. Duplicates may arrive
 	// at any time.
 	repeated map[string]bool
+}
+
+// reached is a call of Reachable.
+type reached struct {
+	node id.Node
+	up   bool
 }
 
 type received struct {
@@ -53,13 +58,6 @@ func (w *directory) move(n id.Node, address string) {
 
 // open opens a broker on a free port of loopback, and makes its address known.
 func (w *directory) open(t testing.TB, n id.Node, change ...func(*Options)) *broker {
-	t.Helper()
-	testenv.NoRace(t, "two links in one process race for gRPC's logger: see TestBesideAnotherProcess")
-	return w.openAlone(t, n, change...)
-}
-
-// openAlone is open for the only link of this process.
-func (w *directory) openAlone(t testing.TB, n id.Node, change ...func(*Options)) *broker {
 	t.Helper()
 	b := &broker{node: n, frames: make(chan received, 1<<16), reach: make(chan reached, 1<<10), log: newMemory(),
 		repeated: map[string]bool{}}

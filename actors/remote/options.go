@@ -1,6 +1,7 @@
 package remote
 
 import (
+	"cmp"
 	"errors"
 	"fmt"
 	"log/slog"
@@ -39,7 +40,8 @@ type Options struct {
 	// a copied data directory that claims to be a later start of a live broker. It must not block.
 	// If it is nil, any start later than those already seen is accepted.
 	Admit func(Identity) error
-	// CheckVersion returns an error for a node whose version is too old for this broker. It must not block,
+	// CheckVersion returns an error for a node that is known to use an older protocol. It is called before
+	// a dialer's handshake, which such a node would end without a reason on a plain link. It must not block,
 	// and may be nil.
 	CheckVersion func(id.Node) error
 	// CheckStart returns an error for a peer that runs on an outdated data directory. That peer's
@@ -60,8 +62,7 @@ type Options struct {
 	// Refused is called for each handshake that fails for a RefusalCause. It must not block, and may be nil.
 	Refused func(Refusal)
 	// Receive is called for each frame from an authenticated peer, in the order in which that peer
-	// sent them. It may keep the frame. It must not block, because the frames of all peers pass
-	// through it one at a time, unless ConcurrentPeers is set.
+	// sent them. It may keep the frame. It must not block. It runs for different peers at once.
 	Receive func(from id.Node, frame []byte)
 	// Reachable is called with true when this broker's link to a node comes up, and with false when
 	// it ends or cannot be established, in which case queued frames may be lost. If the node's link
@@ -73,38 +74,39 @@ type Options struct {
 	PeerBytes int
 	Log       *slog.Logger     // nil: nothing is logged
 	Now       func() time.Time // nil: the system's clock
-	// ConcurrentPeers lets Receive run for different peers at once.
-	ConcurrentPeers bool
 	// Crashed is called, perhaps repeatedly, when a node's process seems to have ended: see crash.go. It
 	// is called like Reachable, and may be nil.
 	Crashed func(node id.Node)
+
+	timeouts timeouts // zero: defaultTimeouts
 }
 
 // complete validates the options and fills in defaults.
-func (o *Options) complete() (host string, port int, err error) {
+func (o *Options) complete() error {
 	if !o.Identity.complete() || o.Address == nil || o.Receive == nil {
-		return "", 0, fmt.Errorf("cluster, node, incarnation, Address and Receive are required: %w", ErrOptions)
+		return fmt.Errorf("cluster, node, incarnation, Address and Receive are required: %w", ErrOptions)
 	}
-	host, number, err := net.SplitHostPort(o.Listen)
+	_, port, err := net.SplitHostPort(o.Listen)
 	if err == nil {
-		port, err = strconv.Atoi(number)
+		_, err = strconv.ParseUint(port, 10, 16)
 	}
-	if err != nil || port < 0 || port > 65535 {
-		return "", 0, fmt.Errorf("invalid listen address %q: must be HOST:PORT: %w", o.Listen, ErrOptions)
+	if err != nil {
+		return fmt.Errorf("invalid listen address %q: must be HOST:PORT: %w", o.Listen, ErrOptions)
 	}
 	if o.Certificates != nil && len(o.Secrets) > 0 {
-		return "", 0, fmt.Errorf("use either a cluster secret or certificates, not both: %w", ErrOptions)
+		return fmt.Errorf("use either a cluster secret or certificates, not both: %w", ErrOptions)
 	}
 	if o.Certificates == nil && len(o.Secrets) == 0 && !isLoopback(o.Listen) {
-		return "", 0, fmt.Errorf("%s is reachable from other machines: %w", o.Listen, ErrUnsecured)
+		return fmt.Errorf("%s is reachable from other machines: %w", o.Listen, ErrUnsecured)
 	}
 	if o.PeerBytes == 0 {
 		o.PeerBytes = DefaultPeerBytes
 	}
 	if o.PeerBytes < charge(MaxFrame) {
-		return "", 0, fmt.Errorf("the peer buffer of %d bytes is too small: the largest frame needs %d: %w",
+		return fmt.Errorf("the peer buffer of %d bytes is too small: the largest frame needs %d: %w",
 			o.PeerBytes, charge(MaxFrame), ErrOptions)
 	}
+	o.timeouts = cmp.Or(o.timeouts, defaultTimeouts)
 	if o.Log == nil {
 		o.Log = slog.New(slog.DiscardHandler)
 	}
@@ -135,5 +137,5 @@ func (o *Options) complete() (host string, port int, err error) {
 	if o.Reachable == nil {
 		o.Reachable = func(id.Node, bool) {}
 	}
-	return host, port, nil
+	return nil
 }

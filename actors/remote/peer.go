@@ -1,18 +1,14 @@
 package remote
 
 import (
-	"fmt"
+	"context"
 	"sync"
 	"time"
-
-	"github.com/asynkron/protoactor-go/actor"
 
 	"troupe/partitions/id"
 )
 
 const (
-	// connectTimeout limits the time from dialing to the end of the handshake.
-	connectTimeout = 5 * time.Second
 	// The backoff after a link fails doubles from minBackoff to maxBackoff. It is reset by a link
 	// that stays up for longer than stableLink.
 	minBackoff = 50 * time.Millisecond
@@ -45,22 +41,36 @@ func (p *peer) send(frame queuedFrame) bool {
 // offer is like send. linked is false if there is no link, and none can start now.
 func (p *peer) offer(frame queuedFrame) (queued, linked bool) {
 	p.mu.Lock()
-	defer p.mu.Unlock()
 	if p.dialed == nil && !p.begin() {
+		p.mu.Unlock()
 		return false, false
 	}
 	d := p.dialed
+	if frame.eager && frame.size <= maxEagerBytes && !d.writing {
+		d.writing = true
+		p.mu.Unlock()
+		d.writeEagerly(frame)
+		return true, true
+	}
+	defer p.mu.Unlock()
 	n := charge(frame.size)
 	if d.bytes+n > p.link.options.PeerBytes {
 		return false, true
 	}
 	d.waiting = append(d.waiting, frame)
 	d.bytes += n
-	d.wakeWriter()
+	d.wakeWriterLocked()
 	return true, true
 }
 
-// begin creates a dialedLink, and has the library dial it. The caller holds p.mu.
+// current returns the link or the attempt, or nil if there is none.
+func (p *peer) current() *dialedLink {
+	p.mu.Lock()
+	defer p.mu.Unlock()
+	return p.dialed
+}
+
+// begin starts a dialedLink. The caller holds p.mu, and keeps the Link from closing.
 func (p *peer) begin() bool {
 	if p.link.now().Before(p.retry) {
 		return false
@@ -69,11 +79,10 @@ func (p *peer) begin() bool {
 	if !known {
 		return false
 	}
-	d := &dialedLink{to: p, key: fmt.Sprintf("%v-%d", p.node, p.link.numbers.Add(1)), address: address}
-	d.wake = make(chan struct{}, 1)
-	p.link.dialed.Store(d.key, d)
+	ctx, cancel := context.WithCancelCause(context.Background())
+	d := &dialedLink{to: p, address: address, cancel: cancel, wake: make(chan struct{}, 1), writing: true}
 	p.dialed = d
-	p.link.system.Root.Send(actor.NewPID(d.key, receiverName), placeholder)
+	p.link.running.Go(func() { d.run(ctx) })
 	return true
 }
 

@@ -51,8 +51,8 @@ var nextSteps = []struct {
 		"correct --join, or start the broker with an empty data directory"},
 	{errEpoch, "another epoch", "a recovery of the cluster's metadata started a new catalog epoch; stop the broker " +
 		"that has the lower epoch, and run `troupe cluster adopt` on its data directory"},
-	{errVersion, "incompatible version", "upgrade the older broker as UPGRADING.md describes; " +
-		"`troupe cluster status` shows the versions"},
+	{errVersion, "incompatible version", "stop all brokers, and start them with one version, as UPGRADING.md " +
+		"describes; `troupe cluster status` shows the versions. If the remote host is not a broker, block it from this port"},
 	{errHandshake, "no handshake", "if the remote host is not a broker, block it from this port"},
 	{errImpostor, "false name", "give each broker a separate certificate; if the remote host is not one of your " +
 		"brokers, rotate the cluster secret"},

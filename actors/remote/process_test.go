@@ -12,9 +12,6 @@ import (
 	"testing"
 	"time"
 
-	"google.golang.org/grpc/codes"
-	"google.golang.org/grpc/status"
-
 	"troupe/partitions/id"
 )
 
@@ -94,11 +91,10 @@ func startPeer(t *testing.T, of *broker, address string, incarnation int) (at st
 }
 
 // TestBesideAnotherProcess links to a broker in a process of its own, which is killed with SIGKILL and started again, while a
-// stranger misbehaves and secrets change. It is the one test that runs under the race detector: the library's Start replaces
-// gRPC's logger, which every other link of its process reads.
+// stranger misbehaves and secrets change.
 func TestBesideAnotherProcess(t *testing.T) {
 	w := newDirectory()
-	a := w.openAlone(t, 1, withSecrets(first))
+	a := w.open(t, 1, withSecrets(first))
 	at, kill := startPeer(t, a, "127.0.0.1:0", 1)
 	w.move(peerNode, at)
 	echo := func(n uint64, size int) {
@@ -127,13 +123,9 @@ func TestBesideAnotherProcess(t *testing.T) {
 		_, kill = startPeer(t, a, at, int(i)+2)
 		echo(2000+i, MaxFrame)
 
-		s := dial(t, a.Addr(), credentialsOf(t, guest, first)).stream(t, helloOf(guest))
-		m, b := frameMessage([]byte("frame"))
-		b.Envelopes[0].Target = 7
-		_, _ = s.Send(connectRequest()), s.Send(m) // it may end at any of them
-		if err := streamError(s); status.Code(err) != codes.PermissionDenied {
-			t.Errorf("a bad index ends with %v", err)
-		}
+		s := dial(t, a.Addr(), credentialsOf(t, guest, first)).join(t, guest)
+		s.send("no length")
+		s.ends(t)
 	}
 	for i, step := range [][]string{{first, second}, {second, first}, {second}} {
 		if err := a.SetSecrets(secrets(step...)); err != nil {

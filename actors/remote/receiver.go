@@ -2,105 +2,144 @@ package remote
 
 import (
 	"sync"
-
-	"github.com/asynkron/protoactor-go/actor"
-	"google.golang.org/protobuf/types/known/wrapperspb"
+	"sync/atomic"
 
 	"troupe/partitions/id"
 )
 
-// receiver is the only actor that links can reach. It calls Reachable, and decides which frames are
-// delivered. Their streams call Receive outside the actor, so that parsing is not limited to one core.
+// receiver calls Reachable and Crashed, and decides which frames are delivered. Each connection calls
+// Receive on its own goroutine, so that parsing is not limited to one core.
 //
-// Invariants: only the frames of each node's newest stream of each kind are delivered. A stream
-// arrives before its frames and departs after them. Any other message waits for the deliveries of
-// all earlier frames.
+// Invariants: only the frames of each node's newest connection of each kind are delivered. Events are
+// handled one at a time, in order, and never during a delivery. A frame is delivered after all events
+// that were posted before it.
 type receiver struct {
-	link    *Link
-	streams map[string]*inbound // by name
-	newest  map[id.Node]*inbound
-	bulk    map[id.Node]*inbound // the newest bulk streams
-	up      map[id.Node]bool     // as last passed to Reachable
-	closed  map[id.Node]bool     // its port has refused a connection, and it has not connected since
-	ended   chan struct{}        // closed when it has stopped
+	link *Link
 
-	turns      map[id.Node]*sync.Mutex // held during Receive; all share node 0's without ConcurrentPeers
-	accepted   delivery                // of the current frame, until the mailbox takes it
-	deliveries sync.WaitGroup          // those that are accepted and have not ended
+	// Events are posted under locks that the callbacks may take, so they are queued.
+	mu      sync.Mutex
+	events  []func()
+	pending atomic.Bool // events is not empty
+
+	gate   sync.RWMutex // held for reading during a delivery; guards the fields below
+	newest map[id.Node]*inbound
+	bulk   map[id.Node]*inbound    // the newest bulk connections
+	up     map[id.Node]bool        // as last passed to Reachable
+	closed map[id.Node]bool        // its port has refused a connection, and it has not connected since
+	turns  map[id.Node]*sync.Mutex // held during Receive
+	ended  bool                    // no more events are handled
 }
 
-// delivery is a pending call of Receive. The zero value is a discarded frame.
-type delivery struct {
-	from  id.Node
-	frame []byte
-	turn  *sync.Mutex
-}
-
-// Messages from the streams to the receiver.
-type (
-	arrived  struct{ in *inbound }
-	departed struct{ in *inbound }
-	reached  struct {
-		node id.Node
-		up   bool
+func newReceiver(l *Link) *receiver {
+	return &receiver{
+		link: l, newest: map[id.Node]*inbound{}, bulk: map[id.Node]*inbound{},
+		up: map[id.Node]bool{}, closed: map[id.Node]bool{}, turns: map[id.Node]*sync.Mutex{},
 	}
-)
+}
 
-func (r *receiver) Receive(c actor.Context) {
-	if m, ok := c.Message().(*wrapperspb.BytesValue); ok {
-		r.accepted = r.accept(c.Sender(), m.Value)
+// post queues an event, which runs with the gate locked.
+func (r *receiver) post(event func()) {
+	r.mu.Lock()
+	defer r.mu.Unlock()
+	r.events = append(r.events, event)
+	if !r.pending.Swap(true) {
+		go r.handleEvents()
+	}
+}
+
+func (r *receiver) handleEvents() {
+	r.gate.Lock()
+	defer r.gate.Unlock()
+	r.mu.Lock()
+	events := r.events
+	r.events = nil
+	r.pending.Store(false)
+	r.mu.Unlock()
+	for _, event := range events {
+		if !r.ended {
+			event()
+		}
+	}
+}
+
+// end handles the events that were posted, and no later ones.
+func (r *receiver) end() {
+	r.post(func() { r.ended = true })
+	r.handleEvents()
+}
+
+// deliver passes a frame to Receive, unless a newer connection from its node has arrived.
+func (r *receiver) deliver(in *inbound, frame []byte) {
+	if r.pending.Load() {
+		r.handleEvents()
+	}
+	r.gate.RLock()
+	defer r.gate.RUnlock()
+	if !in.current {
 		return
 	}
-	r.deliveries.Wait()
-	switch m := c.Message().(type) {
-	case arrived:
-		r.arrive(m.in)
-	case departed:
-		delete(r.streams, m.in.name.Id)
-		if r.bulk[m.in.peer.Node] == m.in {
-			delete(r.bulk, m.in.peer.Node)
-		}
-		if r.newest[m.in.peer.Node] == m.in {
-			delete(r.newest, m.in.peer.Node)
-			r.lost(m.in.peer.Node)
-			r.reportCrash(m.in.peer.Node)
-		}
-	case reached:
-		r.up[m.node] = m.up
-		r.safely(func() { r.link.options.Reachable(m.node, m.up) })
-		if m.up {
-			delete(r.closed, m.node)
-		}
-	case portClosed:
-		r.closed[m.node] = true
-		r.reportCrash(m.node)
-	case *actor.Stopped:
-		close(r.ended)
-	}
+	in.turn.Lock()
+	defer in.turn.Unlock()
+	r.safely(func() { r.link.options.Receive(in.peer.Node, frame) })
 }
 
-// arrive replaces a node's stream. An older instance of the node may have finished its handshake
+// arrive replaces a node's connection. An older instance of the node may have finished its handshake
 // first and still arrive last.
 func (r *receiver) arrive(in *inbound) {
-	r.streams[in.name.Id] = in
-	delete(r.closed, in.peer.Node)
-	if in.bulk {
-		r.arriveBulk(in)
+	node := in.peer.Node
+	delete(r.closed, node)
+	main, bulk := r.newest[node], r.bulk[node]
+	if in.before(main) || in.bulk && in.before(bulk) {
+		in.abort()
 		return
 	}
-	if bulk := r.bulk[in.peer.Node]; bulk != nil && bulk.peer.Incarnation < in.peer.Incarnation {
-		r.endBulk(in.peer.Node)
+	if r.turns[node] == nil {
+		r.turns[node] = new(sync.Mutex)
 	}
-	other := r.newest[in.peer.Node]
-	switch {
-	case other == nil:
-		r.newest[in.peer.Node] = in
-	case other.peer.Incarnation > in.peer.Incarnation:
-		in.abort()
-	default:
-		other.abort()
-		r.newest[in.peer.Node] = in
-		r.lost(in.peer.Node)
+	in.current, in.turn = true, r.turns[node]
+	if bulk != nil && (in.bulk || bulk.before(in)) {
+		bulk.supersede()
+		delete(r.bulk, node)
+	}
+	if in.bulk {
+		r.bulk[node] = in
+		return
+	}
+	r.newest[node] = in
+	if main != nil {
+		main.supersede()
+		r.lost(node)
+	}
+}
+
+// before reports whether other exists, and comes from a later instance of the node.
+func (in *inbound) before(other *inbound) bool {
+	return other != nil && in.peer.Incarnation < other.peer.Incarnation
+}
+
+func (in *inbound) supersede() {
+	in.current = false
+	in.abort()
+}
+
+// depart forgets a connection that has ended.
+func (r *receiver) depart(in *inbound) {
+	switch node := in.peer.Node; in {
+	case r.bulk[node]:
+		delete(r.bulk, node)
+	case r.newest[node]:
+		delete(r.newest, node)
+		r.lost(node)
+		r.reportCrash(node)
+	}
+}
+
+// reached reports that this broker's own link to a node has come up or gone down.
+func (r *receiver) reached(node id.Node, up bool) {
+	r.up[node] = up
+	r.safely(func() { r.link.options.Reachable(node, up) })
+	if up {
+		delete(r.closed, node)
 	}
 }
 
@@ -113,40 +152,7 @@ func (r *receiver) lost(node id.Node) {
 	}
 }
 
-// accept returns a frame's delivery, unless a newer stream from its node has arrived.
-func (r *receiver) accept(name *actor.PID, value []byte) delivery {
-	in := r.streams[name.GetId()]
-	if in == nil {
-		return delivery{}
-	}
-	from, frame := in.peer.Node, in.frame(value)
-	if current := r.newest[from] == in || r.bulk[from] == in && len(frame) > 0; !current {
-		return delivery{}
-	}
-	var key id.Node
-	if r.link.options.ConcurrentPeers {
-		key = from
-	}
-	if r.turns[key] == nil {
-		r.turns[key] = new(sync.Mutex)
-	}
-	r.deliveries.Add(1)
-	return delivery{from: from, frame: frame, turn: r.turns[key]}
-}
-
-// deliver passes an accepted frame to Receive. It runs outside the actor.
-func (r *receiver) deliver(d delivery) {
-	if d.turn == nil {
-		return
-	}
-	defer r.deliveries.Done()
-	d.turn.Lock()
-	defer d.turn.Unlock()
-	r.safely(func() { r.link.options.Receive(d.from, d.frame) })
-}
-
-// safely runs a callback and recovers from a panic, which must not cost other peers' frames. The
-// library would silently restart this actor, and stop it after several panics.
+// safely runs a callback and recovers from a panic, which must not cost other peers' frames.
 func (r *receiver) safely(call func()) {
 	defer func() {
 		if p := recover(); p != nil {

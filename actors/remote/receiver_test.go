@@ -12,7 +12,6 @@ func TestPeersAreReceivedConcurrently(t *testing.T) {
 	a, b := w.open(t, 1), w.open(t, 2)
 	target := w.open(t, 3, func(o *Options) {
 		receive := o.Receive
-		o.ConcurrentPeers = true
 		o.Receive = func(from id.Node, frame []byte) {
 			if receive(from, frame); string(frame) == "slow" {
 				<-resume

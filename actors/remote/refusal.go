@@ -28,6 +28,7 @@ const (
 	PeerUntrusted                                  // its certificate is invalid for another reason
 	OwnCertificateRejected                         // TLS does not say why
 	PeerForeign                                    // its address is in use by a cluster with another secret or CA
+	PeerVersion                                    // it has no peer protocol in common with this broker
 )
 
 var (
@@ -68,6 +69,8 @@ func (l *Link) reportRefusal(node id.Node, err error) {
 		r.Cause = PeerUntrusted
 	case errors.Is(err, errOwnCertificate):
 		r.Cause = OwnCertificateRejected
+	case errors.Is(err, errVersion):
+		r.Cause = PeerVersion
 	}
 	if r.Cause != 0 && l.options.Refused != nil {
 		l.options.Refused(r)

@@ -144,7 +144,7 @@ var layers = []layer{
 	// It uses real sockets, clocks and goroutines, so the simulator replaces it. Only cmd connects
 	// it to actors.
 	{folder: "actors/remote", imports: []string{"partitions/id"},
-		libraries: []string{protoactor, "google.golang.org/grpc", "google.golang.org/protobuf"}},
+		libraries: []string{"golang.org/x/sys/unix"}},
 	// The server receives its protocols. Only its tests, which need one to talk to it, import the native one.
 	{folder: "gateway", libraries: []string{"golang.org/x/sys/unix"},
 		imports: []string{"partitions", "partitions/catalog", "partitions/sizing", "gateway/access", "gateway/protocol", "gateway/exchange", "gateway/internal/activity", "gateway/internal/handover", "gateway/internal/httpport", "gateway/internal/quota"},

@@ -34,9 +34,9 @@ func TestFirstLevel(t *testing.T) {
 	}
 }
 
-func TestPeersBelowTheMinimumLevelAreRefused(t *testing.T) {
+func TestPeersWithAnOlderProtocolAreRefused(t *testing.T) {
 	view := membership.NewView(1, []membership.Member{
-		{Node: 1}, {Node: 2, Level: catalog.MinLevel - 1}, {Node: 3, Level: catalog.MinLevel, HoldsLevel: true},
+		{Node: 1}, {Node: 2, Level: catalog.StreamsGroups}, {Node: 3, Level: catalog.SafeDefaults, HoldsLevel: true},
 	})
 	for node, refused := range map[id.Node]bool{1: true, 2: true, 3: false, 4: false} {
 		if err := checkVersion(view, node); (err != nil) != refused {

@@ -153,12 +153,11 @@ func (b *service) onNewerIncarnation(err error) {
 	}
 }
 
-// checkVersion returns an error for a broker that does not support catalog.MinLevel. It could not read this
-// one's frames, and the raise to that level does not wait for it while it is down.
+// checkVersion returns an error for a broker of a release that has no peer protocol in common with this one.
 func checkVersion(view *membership.View, n id.Node) error {
-	if m, found := view.Member(n); found && m.Level < catalog.MinLevel {
-		return fmt.Errorf("broker %v supports feature levels up to %d, but must support %d to work with this version",
-			n, max(m.Level, catalog.FirstLevel), catalog.MinLevel)
+	if m, found := view.Member(n); found && m.Level < catalog.SafeDefaults {
+		return fmt.Errorf("broker %v supports feature levels up to %d, and so uses an older peer protocol",
+			n, max(m.Level, catalog.FirstLevel))
 	}
 	return nil
 }
@@ -189,7 +188,6 @@ func (b *service) link(identity wal.Identity, cluster id.Cluster) error {
 			b.links.meter.Received(len(frame))
 			b.node.Receive(from, frame)
 		},
-		ConcurrentPeers: true,
 		Reachable: func(n id.Node, up bool) {
 			b.links.reachable(n, up)
 			if up {

@@ -1,0 +1,88 @@
+package remote
+
+import (
+	"crypto/tls"
+	"crypto/x509"
+	"errors"
+	"fmt"
+	"io"
+	"net"
+	"os"
+	"slices"
+	"time"
+)
+
+// secureConn is a connection on which the hellos can be exchanged, with what is known about its peer.
+type secureConn struct {
+	io.ReadWriter // TLS, or the socket itself on plain links
+	socket        *socket
+	chain         []*x509.Certificate // verified; empty on plain links
+	began         time.Time           // when chain was verified
+}
+
+// checkIdentity returns errImpostor if the certificate names a different broker than the peer
+// claims to be.
+func (c *secureConn) checkIdentity(i Identity) error {
+	if len(c.chain) == 0 {
+		return nil
+	}
+	cluster, node, named := namedBy(c.chain[0])
+	if named && (cluster != i.Cluster || node != i.Node) {
+		return fmt.Errorf("the peer claims to be broker %v of cluster %v, but its certificate is for broker %v of "+
+			"cluster %v: %w", i.Node, i.Cluster, node, cluster, errImpostor)
+	}
+	return nil
+}
+
+// secure performs the TLS handshake of an encrypted link. side is tls.Client or tls.Server.
+func (k *keyring) secure(s *socket, side func(net.Conn, *tls.Config) *tls.Conn, config *tls.Config) (*secureConn, error) {
+	if !k.secured() {
+		return &secureConn{ReadWriter: s, socket: s}, nil
+	}
+	conn := side(s, config)
+	if err := conn.Handshake(); err != nil {
+		return nil, err
+	}
+	return &secureConn{ReadWriter: conn, socket: s, chain: conn.ConnectionState().PeerCertificates, began: k.now()}, nil
+}
+
+// checkProtocols returns errVersion if a dialer offers only other protocols, for which package tls has no
+// error type.
+func checkProtocols(offered []string) error {
+	if slices.Contains(offered, protocolName) {
+		return nil
+	}
+	if len(offered) == 0 {
+		return fmt.Errorf("the remote process is not a Troupe broker: %w", errHandshake)
+	}
+	return fmt.Errorf("the peer offers the protocols %.20q, but this broker supports only %q: %w",
+		offered[:min(len(offered), 4)], protocolName, errVersion)
+}
+
+// noProtocol is the alert no_application_protocol (RFC 7301).
+const noProtocol = tls.AlertError(120)
+
+// classifyConnError wraps the error of a connection or its handshake in one that nextSteps knows.
+func classifyConnError(err error) error {
+	for _, s := range nextSteps {
+		if errors.Is(err, s.err) {
+			return markDates(err)
+		}
+	}
+	op, network := errors.AsType[*net.OpError](err)
+	alert := network && op.Op == "remote error" // how package tls wraps an alert from the other side
+	_, plain := errors.AsType[tls.RecordHeaderError](err)
+	switch {
+	case plain:
+		return fmt.Errorf("%w: %w", errPlain, err)
+	case alert && op.Err.Error() == noProtocol.Error():
+		return fmt.Errorf("the peer does not support the peer protocol %q: %w", protocolName, errVersion)
+	case alert: // TLS 1.3 reports this after the dialer's handshake has succeeded
+		return fmt.Errorf("%w: %w", errOwnCertificate, err)
+	case errors.Is(err, os.ErrDeadlineExceeded), network && op.Op == "dial" && op.Timeout():
+		return fmt.Errorf("%w: %w", errTimeout, err)
+	case network, errors.Is(err, io.EOF), errors.Is(err, io.ErrUnexpectedEOF):
+		return fmt.Errorf("%w: %w", errBroken, err)
+	}
+	return fmt.Errorf("%w: %w", errHandshake, err)
+}
