@@ -63,7 +63,10 @@ var plantedAmongSeveral = []bug{
 	},
 	{
 		name:    "a feature level that rises although a broker does not know it",
-		changes: []change{{"actors/planner/level.go", "case !in.available(n) || highestLevel(m, in.State.Level) >= l:", "case true:"}},
+		changes: []change{
+			{"actors/planner/level.go", "case m.Alive && max(m.Level, catalog.FirstLevel) < l:", "case false:"},
+			{"actors/planner/level.go", "case in.available(n) && highestLevel(m, in.State.Level) < l:", "case false:"},
+		},
 		found:   []string{"newer-met"},
 		nodes:   "3",
 	},

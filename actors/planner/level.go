@@ -50,15 +50,14 @@ func (in *Input) blockers(l id.Level) []string {
 		name := brokerName(n, m)
 		switch known := in.State.Nodes[n]; {
 		case known != nil && known.State == catalog.Gone:
-		case !in.available(n) && (known == nil || known.Level < l):
-			all = append(all, name+", which is down")
-		case !in.available(n) || highestLevel(m, in.State.Level) >= l:
-		case m.HoldsLevel && m.Level >= l:
-			all = append(all, name+", which has cluster.hold_feature_level=true")
-		default:
+		case m.Alive && max(m.Level, catalog.FirstLevel) < l: // also without a link, which its version may prevent
 			// Report the level, because two builds of one version can support different ones.
 			all = append(all, fmt.Sprintf("%s, which runs an older version that only supports feature levels up to %d",
 				name, max(m.Level, catalog.FirstLevel)))
+		case !in.available(n) && (known == nil || known.Level < l):
+			all = append(all, name+", which is down")
+		case in.available(n) && highestLevel(m, in.State.Level) < l:
+			all = append(all, name+", which has cluster.hold_feature_level=true")
 		}
 	}
 	return all

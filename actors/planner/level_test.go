@@ -60,3 +60,22 @@ func TestWhoHoldsALevelBack(t *testing.T) {
 		t.Error("a broker is enlisted that cannot follow the catalog")
 	}
 }
+
+// The catalog still has the level of the version that the broker ran before.
+func TestOlderBrokerWithoutALinkHoldsTheLevelBack(t *testing.T) {
+	const next = catalog.MinLevel + 1
+	w := newModelCluster(t, 1, 2, 3)
+	for n, m := range w.members {
+		m.Level = next
+		w.members[n] = m
+	}
+	w.settle()
+	older := w.members[3]
+	older.Level = catalog.MinLevel
+	w.members[3] = older
+	in := w.input()
+	in.Linked = func(n id.Node) bool { return n != 3 }
+	if behind := in.blockers(next); len(behind) != 1 || !strings.Contains(behind[0], "runs an older version") {
+		t.Errorf("held back by %q", behind)
+	}
+}
