@@ -12,6 +12,7 @@ import (
 	"troupe/actors/remote"
 	"troupe/cmd/troupe/metrics"
 	"troupe/cmd/troupe/terminal"
+	"troupe/gateway/tools/display"
 	"troupe/membership"
 	"troupe/partitions/catalog"
 	"troupe/partitions/id"
@@ -161,6 +162,24 @@ func checkVersion(view *membership.View, n id.Node) error {
 	}
 	return nil
 }
+
+// olderPeersReason returns a reason if brokers are running that checkVersion refuses, and otherwise "".
+func olderPeersReason(view *membership.View) string {
+	older := 0
+	for _, m := range view.Members() {
+		if m.Alive && checkVersion(view, m.Node) != nil {
+			older++
+		}
+	}
+	if older == 0 {
+		return ""
+	}
+	return fmt.Sprintf("this version cannot connect to the earlier release that runs on %s: %s",
+		display.Plural(int64(older), "broker"), useOneVersion)
+}
+
+// useOneVersion is the remedy for brokers that have no peer protocol in common.
+const useOneVersion = "stop all brokers, and start them with one version, as UPGRADING.md describes"
 
 // link opens the port for other brokers and announces its address through gossip.
 func (b *service) link(identity wal.Identity, cluster id.Cluster) error {

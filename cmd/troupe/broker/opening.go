@@ -96,11 +96,22 @@ func (b *service) awaitOpen(ctx context.Context, ready <-chan error) error {
 			rejecting = true
 			defer b.rejectClients(ctx, b.whyNotOpen)()
 		}
+		if !expecting {
+			b.http.wait(openingReason(b.cluster.View()))
+		}
 		if !expecting && time.Since(began) > findTime && (b.lacksCatalog() || b.node.AwaitsMajority()) {
 			expecting = true
 			b.http.expect(b.whyNotOpen)
 		}
 	}
+}
+
+// openingReason returns why a broker whose node has not started is unready.
+func openingReason(view *membership.View) string {
+	if older := olderPeersReason(view); older != "" {
+		return openingData + "; " + older
+	}
+	return openingData
 }
 
 // lacksCatalog reports whether neither this broker nor any live one has a catalog replica. One replica

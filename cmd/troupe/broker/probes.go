@@ -8,6 +8,7 @@ import (
 	"sync"
 	"time"
 
+	"troupe/membership"
 	"troupe/partitions"
 	"troupe/partitions/catalog"
 	"troupe/partitions/id"
@@ -24,6 +25,7 @@ const (
 type probeState struct {
 	unusable string // why it cannot serve clients, apart from httpServer.faults
 	cutOff   string // unusable, if the broker was not isolated at some time since its start
+	outvoted string // unusable, if brokers of an earlier release are running
 	unsynced string // see syncGate
 	pod      string // why the pod is unready even if it can serve clients
 }
@@ -36,7 +38,7 @@ func (b *service) reportProbes(ctx context.Context) (end func()) {
 	reporting.Go(func() {
 		ticker := time.NewTicker(probeInterval)
 		defer ticker.Stop()
-		p := prober{http: b.http, gate: syncGate{node: b.node, http: b.http}}
+		p := prober{http: b.http, members: b.cluster, gate: syncGate{node: b.node, http: b.http}}
 		defer p.gate.reset()
 		for ctx.Err() == nil {
 			b.http.probes.Store(p.next(ctx))
@@ -61,18 +63,22 @@ func (b *service) reportProbes(ctx context.Context) (end func()) {
 // becomes the fallback, and reports ready too. That stops no broker: the other unready pods exhaust the
 // disruption budget, and a rolling update, which begins at the highest ordinal, waits for them.
 type prober struct {
-	http   *httpServer
-	gate   syncGate
-	joined bool // it was not isolated in some round
-	chosen int  // consecutive rounds in which isFallback held
+	http    *httpServer
+	members membership.Feed
+	gate    syncGate
+	joined  bool // it was not isolated in some round
+	chosen  int  // consecutive rounds in which isFallback held
 }
 
 func (p *prober) next(ctx context.Context) *probeState {
 	node := p.http.node.Load()
 	state, view := node.Router().Catalog(), node.Router().Brokers()
 	leader, _ := node.Router().Leader(catalog.Partition())
-	s := &probeState{unusable: isolatedReason(state, view, leader)}
+	gossip := p.members.View()
+	s := &probeState{unusable: isolatedReason(state, view, gossip, leader)}
 	if s.unusable != "" {
+		s.outvoted = olderPeersReason(gossip)
+		s.unusable = cmp.Or(s.outvoted, s.unusable)
 		p.gate.reset() // its replicas are falling behind
 	} else {
 		s.unsynced = p.gate.reason(ctx)
@@ -103,17 +109,19 @@ func (p *prober) next(ctx context.Context) *probeState {
 
 // isolatedReason returns a reason if this broker reaches neither a majority of the brokers nor the
 // catalog's leader, and otherwise "".
-func isolatedReason(state *catalog.State, view partitions.ClusterView, leader id.Node) string {
+func isolatedReason(state *catalog.State, view partitions.ClusterView, gossip *membership.View, leader id.Node) string {
+	// A broker of an earlier release counts as alive until it has been silent for a while.
+	reaches := func(n id.Node) bool { return isAlive(view.Nodes, n) && checkVersion(gossip, n) == nil }
 	members, reached := 0, 0
 	for n, node := range state.Nodes {
 		if node.State != catalog.Gone {
 			members++
-			if isAlive(view.Nodes, n) {
+			if reaches(n) {
 				reached++
 			}
 		}
 	}
-	if 2*reached > members || isAlive(view.Nodes, leader) {
+	if 2*reached > members || reaches(leader) {
 		return ""
 	}
 	return fmt.Sprintf("this broker reaches only %d of %d brokers, including itself: start the others, or check "+

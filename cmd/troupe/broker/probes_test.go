@@ -1,8 +1,10 @@
 package broker
 
 import (
+	"strings"
 	"testing"
 
+	"troupe/membership"
 	"troupe/partitions"
 	"troupe/partitions/catalog"
 	"troupe/partitions/id"
@@ -35,6 +37,29 @@ func TestOnlyOrderedStartupPassesWithoutCluster(t *testing.T) {
 	for purpose, want := range map[string]int{"": 0, "routing": 0, "clients": 1, "restart": 1, "kubernetes": 1} {
 		if got := s.reasonsFor(purpose); len(got) != want {
 			t.Errorf("for=%s: %q", purpose, got)
+		}
+	}
+}
+
+// Right after its start, a broker has not yet noticed that the others send nothing.
+func TestBrokersOfAnEarlierReleaseAreNeverReached(t *testing.T) {
+	const older, current = catalog.StreamsGroups, catalog.NewestLevel
+	state := &catalog.State{Nodes: map[id.Node]*catalog.Node{1: {}, 2: {}, 3: {}}}
+	for levels, isolated := range map[[3]id.Level]bool{
+		{current, older, older}: true, {current, current, older}: false, {current, current, current}: false,
+	} {
+		var view partitions.ClusterView
+		var members []membership.Member
+		for i, level := range levels {
+			view.Nodes = append(view.Nodes, partitions.NodeView{Node: id.Node(i + 1), Alive: true})
+			members = append(members, membership.Member{Node: id.Node(i + 1), Alive: true, Level: level})
+		}
+		gossip := membership.NewView(1, members)
+		if why := isolatedReason(state, view, gossip, 3); (why != "") != isolated {
+			t.Errorf("%v: %q", levels, why)
+		}
+		if why := openingReason(gossip); strings.Contains(why, "UPGRADING.md") != (levels[2] == older) {
+			t.Errorf("%v: %q", levels, why)
 		}
 	}
 }

@@ -53,6 +53,7 @@ func (s *httpServer) reasonsFor(purpose string) []string {
 		if why = s.waitReason(routing); !routing { // all brokers that run can lack a majority
 			why = cmp.Or(why, p.cutOff)
 		}
+		why = cmp.Or(p.outvoted, why)
 	}
 	if why == "" {
 		return s.faults(routing)
