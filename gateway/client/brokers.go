@@ -8,6 +8,7 @@ import (
 	"time"
 
 	"troupe/gateway/protocol"
+	"troupe/partitions/id"
 )
 
 // Broker selection. A request for a partition goes to its leader, if that is known. Other requests
@@ -131,11 +132,30 @@ func (c *cluster) rotate() {
 	c.first = (c.first + 1) % len(c.brokers)
 }
 
-// learn replaces the discovered addresses. The bootstrap addresses are kept.
-func (c *cluster) learn(nodes []protocol.MetadataNode) {
+// isCutOff reports whether a response is from a broker that reaches no majority of the brokers, and lacks
+// a live leader. Such a broker does not hear of elections.
+func isCutOff(resp *protocol.MetadataResponse) bool {
+	alive := map[id.Node]bool{}
+	for _, n := range resp.Nodes {
+		if n.Alive {
+			alive[n.Node] = true
+		}
+	}
+	if len(resp.Nodes) < 2 || 2*len(alive) > len(resp.Nodes) {
+		return false
+	}
+	leaderless := func(p protocol.MetadataPartition) bool { return p.Term == 0 || !alive[p.Leader] }
+	return resp.Stale || slices.ContainsFunc(resp.Topics, func(t protocol.MetadataTopic) bool {
+		return slices.ContainsFunc(t.Partitions, leaderless)
+	})
+}
+
+// learn replaces the discovered addresses. The bootstrap addresses are kept. If the broker that lists the
+// nodes is cut off, those that it takes for dead are kept too, and the next lookup goes to another broker.
+func (c *cluster) learn(nodes []protocol.MetadataNode, cutOff bool) {
 	brokers := slices.Clone(c.settings.brokers)
 	for _, n := range nodes {
-		if n.Alive && n.Gateway != "" && !slices.Contains(brokers, n.Gateway) {
+		if (n.Alive || cutOff) && n.Gateway != "" && !slices.Contains(brokers, n.Gateway) {
 			brokers = append(brokers, n.Gateway)
 		}
 	}
@@ -143,6 +163,9 @@ func (c *cluster) learn(nodes []protocol.MetadataNode) {
 	defer c.mu.Unlock()
 	c.first = max(0, slices.Index(brokers, c.brokers[c.first]))
 	c.brokers = brokers
+	if cutOff {
+		c.first = (c.first + 1) % len(brokers)
+	}
 	for address := range c.penalties { // any order
 		if !slices.Contains(brokers, address) {
 			delete(c.penalties, address)

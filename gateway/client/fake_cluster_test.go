@@ -23,6 +23,7 @@ type fakeNode struct {
 	view        leaderView
 	catalog     id.Offset
 	noTopics    bool // knows of no topic
+	cutOff      bool // takes the other nodes for dead
 	unconfirmed bool // cannot confirm that its catalog is current
 
 	mu           sync.Mutex
@@ -136,7 +137,7 @@ func (n *fakeNode) metadata(m *protocol.MetadataResponse) *protocol.MetadataResp
 	m.Nodes, m.Catalog = nil, n.catalog
 	for i := range n.cluster.nodes {
 		other := n.cluster.nodes[i]
-		m.Nodes = append(m.Nodes, protocol.MetadataNode{Node: other.id, Gateway: other.address, Alive: true})
+		m.Nodes = append(m.Nodes, protocol.MetadataNode{Node: other.id, Gateway: other.address, Alive: other == n || !n.cutOff})
 	}
 	for i := range m.Topics {
 		if n.noTopics {

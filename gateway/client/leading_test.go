@@ -153,6 +153,24 @@ func TestLeaderDiesAndComesBack(t *testing.T) {
 	})
 }
 
+// A leader loses its links to the others and steps down, but still responds to clients. It is the only
+// bootstrap broker, and never hears of its successor.
+func TestCutOffBrokerIsLeft(t *testing.T) {
+	withFakeClock(t, func(t *testing.T) {
+		b := newFakeCluster("t", 1, 3)
+		c := b.client(t, WithBatchBytes(1))
+		var results []error
+		produceFrom(t, c, 0, 20, &results, func(i int) {
+			if i == 10 {
+				b.updateNode(1, func(n *fakeNode) { n.cutOff, n.view = true, leaderView{} })
+				b.elect(2, 3)
+			}
+		})
+		allDelivered(t, results, 20)
+		b.wantLog(t, 20)
+	})
+}
+
 // A hung leader keeps its connections open but responds to nothing, not even a Ping. Producers,
 // consumers and other calls fail over soon after another leader is elected.
 func TestFrozenLeaderIsLeft(t *testing.T) {

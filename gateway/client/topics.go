@@ -80,7 +80,7 @@ func (t *topics) learn(ctx context.Context, name string) (*topic, error) {
 			}
 			return nil, wrapError(action, meta.Err)
 		}
-		t.client.cluster.learn(resp.Nodes)
+		t.client.cluster.learn(resp.Nodes, isCutOff(resp))
 		if merged := t.merge(meta, addresses(resp.Nodes), resp.Catalog); merged != nil {
 			merged.updateNearby(meta.Partitions, resp.Nodes, t.client.settings.rack)
 			return merged, nil
