@@ -149,10 +149,9 @@ func (f *flags) declareProcesses(c *cobra.Command) {
 		"under load, grow a cluster from 3 to 5 real broker processes and shrink it back to 3")
 	c.Flags().BoolVar(&f.upgrade, "upgrade", false,
 		"upgrade real broker processes from a release to this version under load; from feature level 30 on, "+
-			"one at a time and with a downgrade")
-	c.Flags().BoolVar(&f.released, "released", false,
-		"with --real or --growth, run a mix of the latest release and the current version; "+
-			"each broker switches version when it restarts")
+			"also roll back")
+	c.Flags().BoolVar(&f.released, "released", false, "not supported: no release can share a cluster with this version")
+	c.Flags().Lookup("released").Hidden = true
 	c.Flags().BoolVar(&f.fromLast, "from-last", false,
 		"with --upgrade, use the latest release instead of the oldest")
 	c.Flags().IntVar(&f.fromLevel, "from-level", 1,
@@ -217,8 +216,8 @@ func (f *flags) checkRanges(c *cobra.Command) error {
 		return fmt.Errorf("invalid value %v for --real: must be above 0 and at most %d minutes", f.real, maxMinutes)
 	case releases[f.fromLevel] == "":
 		return fmt.Errorf("--from-level %d: no release has that feature level; use 1, 3, 9, 15, 19, 25 or 30", f.fromLevel)
-	case f.released && c.Flags().Changed("from-level") && f.fromLevel != lastReleaseLevel:
-		return fmt.Errorf("--released needs the latest release: that of level %d cannot share a cluster with this version", f.fromLevel)
+	case f.released:
+		return errors.New("--released is not supported: no release can share a cluster with this version; use --upgrade")
 	}
 	return nil
 }

@@ -25,7 +25,7 @@ func (f *flags) checkPowerCuts(c *cobra.Command) error {
 		}
 		return nil
 	}
-	for _, other := range []string{"study", "real", "growth", "upgrade", "released", "seeds"} {
+	for _, other := range []string{"study", "real", "growth", "upgrade", "seeds"} {
 		if c.Flags().Changed(other) {
 			return fmt.Errorf("--%s cannot be used with --power-cuts", other)
 		}

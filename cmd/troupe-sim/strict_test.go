@@ -13,7 +13,7 @@ func TestCheckSkipped(t *testing.T) {
 		name, reason  string
 		listed, fails bool
 	}{
-		{"queues", "some brokers run an earlier release", false, false},
+		{"compaction", "no compacted topic", false, false},
 		{"cut", "no network namespaces: operation not permitted", true, false},
 		{"cut", "no network namespaces: " + exec.Command("no-such-tool").Run().Error(), false, true},
 		{"packet delay and loss", "open /dev/net/tun: no such device", true, false},

@@ -49,14 +49,14 @@ func (f *flags) processes(p printer, seeded bool, length time.Duration, run func
 	c.Recorder = f.recorder(p)
 	ctx, stop := signal.NotifyContext(context.Background(), os.Interrupt, syscall.SIGTERM, syscall.SIGHUP)
 	context.AfterFunc(ctx, stop) // a second signal kills the process, and its brokers with it
-	if f.upgrade || f.released {
+	if f.upgrade {
 		level := f.fromLevel
-		if f.fromLast || f.released {
+		if f.fromLast {
 			level = lastReleaseLevel
 		}
 		c.ReleasedLevel = id.Level(level)
 		var err error
-		if c.Released, err = releases[level].Program(ctx); errors.Is(err, released.ErrAbsent) && f.upgrade && !strict() {
+		if c.Released, err = releases[level].Program(ctx); errors.Is(err, released.ErrAbsent) && !strict() {
 			fmt.Fprintf(p.out, "skipped    upgrade not tested: %v\n", err) // a shallow clone has no releases, which is not a failure
 			return nil
 		} else if err != nil {

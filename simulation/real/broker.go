@@ -24,10 +24,10 @@ type broker struct {
 	directory             string // holds its data, and can be a file system of its own
 	log                   string // the log file of all its starts
 	gateway, peer, gossip string
-	kafka                 string    // its Kafka listener, or ""
-	http                  string    // its metrics listener, or ""
-	moves                 int       // how often it has moved to other ports
-	programs              []program // used in rotation, one per start
+	kafka                 string  // its Kafka listener, or ""
+	http                  string  // its metrics listener, or ""
+	moves                 int     // how often it has moved to other ports
+	program               program // of its next start
 	starts                int
 	arguments             []string // of every start
 	environment           []string // additional variables
@@ -57,8 +57,7 @@ func (b *broker) allowFounding(ctx context.Context) error {
 	if !slices.Contains(b.arguments, "--secret-file") {
 		return nil
 	}
-	p := b.programs[b.starts%len(b.programs)]
-	if output, err := exec.CommandContext(ctx, p.path, "init", b.data()).CombinedOutput(); err != nil {
+	if output, err := exec.CommandContext(ctx, b.program.path, "init", b.data()).CombinedOutput(); err != nil {
 		return fmt.Errorf("troupe init: %w: %s", err, output)
 	}
 	return nil
@@ -66,11 +65,10 @@ func (b *broker) allowFounding(ctx context.Context) error {
 
 // spawn starts the process with additional arguments.
 func (b *broker) spawn(more ...string) error {
-	p := b.programs[b.starts%len(b.programs)]
 	b.starts++
 	line := []string{"serve", "--data", b.data(), "--gateway", b.gateway, "--peer", b.peer, "--gossip", b.gossip, "--http", b.http,
 		"--set", "data.reserve_bytes=" + reserve}
-	line = b.site.within(slices.Concat([]string{p.path}, line, b.arguments, p.arguments, more))
+	line = b.site.within(slices.Concat([]string{b.program.path}, line, b.arguments, b.program.arguments, more))
 	log, err := os.OpenFile(b.log, os.O_CREATE|os.O_APPEND|os.O_WRONLY, 0o644)
 	if err != nil {
 		return err

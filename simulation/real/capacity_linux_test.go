@@ -58,7 +58,7 @@ func TestCapacity(t *testing.T) {
 func startOnVolumes(t *testing.T, spare, mbps, gibibytes int) (*benchCluster, []*broker) {
 	c := startShape(t, shape{
 		places: brokers + spare, partitions: 24, kafka: true,
-		programs:    []program{Config{Binary: *capacityBinary}.withKafka()},
+		program:     Config{Binary: *capacityBinary}.withKafka(),
 		devices:     &Devices{Program: *capacityVolume, FileSystem: "xfs", Brokers: brokers},
 		volumeFlags: []string{"-volatile=false", "-latency=1ms", fmt.Sprint("-mbps=", mbps), fmt.Sprint("-gb=", gibibytes)},
 	}, false, filepath.Join(filepath.Dir(*capacityVolume), "capacity-logs"))

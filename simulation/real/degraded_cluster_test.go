@@ -38,7 +38,7 @@ type degradation struct {
 
 // startCluster starts three brokers that can suffer a fault, with the given binary.
 func startCluster(t *testing.T, d degradation, binary string) *benchCluster {
-	s := shape{places: brokers, partitions: 12, kafka: true, hostDisk: true, programs: []program{Config{Binary: binary}.withKafka()}}
+	s := shape{places: brokers, partitions: 12, kafka: true, hostDisk: true, program: Config{Binary: binary}.withKafka()}
 	if d.volumes {
 		s.devices = &Devices{Program: filepath.Join(*benchBinaries, "volume"), FileSystem: "xfs", Brokers: brokers}
 	}
@@ -49,7 +49,7 @@ func startCluster(t *testing.T, d degradation, binary string) *benchCluster {
 func startShape(t *testing.T, s shape, tunnels bool, keptLogs string) *benchCluster {
 	c := &benchCluster{t: t, ctx: t.Context(), keptLogs: keptLogs}
 	var err error
-	c.run, err = Config{Seed: 1, Binary: s.programs[0].path, Loopback: !tunnels}.newRun(s, func() {})
+	c.run, err = Config{Seed: 1, Binary: s.program.path, Loopback: !tunnels}.newRun(s, func() {})
 	c.must(err)
 	t.Cleanup(c.close)
 	err = c.begin(c.ctx)

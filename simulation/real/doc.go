@@ -29,11 +29,10 @@
 // Run and Grow also have a compacted topic: keyed_load.go has its clients, keyed_history.go checks
 // what they read, and compaction.go has its fault and its final checks.
 //
-// Run also has transactional clients, unless some brokers run a release: txn_load.go plans their
-// transactions, txn_native.go and txn_kafka.go run them, txn_history.go checks what was read, and
-// transactions.go has the final checks.
+// Run also has transactional clients: txn_load.go plans their transactions, txn_native.go and
+// txn_kafka.go run them, txn_history.go checks what was read, and transactions.go has the final checks.
 //
-// Such a run also has two queues: queue_load.go has their producer and native workers,
+// It also has two queues: queue_load.go has their producer and native workers,
 // queue_kafka.go their franz-go workers, queue_history.go records what these see, and queues.go has
 // the final checks.
 //

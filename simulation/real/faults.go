@@ -16,6 +16,8 @@ type fault struct {
 	name string
 	// damaging faults destroy data. They wait, before and after, until every replica has caught up.
 	damaging bool
+	// compound faults are sequences of restarts and wipes, which are also faults of their own.
+	compound bool
 	// needs names the fault's prerequisite as a key of Report.Skipped, or is "".
 	needs  string
 	strike func(*run, context.Context, *broker) error
@@ -41,12 +43,12 @@ var faults = []fault{
 	{name: "wiped", damaging: true, strike: (*run).wipe},
 	{name: "flipped byte", damaging: true, strike: (*run).flip},
 	{name: "compacted file damage", damaging: true, needs: needsCompaction, strike: (*run).damageCompacted},
-	{name: "lost journal", damaging: true, needs: currentOnly, strike: (*run).loseJournal},
+	{name: "lost journal", damaging: true, compound: true, strike: (*run).loseJournal},
 	{name: "twin", damaging: true, strike: (*run).twin},
-	{name: "rolling restart", damaging: true, needs: currentOnly, strike: (*run).roll},
-	{name: "rolling wipe", damaging: true, needs: currentOnly, strike: (*run).rollWithWipe},
-	{name: "unmounted disk", damaging: true, needs: currentOnly, strike: (*run).startOnEmptyDirectory},
-	{name: "stale copy", damaging: true, needs: currentOnly, strike: (*run).startStaleCopy},
+	{name: "rolling restart", damaging: true, compound: true, strike: (*run).roll},
+	{name: "rolling wipe", damaging: true, compound: true, strike: (*run).rollWithWipe},
+	{name: "unmounted disk", damaging: true, compound: true, strike: (*run).startOnEmptyDirectory},
+	{name: "stale copy", damaging: true, compound: true, strike: (*run).startStaleCopy},
 }
 
 // faultLabels has the text output's labels for the faults whose names, which are keys in JSON, are
@@ -80,9 +82,6 @@ func (f *fault) eventKinds() (begins, ends timeline.Kind) {
 	}
 	return timeline.KindDown, timeline.KindUp
 }
-
-// currentOnly is the prerequisite of faults that earlier releases do not withstand.
-const currentOnly = "readiness and identity checks"
 
 // The range of the pause between two faults.
 const minFaultGap, maxFaultGap = 500 * time.Millisecond, 2500 * time.Millisecond

@@ -32,10 +32,7 @@ const (
 // Config.Length is the duration of the quiet stages before, between and after them, which show by
 // comparison what the changes cost.
 func Grow(ctx context.Context, c Config) (*Report, error) {
-	s := shape{replayFlags: "--growth", places: grown, partitions: 60, rate: 2000, filling: 2000, compacted: c.Released == ""}
-	if c.Released != "" {
-		s.replayFlags, s.programs = s.replayFlags+" --released", c.both()
-	}
+	s := shape{replayFlags: "--growth", places: grown, partitions: 60, rate: 2000, filling: 2000, compacted: true}
 	return c.run(ctx, s, (*run).grow)
 }
 

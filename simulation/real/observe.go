@@ -41,10 +41,10 @@ var (
 // around it, and then finalFaults.
 func (r *run) injectObserved(ctx context.Context) {
 	all := append(r.available(faults), r.available(troubles)...)
-	// These faults are sequences of restarts and wipes, which are shown on their own. An observed run
-	// has no compacted topic. A demotion for slowness would outlast the quiet time.
+	// The parts of compound faults are shown on their own. An observed run has no compacted topic. A
+	// demotion for slowness would outlast the quiet time.
 	all = slices.DeleteFunc(all, func(f *fault) bool {
-		return f.needs == currentOnly || f.needs == needsCompaction || f.needs == needsTunnels
+		return f.compound || f.needs == needsCompaction || f.needs == needsTunnels
 	})
 	r.random.Shuffle(len(all), func(i, j int) { all[i], all[j] = all[j], all[i] })
 	r.notify("", "")

@@ -31,8 +31,3 @@ func (c Config) released() program {
 	}
 	return program{path: c.Released}
 }
-
-// both returns the programs of a half-upgraded cluster.
-func (c Config) both() []program {
-	return []program{c.current().holding(), c.released()}
-}

@@ -94,7 +94,7 @@ func (r *run) awaitQuorums(ctx context.Context, stopped *broker) error {
 // awaitReady polls /readyz until it succeeds. It decommissions the predecessor, if there is one,
 // only when the response asks for that, so a broker that is ready too early leaves a voter missing.
 func (r *run) awaitReady(ctx context.Context, b, predecessor *broker) error {
-	return b.pollReadiness(ctx, "ready", func(status int, body string) (bool, error) {
+	return b.pollReadiness(ctx, "", "ready", func(status int, body string) (bool, error) {
 		if predecessor == nil || !strings.Contains(body, "decommission "+predecessor.name) {
 			return status == http.StatusOK, nil
 		}
@@ -107,16 +107,16 @@ func (r *run) awaitReady(ctx context.Context, b, predecessor *broker) error {
 	})
 }
 
-// pollReadiness passes each response of /readyz to done, until that returns true or an error. want
-// describes the awaited state.
-func (b *broker) pollReadiness(ctx context.Context, want string, done func(status int, body string) (bool, error)) error {
+// pollReadiness passes each response of /readyz?for=purpose to done, until that returns true or an
+// error. want describes the awaited state.
+func (b *broker) pollReadiness(ctx context.Context, purpose, want string, done func(status int, body string) (bool, error)) error {
 	probe := http.Client{Timeout: time.Second, Transport: &http.Transport{DisableKeepAlives: true}}
 	last := "no response"
 	for deadline := time.Now().Add(settleTimeout); time.Now().Before(deadline); sleep(ctx, 20*time.Millisecond) {
 		if ctx.Err() != nil {
 			return ctx.Err()
 		}
-		resp, err := probe.Get("http://" + b.http + "/readyz")
+		resp, err := probe.Get("http://" + b.http + "/readyz?for=" + purpose)
 		if err != nil {
 			continue
 		}

@@ -28,9 +28,7 @@ type Config struct {
 	Length time.Duration // of the load and faults, or of each quiet stage
 	// Binary is the path of the broker under test.
 	Binary string
-	// Released is the path of an earlier release's broker, or "". Upgrade requires it. If it is
-	// set, Run and Grow start with brokers of both versions, and each switches version at every
-	// start. They need a release of catalog.MinLevel or above.
+	// Released is the path of an earlier release's broker. Only Upgrade uses it.
 	Released string
 	// ReleasedLevel is the highest feature level that Released knows, or 0 without one.
 	ReleasedLevel id.Level
@@ -65,22 +63,23 @@ const (
 
 // shape describes a run's size and workloads.
 type shape struct {
-	replayFlags   string    // the troupe-sim flags that repeat it
-	places        int       // the number of broker sites in the network
-	partitions    int32     // of the topic
-	rate          float64   // records per second
-	filling       int       // the maximum padding of a value, in bytes
-	programs      []program // of the brokers; none: Config.Binary
-	compacted     bool      // there is also a compacted topic with its own clients
-	transactional bool      // there are also transactional clients; needs kafka
-	queues        bool      // there are also queues with their workers; needs transactional
-	tiered        bool      // there is also a tiered topic with its own clients, and an object store
-	long          bool      // there are also scenarios and topics with a short retention; brokers join and leave
-	kafka         bool      // brokers serve Kafka's clients
-	hostDisk      bool      // brokers use the host's disk instead of a small tmpfs
-	gateways      []string  // of an existing cluster; empty if the run starts its own
-	devices       *Devices  // nil unless the brokers run on emulated devices
-	volumeFlags   []string  // additional flags of cmd/dev/volume
+	replayFlags   string   // the troupe-sim flags that repeat it
+	places        int      // the number of broker sites in the network
+	partitions    int32    // of the topic
+	rate          float64  // records per second
+	filling       int      // the maximum padding of a value, in bytes
+	program       program  // that the brokers begin with; by default Config.Binary
+	compacted     bool     // there is also a compacted topic with its own clients
+	transactional bool     // there are also transactional clients; needs kafka
+	queues        bool     // there are also queues with their workers; needs transactional
+	tiered        bool     // there is also a tiered topic with its own clients, and an object store
+	long          bool     // there are also scenarios and topics with a short retention; brokers join and leave
+	kafka         bool     // brokers serve Kafka's clients
+	secret        bool     // brokers have a secret even on loopback
+	hostDisk      bool     // brokers use the host's disk instead of a small tmpfs
+	gateways      []string // of an existing cluster; empty if the run starts its own
+	devices       *Devices // nil unless the brokers run on emulated devices
+	volumeFlags   []string // additional flags of cmd/dev/volume
 }
 
 // size returns the initial number of brokers, which is also the replication factor.
@@ -129,7 +128,7 @@ func Run(ctx context.Context, c Config) (*Report, error) {
 	const maxRate = 400.0
 	// One more site is needed for a copy of a broker.
 	s := shape{replayFlags: fmt.Sprintf("--real %.3g", c.Length.Minutes()), places: brokers + 1, partitions: 6,
-		rate: min(maxRate, maxRecords/c.Length.Seconds()), filling: 200, compacted: c.Released == "" && c.Observe == nil}
+		rate: min(maxRate, maxRecords/c.Length.Seconds()), filling: 200, compacted: c.Observe == nil}
 	if s.compacted {
 		s = c.withKafkaClients(s)
 		s.tiered = true
@@ -141,15 +140,12 @@ func Run(ctx context.Context, c Config) (*Report, error) {
 	if c.Observe != nil {
 		action, s.rate = (*run).injectObserved, min(s.rate, observedRate)
 	}
-	if c.Released != "" {
-		s.replayFlags, s.programs = s.replayFlags+" --released", c.both()
-	}
 	return c.run(ctx, s, action)
 }
 
 // withKafkaClients adds the workloads of transactions and queues, and the Kafka listeners that they need.
 func (c Config) withKafkaClients(s shape) shape {
-	s.transactional, s.queues, s.kafka, s.programs = true, true, true, []program{c.withKafka()}
+	s.transactional, s.queues, s.kafka, s.program = true, true, true, c.withKafka()
 	return s
 }
 
@@ -221,15 +217,6 @@ func (r *run) begin(ctx context.Context) error {
 	if err := r.network.checkTunnels(); err != nil && r.shape.devices == nil {
 		r.report.Skipped[needsTunnels] = err.Error()
 	}
-	if r.config.Released != "" {
-		r.report.Skipped[currentOnly] = "some brokers run an earlier release"
-	}
-	if r.config.Released != "" && !r.shape.queues {
-		r.report.Skipped[needsCompaction] = "no compacted topic under load, because some brokers run an earlier release"
-		r.report.Skipped["transactions"] = "some brokers run an earlier release"
-		r.report.Skipped[needsStore] = "some brokers run an earlier release"
-		r.report.Skipped["queues"] = "some brokers run an earlier release"
-	}
 	if err := r.secure(); err != nil {
 		return err
 	}
@@ -249,9 +236,6 @@ func (r *run) begin(ctx context.Context) error {
 		}
 	}
 	arguments := r.bootstrapArguments()
-	if len(r.shape.programs) > 1 { // a release would found a held cluster at level 1
-		arguments = append(arguments, "--set", "cluster.hold_feature_level=false")
-	}
 	if err := concurrently(r.brokers, func(b *broker) error { return b.start(ctx, arguments...) }); err != nil {
 		return err
 	}
@@ -270,22 +254,20 @@ func (r *run) bootstrapArguments() []string {
 func (r *run) broker(place int, name string) (*broker, error) {
 	b := &broker{
 		name: name, site: r.network.site(place), directory: filepath.Join(r.directory, name), log: filepath.Join(r.directory, name+".log"),
-		programs: r.shape.programs, starts: place, arguments: r.arguments,
+		program: r.shape.program, arguments: r.arguments,
 	}
 	if r.tiered != nil {
 		b.environment = r.tiered.environment
 	}
-	if len(b.programs) == 0 {
-		b.programs = []program{r.config.current()}
+	if b.program.path == "" {
+		b.program = r.config.current()
 	}
 	var err error
 	if b.gateway, b.peer, b.gossip, err = b.site.addresses(0); err != nil {
 		return nil, err
 	}
-	if r.config.Released == "" {
-		if b.http, _, _, err = b.site.addresses(farMoves); err != nil {
-			return nil, err
-		}
+	if b.http, _, _, err = b.site.addresses(farMoves); err != nil {
+		return nil, err
 	}
 	if r.shape.kafka {
 		if b.kafka, _, _, err = b.site.addresses(farMoves + 1); err != nil {
@@ -320,7 +302,7 @@ const secretName = "secret"
 
 // secure creates the secret that brokers require if they listen on addresses other than loopback.
 func (r *run) secure() error {
-	if !r.network.namespaces {
+	if !r.network.namespaces && !r.shape.secret {
 		return nil
 	}
 	secret, err := exec.Command(r.config.Binary, "secret", "new").Output()

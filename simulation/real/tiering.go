@@ -81,7 +81,7 @@ func (r *run) createTiered(ctx context.Context, c *client.Client) error {
 		secret = filepath.Join(first.data(), secretName)
 	}
 	line := fmt.Sprintf("cluster settings --set %s=s3://%s --secret-file %s", catalog.RemoteStorageURL, seaweed.Bucket, secret)
-	if _, err := r.command(ctx, first.programs[0], "", []string{first.gateway}, line); err != nil {
+	if _, err := r.command(ctx, first.program, "", []string{first.gateway}, line); err != nil {
 		return err
 	}
 	made, err := c.CreateTopic(ctx, tieredName, tieredPartitions, map[string]string{"replicas": fmt.Sprint(brokers),

@@ -12,25 +12,24 @@ import (
 	"troupe/partitions/id"
 )
 
-// Upgrade runs three brokers of a release under load, and upgrades them in place as an operator
-// would. From catalog.MinLevel on, that is one at a time, each once the cluster reports that it is
-// healthy. It then downgrades and upgrades them again, and lets the feature level rise. The brokers
-// of an older release are all stopped first. The commands of both versions are tested against each
-// broker, and a produce and a consume of the outgoing version run throughout. No record may be lost
-// or duplicated. Config.Length is the duration of the quiet stage before the first upgrade.
+// Upgrade runs three brokers of a release under load, and upgrades them in place as UPGRADING.md
+// describes: all stop, and all start. It first holds the feature level and rolls back, and then lets
+// the level rise. The commands of both versions are tested against each broker, and a produce and a
+// consume of the outgoing version run throughout. No record may be lost or duplicated. Config.Length
+// is the duration of the quiet stage before the first upgrade.
 func Upgrade(ctx context.Context, c Config) (*Report, error) {
 	s := shape{replayFlags: fmt.Sprintf("--upgrade --from-level %d", c.ReleasedLevel), places: brokers, partitions: 12,
-		rate: 1000, filling: 500, programs: []program{c.released()}}
+		rate: 1000, filling: 500, program: c.released()}
 	if c.ReleasedLevel >= catalog.Queues {
 		s.compacted = true
 		s = c.withKafkaClients(s)
 		if c.ReleasedLevel >= catalog.Tiering {
-			s.tiered, s.programs[0].path = true, c.Released
+			s.tiered, s.program.path = true, c.Released
 			s.rate /= 4 // leaves CPU time for the store and the many commands
 			s.places++  // for the source of a mirror
 			return c.run(ctx, s, (*run).upgradePlatform)
 		}
-		s.programs = []program{{path: c.Released}}
+		s.program = program{path: c.Released}
 	}
 	return c.run(ctx, s, (*run).upgrade)
 }
@@ -45,12 +44,12 @@ func (r *run) upgrade(ctx context.Context) {
 	if r.config.ReleasedLevel > catalog.FirstLevel {
 		begin, end = []stagePlan{{"released", (*run).writeKept}}, append(end, stagePlan{"kept", (*run).readKept})
 	}
-	r.runStages(ctx, slices.Concat(begin, upgradeAtOnce(r.shape.programs[0], current), end))
+	r.runStages(ctx, slices.Concat(begin, upgradeBelowMinLevel(r.shape.program, current), end))
 }
 
-// upgradeAtOnce returns the stages that upgrade a release below catalog.MinLevel. A first attempt holds
-// the level, and must leave the directories to the release.
-func upgradeAtOnce(released, current program) []stagePlan {
+// upgradeBelowMinLevel returns the stages that upgrade a release below catalog.MinLevel. A first attempt
+// holds the level, and must leave the directories to the release.
+func upgradeBelowMinLevel(released, current program) []stagePlan {
 	return []stagePlan{
 		{"held", refusing(current.holding())},
 		{"back", replacingAll(released)},
@@ -100,7 +99,7 @@ func (r *run) respawnAll(p program) error {
 		return err
 	}
 	return concurrently(r.brokers, func(b *broker) error {
-		b.programs = []program{p}
+		b.program = p
 		return b.spawn(r.bootstrapArguments()...)
 	})
 }
@@ -109,6 +108,12 @@ const whenHealthy = "cluster status --exit-when-healthy --interval 100ms --timeo
 
 // raised waits until every broker reports the newest feature level.
 func (r *run) raised(ctx context.Context) error { return r.awaitLevel(ctx, catalog.NewestLevel) }
+
+// held checks that the feature level is still the release's, because the brokers hold it.
+func (r *run) held(ctx context.Context) error {
+	want := fmt.Sprintf("feature level %d; upgrade to %d is blocked by", r.config.ReleasedLevel, r.config.ReleasedLevel+1)
+	return r.script(ctx, r.config.Binary, r.brokers[0], step{line: whenHealthy, want: want})
+}
 
 // awaitLevel waits until every broker reports the given feature level.
 func (r *run) awaitLevel(ctx context.Context, level id.Level) error {
@@ -132,32 +137,30 @@ func (r *run) awaitLevel(ctx context.Context, level id.Level) error {
 	return nil
 }
 
-// replacing returns a stage that restarts each broker with another program, in random order. The
-// functions in between run after the first restart, while both versions are present.
-func replacing(p program, between ...func(*run, context.Context) error) func(*run, context.Context) error {
+// replacing returns a stage that restarts one broker at a time, in random order, with a program that
+// can connect to the running one.
+func replacing(p program) func(*run, context.Context) error {
 	return func(r *run, ctx context.Context) error {
 		for _, i := range r.random.Perm(len(r.brokers)) {
-			b := r.brokers[i]
-			r.tracef(b.name, "restarting with another version; the broker leads %d partitions", len(r.led(ctx, b)))
-			if err := b.stop(); err != nil {
-				return err
-			}
-			b.programs = []program{p}
-			if err := b.start(ctx, r.bootstrapArguments()...); err != nil { // an operator would keep the command line
+			if err := r.restartWith(ctx, r.brokers[i], p); err != nil {
 				return err
 			}
 			if _, err := r.command(ctx, p, "", r.gateways(), whenHealthy); err != nil {
 				return err
 			}
-			for _, action := range between {
-				if err := action(r, ctx); err != nil {
-					return err
-				}
-			}
-			between = nil
 		}
 		return nil
 	}
+}
+
+// restartWith stops a broker, starts it with another program, and waits until it responds.
+func (r *run) restartWith(ctx context.Context, b *broker, p program) error {
+	r.tracef(b.name, "restarting with another program; the broker leads %d partitions", len(r.led(ctx, b)))
+	if err := b.stop(); err != nil {
+		return err
+	}
+	b.program = p
+	return b.start(ctx, r.bootstrapArguments()...) // an operator would keep the command line
 }
 
 // large is a line of nearly the maximum batch size below feature level 4.

@@ -13,7 +13,7 @@ import (
 	"troupe/simulation/seaweed"
 )
 
-// platformChecks is how often a rolling upgrade calls platform.check.
+// platformChecks is how often an upgrade with a rollback calls platform.check.
 const platformChecks = 3
 
 // errNotExpired means that the bucket keeps segments beyond their topic's retention.
@@ -29,7 +29,7 @@ type platform struct {
 
 // upgradePlatform runs the stages of Upgrade for a release that has tiered storage, schemas, quotas and mirrors.
 func (r *run) upgradePlatform(ctx context.Context) {
-	released, current := r.shape.programs[0], r.config.withKafka()
+	released, current := r.shape.program, r.config.withKafka()
 	source, err := r.broker(brokers, "source")
 	if err == nil {
 		err = source.allowFounding(ctx)
@@ -44,14 +44,19 @@ func (r *run) upgradePlatform(ctx context.Context) {
 	defer source.kill()
 	p := &platform{source: source}
 	upgrade := []stagePlan{
-		{"upgrade", relayed(released, replacing(current.holding(), (*run).runOperatorCommands, p.check))},
-		{"held", p.check},
-		{"back", relayed(current.holding(), replacing(released))},
-		{"let go", replacing(current)},
+		{"upgrade", relayed(released, replacingAll(current.holding()))},
+		{"commands", (*run).runOperatorCommands},
+		{"upgraded", p.check},
+		{"held", (*run).held},
+		{"back", relayed(current.holding(), replacingAll(released))},
+		{"old again", p.check},
+		{"commands", (*run).runOperatorCommands},
+		{"again", replacingAll(current.holding())},
+		{"let go", relayed(released, replacing(current))},
 		{"raised", (*run).raised},
 	}
 	if r.config.ReleasedLevel < catalog.MinLevel {
-		upgrade = upgradeAtOnce(released, current)
+		upgrade = upgradeBelowMinLevel(released, current)
 	}
 	r.runStages(ctx, slices.Concat([]stagePlan{{"released", (*run).writeKept}, {"platform", p.write}}, upgrade,
 		[]stagePlan{{"continued", p.check}, {"compacted", (*run).readCompacted}, {"kept", (*run).readKept}}))

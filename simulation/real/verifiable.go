@@ -25,7 +25,7 @@ import (
 // it, without its arguments.
 func Verify(ctx context.Context, c Config, producer ...string) (*Report, error) {
 	c.Loopback = true // the producer runs on loopback too
-	s := shape{places: brokers, partitions: 6, rate: 300, filling: 200, kafka: true, programs: []program{c.withKafka()}}
+	s := shape{places: brokers, partitions: 6, rate: 300, filling: 200, kafka: true, program: c.withKafka()}
 	return c.run(ctx, s, func(r *run, ctx context.Context) {
 		if err := r.verify(ctx, producer); err != nil {
 			r.fail(ctx, "VerifiableProducer", err)

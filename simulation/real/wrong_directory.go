@@ -71,7 +71,7 @@ func (b *broker) awaitFencedOrGone(ctx context.Context) error {
 
 // awaitFenced returns when the broker reports that it started a second cluster, and rejects a write.
 func (b *broker) awaitFenced(ctx context.Context) error {
-	err := b.pollReadiness(ctx, "fenced", func(status int, body string) (bool, error) {
+	err := b.pollReadiness(ctx, "", "fenced", func(status int, body string) (bool, error) {
 		return status == http.StatusServiceUnavailable && strings.Contains(body, "second cluster"), nil
 	})
 	if err != nil {

@@ -18,10 +18,10 @@ import (
 	"troupe/simulation/testenv"
 )
 
-// TestRollingUpgrade installs the last release's package on three machines, and upgrades them one
-// at a time as INSTALL.md describes. Clients that produce and consume throughout must see no lost
-// or duplicated records.
-func TestRollingUpgrade(t *testing.T) {
+// TestUpgradeOfCluster installs the last release's package on three machines, and upgrades them as
+// UPGRADING.md describes. It then installs the package again, one machine at a time, which no write may
+// notice. Clients that produce and consume throughout must see no lost or duplicated records.
+func TestUpgradeOfCluster(t *testing.T) {
 	built(t)
 	testenv.Need(t, "rpm", "unshare", "chroot")
 	if os.Geteuid() != 0 {
@@ -42,27 +42,36 @@ func TestRollingUpgrade(t *testing.T) {
 		m.says(t, strings.Replace(script, "--brokers 3", fmt.Sprintf("--brokers %d", i+1), 1))
 	}
 	today := one(t, ".rpm")
-	report, err := real.Accompany(t.Context(), real.Config{Length: 2 * time.Second, Trace: t.Output()}, gateways, "upgrade", func(context.Context) error {
+	together := func(context.Context) error {
 		for _, m := range machines {
-			settings := m.settings(t)
-			m.install(t, today)
-			if now := m.settings(t); now != settings {
-				return fmt.Errorf("the upgrade changes the settings:\n%s", now)
-			}
+			m.stop(t)
+		}
+		for _, m := range machines {
+			m.upgrade(t, today)
+			m.start(t)
+		}
+		machines[0].says(t, script)
+		return nil
+	}
+	rolling := func(context.Context) error {
+		for _, m := range machines {
+			m.upgrade(t, today)
 			m.stop(t)
 			m.start(t)
 			m.says(t, script)
 		}
 		return nil
-	})
+	}
+	report, err := real.Accompany(t.Context(), real.Config{Length: 5 * time.Second, Trace: t.Output()}, gateways,
+		real.Action{Name: "upgrade", Do: together}, real.Action{Name: "rolling", Do: rolling})
 	if err != nil {
 		t.Fatal(err)
 	}
 	report.Print(t.Output())
 	if report.Violation != nil {
-		t.Error(report.Violation)
+		t.Fatal(report.Violation)
 	}
-	if worst := report.Stages[1]; worst.Acknowledged == 0 || worst.Failed+worst.Unknown > 0 {
+	if worst := report.Stages[3]; worst.Acknowledged == 0 || worst.Failed+worst.Unknown > 0 {
 		t.Errorf("clients felt it: %+v", worst)
 	}
 }
@@ -88,18 +97,16 @@ func lastRelease(t *testing.T) string {
 	return found[0]
 }
 
-// upgradeScript returns what INSTALL.md says to run on each machine after the package is installed.
+// upgradeScript returns what UPGRADING.md says to run after the packages are installed.
 func upgradeScript(t *testing.T) string {
 	t.Helper()
-	text, err := os.ReadFile("../../../docs/operations/INSTALL.md")
+	const script = "troupe cluster status --exit-when-healthy --brokers 3 --timeout 5m"
+	text, err := os.ReadFile("../../../docs/operations/UPGRADING.md")
 	if err != nil {
 		t.Fatal(err)
 	}
-	_, section, _ := strings.Cut(string(text), "\n## Upgrades\n")
-	_, script, found := strings.Cut(section, "_amd64.deb && ")
-	script, _, _ = strings.Cut(script, "\n")
-	if !found || !strings.Contains(script, "--exit-when-healthy --brokers 3") {
-		t.Fatalf("INSTALL.md has no script for upgrades, but %q", script)
+	if !strings.Contains(string(text), "`"+script+"`") {
+		t.Fatalf("UPGRADING.md lacks %q", script)
 	}
 	return script
 }
@@ -115,6 +122,16 @@ type machine struct {
 func (m *machine) install(t *testing.T, name string) {
 	t.Helper()
 	run(t, "rpm", "--root", m.root, "--noscripts", "--nodeps", "--upgrade", "--replacepkgs", "--oldpackage", name)
+}
+
+// upgrade installs a package, which must keep the settings.
+func (m *machine) upgrade(t *testing.T, name string) {
+	t.Helper()
+	before := m.settings(t)
+	m.install(t, name)
+	if now := m.settings(t); now != before {
+		t.Fatalf("the upgrade changes the settings:\n%s", now)
+	}
 }
 
 func (m *machine) settings(t *testing.T) string {
