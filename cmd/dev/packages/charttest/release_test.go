@@ -21,7 +21,7 @@ type release struct {
 	login       []string // the flags of the troupe command in a pod
 }
 
-// shortDelay is not in cluster.yaml, which the last release's chart must accept.
+// shortDelay shortens the pause between restarts.
 const shortDelay = "--set=leaderDelaySeconds=2"
 
 // install starts a Kubernetes cluster and installs three brokers with the values in cluster.yaml.
@@ -89,8 +89,7 @@ func addNodes(p *controlPlane, nodes []string) {
 
 // upgrade runs helm upgrade with further values.
 func (r *release) upgrade(set string) error {
-	_, err := helm(r.t, r.kubeconfig, "upgrade", "troupe", chart, "--reuse-values", "--set="+set)
-	return err
+	return r.helm("upgrade", chart, "--reuse-values", "--set="+set)
 }
 
 // refuses checks that an upgrade fails with the given message.

@@ -192,6 +192,29 @@ func TestBootstrap(t *testing.T) {
 	}
 }
 
+// TestStopped checks that the value removes the pods, and changes nothing else.
+func TestStopped(t *testing.T) {
+	running, stopped := render(t, values("cluster")), render(t, values("cluster"), "--set=stopped=true")
+	running["StatefulSet/troupe"].fields["spec"].(map[string]any)["replicas"] = 0
+	for name, o := range running {
+		if stopped[name] == nil {
+			t.Errorf("%s is gone", name)
+		} else if diff := cmp.Diff(o.fields, stopped[name].fields); diff != "" {
+			t.Errorf("%s: %s", name, diff)
+		}
+	}
+}
+
+// TestPeerProtocol checks that the pods name the version that the brokers use.
+func TestPeerProtocol(t *testing.T) {
+	version := render(t)["StatefulSet/troupe"].pod().Metadata.Annotations["troupe/peer-protocol"]
+	source, err := os.ReadFile("../../../../actors/remote/hello.go")
+	check(t, err)
+	if !strings.Contains(string(source), `"troupe/`+version+`"`) {
+		t.Errorf("the chart has version %q, which package remote does not use", version)
+	}
+}
+
 func TestMonitoring(t *testing.T) {
 	objects := render(t, values("everything"))
 	alerts, err := os.ReadFile("../../../troupe/metrics/alerts.yml")

@@ -30,48 +30,110 @@ func releasedChart(t *testing.T) string {
 	return filepath.Join(source, "cmd/packages/helm") // where that release has it
 }
 
-// TestUpgradeFromLastRelease starts with that release's chart and image, and upgrades under load.
-func TestUpgradeFromLastRelease(t *testing.T) {
-	for name, c := range map[string]struct {
-		apply    string
-		upgrades [][]string
-	}{
-		"values file": {"--server-side=true", [][]string{{required, values("cluster"), shortDelay}}},
-		// The first step keeps the old image, and has none of the new defaults. Helm 3 always patches
-		// on the client.
-		"reused values": {"--server-side=false", [][]string{
-			{"--reuse-values"}, {"--reuse-values", "--set=image.tag=,networkPolicy.enabled=true", shortDelay},
-		}},
-	} {
-		t.Run(name, func(t *testing.T) {
-			r, old := prepare(t, "cluster-secret", sevenNodes...), releasedChart(t)
-			_, err := released.Last.Program(t.Context()) // builds it before a pod waits for it
-			check(t, err)
-			_, err = helm(t, r.kubeconfig, "install", "troupe", old, required, values("cluster"), c.apply,
-				"--set=image.tag="+releasedTag)
-			check(t, err)
-			first := r.awaitHealthy(3)
-			stop := r.produce()
-			for _, flags := range c.upgrades {
-				pods := r.brokers()
-				_, err = helm(t, r.kubeconfig, append([]string{"upgrade", "troupe", chart, c.apply}, flags...)...)
-				check(t, err)
-				r.awaitGone(pods)
-				if now := r.awaitHealthy(3); now.Cluster != first.Cluster || r.maxUnready.Load() != 1 {
-					t.Errorf("cluster %s became %s, with %d brokers unready at once", first.Cluster, now.Cluster, r.maxUnready.Load())
-				}
-			}
-			if image := r.brokers()[0].Spec.Containers[0].Image; strings.HasSuffix(image, releasedTag) {
-				t.Errorf("the brokers still run %s", image)
-			}
-			service, err := r.get(core + "services/troupe-brokers")
-			check(t, err)
-			if !slices.Contains(service.Spec.Ports, servicePort{Port: 9644, TargetPort: 9644, Protocol: "TCP"}) {
-				t.Errorf("the brokers' Service has the ports %+v", service.Spec.Ports)
-			}
-			r.checkRecords(stop())
-		})
+// installLastRelease installs three brokers with that release's chart and image.
+func installLastRelease(t *testing.T, flags ...string) *release {
+	t.Helper()
+	r, old := prepare(t, "cluster-secret", sevenNodes...), releasedChart(t)
+	_, err := released.Last.Program(t.Context()) // builds it before a pod waits for it
+	check(t, err)
+	_, err = helm(t, r.kubeconfig, append([]string{"install", "troupe", old, required, values("cluster"), shortDelay,
+		"--set=image.tag=" + releasedTag}, flags...)...)
+	check(t, err)
+	return r
+}
+
+// helm runs a command on the release.
+func (r *release) helm(command string, args ...string) error {
+	_, err := helm(r.t, r.kubeconfig, append([]string{command, "troupe"}, args...)...)
+	return err
+}
+
+// stop upgrades with stopped=true and further flags, and waits until the pods are gone.
+func (r *release) stop(flags ...string) {
+	r.t.Helper()
+	pods := r.brokers()
+	check(r.t, r.helm("upgrade", slices.Concat([]string{chart}, flags, []string{"--set=stopped=true"})...))
+	r.awaitGone(pods)
+	if left := r.brokers(); len(left) > 0 {
+		r.t.Fatalf("%d pods have started", len(left))
 	}
+}
+
+// checkRunning waits for a healthy cluster, and checks its ID and whether it runs the last release.
+func (r *release) checkRunning(cluster string, old bool) {
+	r.t.Helper()
+	if now := r.awaitHealthy(3); now.Cluster != cluster {
+		r.t.Errorf("cluster %s became %s", cluster, now.Cluster)
+	}
+	for _, pod := range r.brokers() {
+		if image := pod.Spec.Containers[0].Image; strings.HasSuffix(image, releasedTag) != old {
+			r.t.Errorf("%s runs %s", pod.Metadata.Name, image)
+		}
+	}
+}
+
+// roll runs an upgrade that must restart one broker at a time.
+func (r *release) roll(flags ...string) {
+	r.t.Helper()
+	pods := r.brokers()
+	r.maxUnready.Store(0)
+	check(r.t, r.helm("upgrade", append([]string{chart}, flags...)...))
+	r.awaitGone(pods)
+	if r.awaitHealthy(3); r.maxUnready.Load() != 1 {
+		r.t.Errorf("%d brokers were unready at once", r.maxUnready.Load())
+	}
+}
+
+const mustStop = "all brokers must stop first"
+
+// TestUpgradeFromLastRelease follows UPGRADING.md under load, with a values file and a rollback. It then
+// returns to this version with helm rollback, which checks as little as a GitOps tool does.
+func TestUpgradeFromLastRelease(t *testing.T) {
+	r := installLastRelease(t, "--server-side=true")
+	cluster, stop := r.awaitHealthy(3).Cluster, r.produce()
+	held := []string{required, values("cluster"), shortDelay, "--set=settings.cluster.hold_feature_level=true"}
+	if err := r.helm("upgrade", append([]string{chart}, held...)...); err == nil || !strings.Contains(err.Error(), mustStop) {
+		t.Fatalf("a rolling upgrade: %v", err)
+	}
+	r.stop(held...)
+	r.refuses("replicas=2,stopped=false", "drain and decommission them first")
+	check(t, r.upgrade("stopped=false")) // revision 3
+	r.checkRunning(cluster, false)
+
+	r.stop("--reuse-values")
+	check(t, r.helm("rollback", "1"))
+	r.checkRunning(cluster, true)
+
+	pods := r.brokers()
+	check(t, r.helm("rollback", "3"))
+	r.awaitGone(pods[2:])
+	r.awaitProbe(2, "UPGRADING.md")
+	r.checkHalted(pods[:2])
+	r.refuses("podAnnotations.update=first", mustStop)
+	r.stop("--reuse-values")
+	check(t, r.upgrade("stopped=false,settings.cluster.hold_feature_level=false"))
+	r.checkRunning(cluster, false)
+	r.checkRecords(stop())
+}
+
+// TestUpgradeWithReusedValues at first keeps the old image, and has none of the new defaults. Helm 3 always
+// patches on the client. Afterwards, another image with the same peer protocol rolls.
+func TestUpgradeWithReusedValues(t *testing.T) {
+	const patch = "--server-side=false"
+	r := installLastRelease(t, patch)
+	cluster, stop := r.awaitHealthy(3).Cluster, r.produce()
+	r.roll(patch, "--reuse-values", "--set=podAnnotations.update=first")
+	r.refuses("image.tag=", mustStop)
+	r.stop(patch, "--reuse-values", "--set=image.tag=,networkPolicy.enabled=true")
+	check(t, r.upgrade("stopped=false"))
+	r.checkRunning(cluster, false)
+	r.roll(patch, "--reuse-values", "--set=image.tag=next")
+	service, err := r.get(core + "services/troupe-brokers")
+	check(t, err)
+	if !slices.Contains(service.Spec.Ports, servicePort{Port: 9644, TargetPort: 9644, Protocol: "TCP"}) {
+		t.Errorf("the brokers' Service has the ports %+v", service.Spec.Ports)
+	}
+	r.checkRecords(stop())
 }
 
 // TestUpdateWithLaggingBroker keeps the first updated broker from catching up. The other two then

@@ -28,6 +28,8 @@ bootstrap: true
 drainedDownTo: 0
 # Allow an upgrade to restart brokers although one is not ready.
 restartWhileUnready: false
+# Stop all brokers, and keep their volumes. They start together when this is false again.
+stopped: false
 # The numbers of the pods that start without their broker, for offline repairs with `kubectl exec`.
 maintenance: []
 

@@ -3,10 +3,12 @@
 {{- $name := include "troupe.name" . -}}
 {{- /* After `helm upgrade --reuse-values` from an earlier chart, there are no tiering values. */}}
 {{- $tiering := .Values.tiering | default dict }}
-{{- $bucketAuthority := dig "authority" "secretName" "" $tiering -}}
+{{- $bucketAuthority := dig "authority" "secretName" "" $tiering }}
+{{- $annotations := dict "kubectl.kubernetes.io/default-container" "troupe" }}
+{{- with include "troupe.peerProtocol" . }}{{ $_ := set $annotations "troupe/peer-protocol" . }}{{ end -}}
 metadata:
   labels: {{- merge (include "troupe.selector" . | fromYaml) (.Values.podLabels | default dict) | toYaml | nindent 4 }}
-  annotations: {{- merge (dict "kubectl.kubernetes.io/default-container" "troupe") (.Values.podAnnotations | default dict) | toYaml | nindent 4 }}
+  annotations: {{- merge $annotations (.Values.podAnnotations | default dict) | toYaml | nindent 4 }}
 spec:
   {{- include "troupe.podFields" . | nindent 2 }}
   {{- include "troupe.placement" . | nindent 2 }}
@@ -132,6 +134,23 @@ spec:
     {{- end }}
     {{- end }}
     {{- with .Values.extraVolumes }}{{ toYaml . | nindent 4 }}{{ end }}
+{{- end }}
+
+{{/*
+The version of the protocol between the brokers, as in actors/remote/hello.go. Brokers connect only if theirs are equal.
+An upgrade that keeps the installed image keeps its version too, which is empty for the releases before version 3.
+*/}}
+{{- define "troupe.peerProtocol" -}}
+{{- $version := "3" }}
+{{- with lookup "apps/v1" "StatefulSet" .Release.Namespace (include "troupe.name" .) }}
+  {{- $pod := .spec.template }}
+  {{- range $pod.spec.containers }}
+    {{- if and (eq .name "troupe") (eq .image (include "troupe.image" $)) }}
+      {{- $version = dig "metadata" "annotations" "troupe/peer-protocol" "" $pod }}
+    {{- end }}
+  {{- end }}
+{{- end }}
+{{- $version }}
 {{- end }}
 
 {{/* Spreads brokers over zones and nodes. */}}

@@ -174,8 +174,8 @@ lookup finds nothing in `helm template`, so nothing is checked there.
 {{- $name := include "troupe.name" .root }}
 {{- $set := lookup "apps/v1" "StatefulSet" .root.Release.Namespace $name }}
 {{- $have := dig "spec" "replicas" 0 $set | int }}
-{{- if not $set }}
-  {{- /* The pods outlive a StatefulSet that was deleted to change the storage. */}}
+{{- if not $have }}
+  {{- /* The brokers are stopped, or have outlived a StatefulSet that was deleted to change the storage. */}}
   {{- with lookup "v1" "ConfigMap" .root.Release.Namespace (print $name "-brokers") }}
     {{- $have = dig "data" "join" "" . | splitList "," | len }}
   {{- end }}
@@ -183,6 +183,9 @@ lookup finds nothing in `helm template`, so nothing is checked there.
 {{- $want := int $values.replicas }}
 {{- if and (lt $want $have) (ne (int $values.drainedDownTo) $want) }}
   {{- fail (printf "replicas=%d would stop the brokers from %s-%d up: drain and decommission them first, then set drainedDownTo=%d" $want $name $want $want) }}
+{{- end }}
+{{- if and (not $values.stopped) (gt $want 1) }}
+  {{- include "troupe.checkPeerProtocol" (dict "root" .root "pods" $have) }}
 {{- end }}
 {{- with $set }}
   {{- $claim := (first .spec.volumeClaimTemplates).spec }}
@@ -194,8 +197,22 @@ lookup finds nothing in `helm template`, so nothing is checked there.
   {{- $ready := dig "status" "readyReplicas" 0 . | int }}
   {{- $updating := ne (dig "status" "currentRevision" "" .) (dig "status" "updateRevision" "" .) }}
   {{- $restarts := ne (dig "metadata" "annotations" "checksum/pod" "" .) $.checksum }}
-  {{- if and $restarts (lt $ready $have) (gt $ready 0) (not $updating) (not $values.restartWhileUnready) }}
+  {{- if and $restarts (not $values.stopped) (lt $ready (int .spec.replicas)) (gt $ready 0) (not $updating) (not $values.restartWhileUnready) }}
     {{- fail (printf "only %d of %d brokers are ready, and this upgrade would restart the others: wait for all, or set restartWhileUnready=true and accept that partitions go offline meanwhile" $ready $have) }}
+  {{- end }}
+{{- end }}
+{{- end }}
+
+{{/* Rejects an upgrade that would start brokers beside ones that they cannot connect to. Takes root and the number of pods. */}}
+{{- define "troupe.checkPeerProtocol" -}}
+{{- $release := .root.Release }}
+{{- $name := include "troupe.name" .root }}
+{{- $version := include "troupe.peerProtocol" .root }}
+{{- range until .pods }}
+  {{- with lookup "v1" "Pod" $release.Namespace (printf "%s-%d" $name .) }}
+    {{- if ne (dig "metadata" "annotations" "troupe/peer-protocol" "" .) $version }}
+      {{- fail (printf "pod %s runs a release that cannot connect to this one, so all brokers must stop first: read UPGRADING.md, repeat this upgrade with `--set stopped=true`, run `%s`, and upgrade again with `--set stopped=false`" .metadata.name (include "troupe.awaitStop" $.root)) }}
+    {{- end }}
   {{- end }}
 {{- end }}
 {{- end }}

@@ -38,6 +38,11 @@ app.kubernetes.io/instance: {{ .Release.Name | quote }}
 app.kubernetes.io/component: broker
 {{- end }}
 
+{{/* The command that waits until all broker pods are gone. */}}
+{{- define "troupe.awaitStop" -}}
+kubectl wait pod --for=delete --timeout=5m --namespace {{ .Release.Namespace }} --selector app.kubernetes.io/instance={{ .Release.Name }},app.kubernetes.io/component=broker
+{{- end }}
+
 {{/* Selects the pods that make backups. */}}
 {{- define "troupe.backupSelector" -}}
 {{ include "troupe.releaseLabels" . }}

@@ -9,7 +9,7 @@ metadata:
   {{- include "troupe.metadata" (dict "root" . "name" $name "annotations" (dict "checksum/pod" (sha256sum $pod))) | nindent 2 }}
 spec:
   serviceName: {{ $name }}-brokers
-  replicas: {{ int .Values.replicas }}
+  replicas: {{ if .Values.stopped }}0{{ else }}{{ int .Values.replicas }}{{ end }}
   # A broker can stay unready until another one runs, so no pod's start may wait for another's readiness.
   # Updates still replace one pod at a time.
   podManagementPolicy: Parallel
