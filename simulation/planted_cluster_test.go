@@ -62,13 +62,13 @@ var plantedAmongSeveral = []bug{
 		nodes:   "3",
 	},
 	{
-		name:    "a feature level that rises although a broker does not know it",
+		name: "a feature level that rises although a broker does not know it",
 		changes: []change{
 			{"actors/planner/level.go", "case m.Alive && max(m.Level, catalog.FirstLevel) < l:", "case false:"},
 			{"actors/planner/level.go", "case in.available(n) && highestLevel(m, in.State.Level) < l:", "case false:"},
 		},
-		found:   []string{"newer-met"},
-		nodes:   "3",
+		found: []string{"newer-met"},
+		nodes: "3",
 	},
 	{
 		name: "a broker serves from an old catalog",
