@@ -55,8 +55,10 @@ func TestOlderProtocolIsNamed(t *testing.T) {
 	t.Run("secret", func(t *testing.T) {
 		p, refusals := watch(t, withSecrets(first))
 		client, server := credentialsOf(t, guest, first), keyringOf(t, guest, first).serverTLS()
-		client.NextProtos, server.NextProtos, server.GetConfigForClient = []string{"h2"}, []string{"h2"}, nil
-		dial(t, p.a.Addr(), client).ends(t)
+		client.NextProtos, server.NextProtos = []string{"h2"}, []string{"h2"}
+		if _, err := readHello(dial(t, p.a.Addr(), client)); !errors.Is(classifyConnError(err), errVersion) {
+			t.Errorf("the dialer is told %v", err)
+		}
 		listenAs(t, p, func(s stranger) { _ = tls.Server(s, server).Handshake() }) // it fails
 		check(t, p, refusals)
 	})

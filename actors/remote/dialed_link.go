@@ -13,23 +13,16 @@ type dialedLink struct {
 	to      *peer
 	address string                  // host:port that is dialed
 	cancel  context.CancelCauseFunc // closes the connection
-	// wake passes the turn to write to the link's writer. Only the holder of the turn sends, so its one
-	// slot is always free.
-	wake chan struct{}
+	wake    chan struct{}           // makes the writer look at waiting and owed; closed when the link ends
 
 	// The peer's lock guards the fields below.
 	//
 	// Invariants: waiting holds the unsent frames, in order. bytes is their total charge plus taken, and at
-	// most PeerBytes. While writing is false, nothing waits or is owed, the buffers are empty, and the
-	// link is up. An ended dialedLink holds nothing.
-	waiting []queuedFrame
-	bytes   int
-	taken   int  // the charge of the frames that the writer has taken from waiting
-	owed    bool // a keepalive is due
-	// writing is whether someone has the turn to use writer: at first the dialer, and then the link's
-	// writer or the caller of an eager frame.
-	writing  bool
-	writer   frameWriter
+	// most PeerBytes. An ended dialedLink holds nothing.
+	waiting  []queuedFrame
+	bytes    int
+	taken    int         // the charge of the frames that the writer has taken from waiting
+	owed     bool        // a keepalive is due
 	identity Identity    // the peer that responded; zero until then
 	conn     *secureConn // nil until then
 	upSince  time.Time   // zero: not yet
@@ -69,7 +62,7 @@ func (d *dialedLink) end(err error) {
 	d.ended = true
 	d.waiting, d.bytes, d.taken = nil, 0, 0
 	d.cancel(err)
-	d.wakeWriterLocked()
+	close(d.wake)
 	now, wasUp := l.now(), !d.upSince.IsZero()
 	if wasUp && now.Sub(d.upSince) > stableLink {
 		p.failures = 0

@@ -34,10 +34,13 @@ func charge(frame int) int { return frame + frameOverhead }
 // errKeepalive is what frameReader returns for a keepalive.
 var errKeepalive = errors.New("keepalive")
 
+func allocate(size int) []byte { return make([]byte, size) }
+
 // frameReader reads the frames of a connection.
 type frameReader struct {
-	from   io.Reader
-	length [lengthBytes]byte
+	from     io.Reader
+	allocate func(size int) []byte
+	length   [lengthBytes]byte
 }
 
 // next returns the next frame, which the caller owns. It returns errKeepalive, errNotPermitted for a frame
@@ -53,7 +56,7 @@ func (r *frameReader) next() ([]byte, error) {
 	case n > MaxFrame:
 		return nil, fmt.Errorf("the frame has %d bytes: must be at most %d: %w", n, MaxFrame, errNotPermitted)
 	}
-	frame := make([]byte, n)
+	frame := r.allocate(int(n))
 	if _, err := io.ReadFull(r.from, frame); err != nil {
 		return nil, err
 	}

@@ -38,7 +38,7 @@ func FuzzFrameReader(f *testing.F) {
 	}
 	f.Fuzz(func(t *testing.T, wire []byte) {
 		var again strings.Builder
-		for r := (frameReader{from: iotest.HalfReader(bytes.NewReader(wire))}); ; {
+		for r := (frameReader{from: iotest.HalfReader(bytes.NewReader(wire)), allocate: allocate}); ; {
 			frame, err := r.next()
 			switch {
 			case err == nil && len(frame) <= MaxFrame:

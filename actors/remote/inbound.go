@@ -2,7 +2,6 @@ package remote
 
 import (
 	"context"
-	"crypto/tls"
 	"crypto/x509"
 	"errors"
 	"fmt"
@@ -40,7 +39,8 @@ func (l *Link) serve(s *socket, host string) {
 	l.renew(in.peer)
 	l.receiver.post(func() { l.receiver.arrive(in) })
 	defer l.receiver.post(func() { l.receiver.depart(in) })
-	for frames := (frameReader{from: in.conn}); ; {
+	frames := &frameReader{from: in.conn, allocate: l.options.Allocate}
+	for {
 		switch frame, err := frames.next(); {
 		case err == nil:
 			l.receiver.deliver(in, frame)
@@ -103,7 +103,7 @@ func (l *Link) awaitHello(s *socket) (*secureConn, hello, error) {
 	if err := s.SetDeadline(time.Now().Add(l.options.timeouts.handshake)); err != nil {
 		return nil, hello{}, err
 	}
-	conn, err := l.keys.secure(s, tls.Server, l.keys.serverTLS())
+	conn, err := l.keys.secureAccepted(s)
 	if err != nil {
 		return nil, hello{}, err
 	}

@@ -144,7 +144,6 @@ func (k *keyring) verifyAt(now time.Time, chain []*x509.Certificate, use x509.Ex
 func (k *keyring) serverTLS() *tls.Config {
 	c := k.baseTLS()
 	c.ClientAuth = tls.RequireAnyClientCert // VerifyConnection checks it against the current secrets
-	c.GetConfigForClient = func(h *tls.ClientHelloInfo) (*tls.Config, error) { return nil, checkProtocols(h.SupportedProtos) }
 	c.GetCertificate = func(*tls.ClientHelloInfo) (*tls.Certificate, error) { return k.certificate() }
 	c.VerifyConnection = func(s tls.ConnectionState) error {
 		return k.verify(s.PeerCertificates, x509.ExtKeyUsageClientAuth, "")

@@ -19,7 +19,7 @@ type Link struct {
 	keys     *keyring
 	known    *knownPeers
 	peerLog  *peerLog
-	listener *net.TCPListener
+	listener net.Listener
 	inbound  inboundSet
 	receiver *receiver
 
@@ -57,7 +57,7 @@ func Open(o Options) (*Link, error) {
 		return nil, fmt.Errorf("remote: cannot listen on %s: %w; check whether another broker is using the port",
 			o.Listen, err)
 	}
-	l.listener, l.receiver = listener.(*net.TCPListener), newReceiver(l)
+	l.listener, l.receiver = listener, newReceiver(l)
 	l.closing, l.stop = context.WithCancel(context.Background())
 	l.running.Go(l.accept)
 	l.log.Info("listening for peers", "address", l.Addr(), "advertised", o.Advertise, "encrypted", l.keys.secured())
@@ -83,20 +83,16 @@ func (l *Link) Addr() string { return l.listener.Addr().String() }
 // It returns false if the frame is too large, the node's address is unknown, the next connection
 // attempt is not due yet, the peer's budget is exhausted, or the link is closed. true does not
 // guarantee delivery.
-func (l *Link) Send(to id.Node, frame []byte) bool {
-	return l.send(to, queuedFrame{parts: [][]byte{frame}}, (*peer).send)
-}
+func (l *Link) Send(to id.Node, frame []byte) bool { return l.SendParts(to, [][]byte{frame}) }
 
 // SendParts is like Send for the frame that is the concatenation of parts. It does not copy them:
-// neither the slice nor the bytes may be changed afterwards. If the connection is idle, the caller makes
-// the system call, so it should merge small messages into one frame.
+// neither the slice nor the bytes may be changed afterwards.
 func (l *Link) SendParts(to id.Node, parts [][]byte) bool { return l.SendLeased(to, parts, nil) }
 
 // SendLeased is like SendParts. Unless release is nil, the link calls it at most once, on any
-// goroutine, and does not read the parts afterwards. It need not call it for a frame that is lost. release
-// must not use the link.
+// goroutine, and does not read the parts afterwards. It need not call it for a frame that is lost.
 func (l *Link) SendLeased(to id.Node, parts [][]byte, release func()) bool {
-	return l.send(to, queuedFrame{parts: parts, release: release, eager: true}, (*peer).send)
+	return l.send(to, queuedFrame{parts: parts, release: release}, (*peer).send)
 }
 
 func (l *Link) send(to id.Node, frame queuedFrame, queue func(*peer, queuedFrame) bool) bool {

@@ -20,7 +20,7 @@ const (
 // accept serves the port until it is closed.
 func (l *Link) accept() {
 	for {
-		conn, err := l.listener.AcceptTCP()
+		conn, err := l.listener.Accept()
 		switch {
 		case errors.Is(err, net.ErrClosed):
 			return
@@ -29,7 +29,7 @@ func (l *Link) accept() {
 			l.pause(minBackoff)
 			continue
 		}
-		s, host := &socket{TCPConn: conn}, hostOf(conn.RemoteAddr().String())
+		s, host := &socket{Conn: conn}, hostOf(conn.RemoteAddr().String())
 		if err := l.inbound.enter(s, host); err != nil {
 			l.peerLog.warn("peer connection limit reached", host, err)
 			conn.Close()

@@ -64,6 +64,8 @@ type Options struct {
 	// Receive is called for each frame from an authenticated peer, in the order in which that peer
 	// sent them. It may keep the frame. It must not block. It runs for different peers at once.
 	Receive func(from id.Node, frame []byte)
+	// Allocate returns the memory for a frame, which need not be zeroed. nil: make.
+	Allocate func(size int) []byte
 	// Reachable is called with true when this broker's link to a node comes up, and with false when
 	// it ends or cannot be established, in which case queued frames may be lost. If the node's link
 	// to this broker ends, responses may be lost, so it is called with false and then with true. It
@@ -112,6 +114,9 @@ func (o *Options) complete() error {
 	}
 	if o.Now == nil {
 		o.Now = time.Now
+	}
+	if o.Allocate == nil {
+		o.Allocate = allocate
 	}
 	if o.Admit == nil {
 		o.Admit = func(Identity) error { return nil }

@@ -23,7 +23,11 @@ func (d *dialedLink) run(ctx context.Context) {
 		return
 	}
 	d.up()
-	l.running.Go(func() { d.write(ctx) })
+	l.running.Go(func() {
+		if err := d.write(conn); err != nil {
+			d.end(fmt.Errorf("%w: %w", errBroken, err))
+		}
+	})
 	d.end(d.answerKeepalives(conn))
 	if errors.Is(context.Cause(ctx), errBroken) && !p.isBulk() {
 		l.probe(p.node, d.address)
@@ -42,7 +46,7 @@ func (d *dialedLink) connect(ctx context.Context) (*secureConn, error) {
 		l.noteRefusal(p.node, err)
 		return nil, err
 	}
-	s := &socket{TCPConn: raw.(*net.TCPConn)}
+	s := &socket{Conn: raw}
 	context.AfterFunc(ctx, func() { s.Close() })
 	if err := l.options.CheckVersion(p.node); err != nil {
 		return nil, fmt.Errorf("%w: %w", errVersion, err)
@@ -59,12 +63,13 @@ func (d *dialedLink) connect(ctx context.Context) (*secureConn, error) {
 		return nil, err
 	}
 	p.mu.Lock()
-	d.identity, d.conn, d.writer = identity, conn, newFrameWriter(conn)
+	d.identity, d.conn = identity, conn
 	p.mu.Unlock()
 	if d.untrusted() { // closeUntrusted may have missed it
 		return nil, errWithdrawn
 	}
-	return conn, errors.Join(s.established(l.options.timeouts), s.bufferWrites())
+	s.bufferWrites()
+	return conn, s.established(l.options.timeouts)
 }
 
 // exchangeHellos returns the identity of the responding peer, which must be the intended node.
@@ -97,7 +102,8 @@ func (d *dialedLink) exchangeHellos(conn *secureConn) (Identity, error) {
 
 // answerKeepalives reads the connection until it fails, and returns why.
 func (d *dialedLink) answerKeepalives(conn *secureConn) error {
-	for frames := (frameReader{from: conn}); ; {
+	frames := &frameReader{from: conn, allocate: allocate}
+	for {
 		switch _, err := frames.next(); {
 		case errors.Is(err, errKeepalive):
 			d.oweKeepalive()

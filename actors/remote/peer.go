@@ -41,25 +41,18 @@ func (p *peer) send(frame queuedFrame) bool {
 // offer is like send. linked is false if there is no link, and none can start now.
 func (p *peer) offer(frame queuedFrame) (queued, linked bool) {
 	p.mu.Lock()
+	defer p.mu.Unlock()
 	if p.dialed == nil && !p.begin() {
-		p.mu.Unlock()
 		return false, false
 	}
 	d := p.dialed
-	if frame.eager && frame.size <= maxEagerBytes && !d.writing {
-		d.writing = true
-		p.mu.Unlock()
-		d.writeEagerly(frame)
-		return true, true
-	}
-	defer p.mu.Unlock()
 	n := charge(frame.size)
 	if d.bytes+n > p.link.options.PeerBytes {
 		return false, true
 	}
 	d.waiting = append(d.waiting, frame)
 	d.bytes += n
-	d.wakeWriterLocked()
+	d.wakeWriter()
 	return true, true
 }
 
@@ -80,7 +73,7 @@ func (p *peer) begin() bool {
 		return false
 	}
 	ctx, cancel := context.WithCancelCause(context.Background())
-	d := &dialedLink{to: p, address: address, cancel: cancel, wake: make(chan struct{}, 1), writing: true}
+	d := &dialedLink{to: p, address: address, cancel: cancel, wake: make(chan struct{}, 1)}
 	p.dialed = d
 	p.link.running.Go(func() { d.run(ctx) })
 	return true

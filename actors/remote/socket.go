@@ -31,13 +31,12 @@ const (
 // socket is the TCP connection below TLS. It is unbuffered, and leaves deadlines to its user, until the
 // handshake has succeeded.
 type socket struct {
-	*net.TCPConn
+	net.Conn
 	in      *bufio.Reader // nil: reads are not buffered
 	silence time.Duration // that a read waits for; 0: the connection's deadline applies
 
-	mu    sync.Mutex // TLS may write from the goroutine that reads
-	out   []byte     // waits for flush; nil: writes are not buffered
-	eager eagerWriter
+	mu  sync.Mutex    // TLS may write from the goroutine that reads
+	out *bufio.Writer // nil: writes are not buffered
 }
 
 // established replaces the handshake's deadline with the timeouts of a link.
@@ -46,7 +45,7 @@ func (s *socket) established(t timeouts) error {
 	if err := s.SetDeadline(time.Time{}); err != nil {
 		return err
 	}
-	return limitUnacknowledged(s.TCPConn, t.unacknowledged)
+	return limitUnacknowledged(s.Conn.(*net.TCPConn), t.unacknowledged)
 }
 
 // bufferReads must be called by the goroutine that reads.
@@ -70,54 +69,29 @@ func (s *socket) read(b []byte) (int, error) {
 			return 0, err
 		}
 	}
-	return s.TCPConn.Read(b)
+	return s.Conn.Read(b)
 }
 
 // bufferWrites makes Write keep its bytes until flush, or until the buffer is full.
-func (s *socket) bufferWrites() error {
+func (s *socket) bufferWrites() {
 	s.mu.Lock()
 	defer s.mu.Unlock()
-	s.out = make([]byte, 0, writeBufferBytes)
-	return s.eager.attach(s.TCPConn)
+	s.out = bufio.NewWriterSize(s.Conn, writeBufferBytes)
 }
 
-// Write implements net.Conn. It blocks only if b does not fit into the buffer.
+// Write implements net.Conn.
 func (s *socket) Write(b []byte) (int, error) {
 	s.mu.Lock()
 	defer s.mu.Unlock()
-	if len(s.out)+len(b) > cap(s.out) {
-		if err := s.flushLocked(); err != nil {
-			return 0, err
-		}
-		if len(b) > cap(s.out)/2 {
-			return s.TCPConn.Write(b)
-		}
+	if s.out != nil {
+		return s.out.Write(b)
 	}
-	s.out = append(s.out, b...)
-	return len(b), nil
+	return s.Conn.Write(b)
 }
 
 // flush writes the buffer, and waits while the peer's window is full.
 func (s *socket) flush() error {
 	s.mu.Lock()
 	defer s.mu.Unlock()
-	return s.flushLocked()
-}
-
-func (s *socket) flushLocked() error {
-	if len(s.out) == 0 {
-		return nil
-	}
-	_, err := s.TCPConn.Write(s.out)
-	s.out = s.out[:0]
-	return err
-}
-
-// tryFlush writes as much of the buffer as the kernel takes at once, and reports whether that was all.
-// It leaves any error to flush.
-func (s *socket) tryFlush() bool {
-	s.mu.Lock()
-	defer s.mu.Unlock()
-	s.out = s.out[:copy(s.out, s.out[s.eager.write(s.out):])]
-	return len(s.out) == 0
+	return s.out.Flush()
 }

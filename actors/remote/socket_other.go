@@ -9,10 +9,3 @@ import (
 
 // limitUnacknowledged leaves the detection of a cut to the keepalives.
 func limitUnacknowledged(*net.TCPConn, time.Duration) error { return nil }
-
-// eagerWriter leaves all writes to the connection's goroutine.
-type eagerWriter struct{}
-
-func (*eagerWriter) attach(*net.TCPConn) error { return nil }
-
-func (*eagerWriter) write([]byte) int { return 0 }

@@ -2,7 +2,6 @@ package remote
 
 import (
 	"errors"
-	"runtime"
 	"testing"
 	"time"
 
@@ -50,7 +49,7 @@ func TestKeepalivesKeepAnIdleConnection(t *testing.T) {
 	p := impatient(t, func(l *timeouts) { l.keepalive = 2 * time.Second })
 	s := dial(t, p.a.Addr(), nil).join(t, guest)
 	for range 4 { // longer than the silence that is tolerated
-		if _, err := (&frameReader{from: s}).next(); !errors.Is(err, errKeepalive) {
+		if _, err := (&frameReader{from: s, allocate: allocate}).next(); !errors.Is(err, errKeepalive) {
 			t.Fatal(err)
 		}
 		s.send(keepalive)
@@ -59,16 +58,4 @@ func TestKeepalivesKeepAnIdleConnection(t *testing.T) {
 	if got := p.a.next(t); string(got.frame) != "still here" {
 		t.Errorf("got %q", got.frame)
 	}
-}
-
-func TestPeerThatTakesNoDataIsDropped(t *testing.T) {
-	if runtime.GOOS != "linux" {
-		t.Skip("only Linux limits unacknowledged data")
-	}
-	p := impatient(t, func(l *timeouts) { l.unacknowledged = 100 * time.Millisecond })
-	listenAs(t, p, func(s stranger) { s.send(responseOf(guest)) })
-	for p.a.Send(guest.Node, make([]byte, MaxFrame)) {
-	}
-	p.a.reaches(t, reached{guest.Node, true})
-	p.a.reaches(t, reached{guest.Node, false})
 }

@@ -46,17 +46,23 @@ func (k *keyring) secure(s *socket, side func(net.Conn, *tls.Config) *tls.Conn, 
 	return &secureConn{ReadWriter: conn, socket: s, chain: conn.ConnectionState().PeerCertificates, began: k.now()}, nil
 }
 
-// checkProtocols returns errVersion if a dialer offers only other protocols, for which package tls has no
-// error type.
-func checkProtocols(offered []string) error {
-	if slices.Contains(offered, protocolName) {
-		return nil
+// secureAccepted is secure for a connection that a peer has dialed. It returns errVersion if that offers only other
+// protocols. Package tls tells the peer, but has no type for the error.
+func (k *keyring) secureAccepted(s *socket) (*secureConn, error) {
+	var offered []string
+	config := k.serverTLS()
+	config.GetConfigForClient = func(h *tls.ClientHelloInfo) (*tls.Config, error) {
+		if offered = h.SupportedProtos; len(offered) == 0 {
+			return nil, fmt.Errorf("the remote process is not a Troupe broker: %w", errHandshake)
+		}
+		return nil, nil
 	}
-	if len(offered) == 0 {
-		return fmt.Errorf("the remote process is not a Troupe broker: %w", errHandshake)
+	conn, err := k.secure(s, tls.Server, config)
+	if len(offered) > 0 && !slices.Contains(offered, protocolName) {
+		return nil, fmt.Errorf("the peer offers the protocols %.20q, but this broker supports only %q: %w",
+			offered[:min(len(offered), 4)], protocolName, errVersion)
 	}
-	return fmt.Errorf("the peer offers the protocols %.20q, but this broker supports only %q: %w",
-		offered[:min(len(offered), 4)], protocolName, errVersion)
+	return conn, err
 }
 
 // noProtocol is the alert no_application_protocol (RFC 7301).

@@ -9,8 +9,8 @@ import (
 	"troupe/partitions/id"
 )
 
-// The receiver stalls until the sender's budget is full, so that frames take every path: written by their
-// caller in whole or in part, and queued. Released parts are overwritten.
+// The receiver stalls until the sender's budget is full, so that frames wait in every buffer.
+// Released parts are overwritten.
 func TestFramesSurviveAFullConnection(t *testing.T) {
 	for name, change := range map[string]func(*Options){"plain": func(*Options) {}, "secret": withSecrets(first)} {
 		t.Run(name, func(t *testing.T) {
@@ -26,7 +26,7 @@ func TestFramesSurviveAFullConnection(t *testing.T) {
 			random := rand.New(source)
 			want, released := [][]byte{{}}, atomic.Int64{}
 			for {
-				frame := make([]byte, random.IntN(maxEagerBytes>>random.IntN(8)))
+				frame := make([]byte, random.IntN(2*writeBufferBytes>>random.IntN(16)))
 				_, _ = source.Read(frame)
 				sent, cut := bytes.Clone(frame), random.IntN(len(frame)+1)
 				if !a.SendLeased(2, [][]byte{frame[:cut], frame[cut:]}, func() { clear(frame); released.Add(1) }) {
@@ -54,11 +54,7 @@ func TestConcurrentSendersKeepTheirOrder(t *testing.T) {
 	for sender := range uint64(senders) {
 		go func() {
 			for i := range uint64(each) {
-				if frame := numbered(sender<<32|i, 9); i%3 == 0 {
-					p.a.Send(2, frame)
-				} else {
-					p.a.SendParts(2, [][]byte{frame})
-				}
+				p.a.Send(2, numbered(sender<<32|i, 9))
 			}
 		}()
 	}

@@ -40,7 +40,7 @@ var confined = []struct {
 	}, false},
 	{"the text of an error", matchesErrorText, []string{
 		// A library's error has no type.
-		"actors/remote/tls.go", "cmd/dev/interop/clients/golang/franz.go", "cmd/troupe/main.go",
+		"cmd/dev/interop/clients/golang/franz.go", "cmd/troupe/main.go",
 		"cmd/troupe/internal/clientconfig/encrypted_key.go",
 		"cmd/troupe/internal/clientconfig/explain.go", "cmd/troupe/internal/clientconfig/keystore.go",
 		"cmd/troupe/internal/objectstore/errors.go",
