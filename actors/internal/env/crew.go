@@ -22,8 +22,7 @@ type Crew struct {
 	maxWorkers int
 
 	mu      sync.Mutex
-	queue   []func() // queue[next:] wait for a worker, in order
-	next    int
+	queue   fifo[func()]    // the actors that wait for a worker
 	idle    []chan struct{} // idle workers; the last to become idle is woken first
 	workers int
 	waking  bool // a worker was woken or started, and has not looked at the queue yet
@@ -39,14 +38,14 @@ func (c *Crew) Throughput() int { return actorTurns }
 // Schedule implements protoactor's Dispatcher: run is called soon, on some goroutine.
 func (c *Crew) Schedule(run func()) {
 	c.mu.Lock()
-	c.queue = append(c.queue, run)
+	c.queue.push(run)
 	c.wakeAndUnlock()
 }
 
 // wakeAndUnlock wakes or starts a worker if the invariant requires one. The caller holds mu.
 func (c *Crew) wakeAndUnlock() {
 	switch n := len(c.idle); {
-	case c.waking || c.next == len(c.queue):
+	case c.waking || c.queue.len() == 0:
 	case n > 0:
 		worker := c.idle[n-1]
 		c.idle, c.waking = c.idle[:n-1], true
@@ -59,19 +58,6 @@ func (c *Crew) wakeAndUnlock() {
 		go c.work()
 	}
 	c.mu.Unlock()
-}
-
-// pop removes the oldest actor from the queue, which must not be empty. The caller holds mu.
-func (c *Crew) pop() func() {
-	run := c.queue[c.next]
-	c.queue[c.next] = nil
-	c.next++
-	if 2*c.next >= len(c.queue) { // reuse the front, so that the queue does not allocate
-		rest := copy(c.queue, c.queue[c.next:])
-		clear(c.queue[rest:])
-		c.queue, c.next = c.queue[:rest], 0
-	}
-	return run
 }
 
 // Stop makes the crew's goroutines exit once they are idle. Work scheduled later still runs.
@@ -90,8 +76,8 @@ func (c *Crew) work() {
 	for {
 		c.mu.Lock()
 		c.waking = false
-		for c.next < len(c.queue) {
-			run := c.pop()
+		for c.queue.len() > 0 {
+			run := c.queue.pop()
 			c.wakeAndUnlock()
 			run()
 			c.mu.Lock()

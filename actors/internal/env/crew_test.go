@@ -16,11 +16,11 @@ func TestBlockedActorsDoNotStallTheCrew(t *testing.T) {
 		defer close(gate)
 		crew.mu.Lock()
 		for range crew.maxWorkers - 1 {
-			crew.queue = append(crew.queue, func() { <-gate })
+			crew.queue.push(func() { <-gate })
 		}
 		var ran atomic.Int32
 		for range others {
-			crew.queue = append(crew.queue, func() { ran.Add(1) })
+			crew.queue.push(func() { ran.Add(1) })
 		}
 		crew.wakeAndUnlock()
 		synctest.Wait()

@@ -27,7 +27,7 @@ const (
 // so that no kind starves.
 type JobQueue struct {
 	lanes   [len(laneKinds)]lane
-	waiting [workKinds][]queuedJob
+	waiting [workKinds]fifo[queuedJob]
 	added   uint64
 }
 
@@ -59,7 +59,7 @@ func NewJobQueue(syncs int) JobQueue {
 // Add puts a job behind the others of its kind.
 func (q *JobQueue) Add(kind Work, job func()) {
 	q.added++
-	q.waiting[kind] = append(q.waiting[kind], queuedJob{q.added, job})
+	q.waiting[kind].push(queuedJob{q.added, job})
 }
 
 // Next removes and returns the job that should start now, or nil if none may. The caller must call
@@ -73,11 +73,7 @@ func (q *JobQueue) Next() (kind Work, job func()) {
 		}
 		l.busy++
 		l.begun++
-		jobs := q.waiting[kind]
-		job = jobs[0].run
-		jobs[0].run = nil
-		q.waiting[kind] = jobs[1:]
-		return kind, job
+		return kind, q.waiting[kind].pop().run
 	}
 	return 0, nil
 }
@@ -86,8 +82,8 @@ func (q *JobQueue) Next() (kind Work, job func()) {
 func (q *JobQueue) first(kinds []Work, oldest bool) Work {
 	next := Work(-1)
 	for _, kind := range kinds {
-		jobs := q.waiting[kind]
-		if len(jobs) > 0 && (next < 0 || oldest && jobs[0].number < q.waiting[next][0].number) {
+		jobs := &q.waiting[kind]
+		if jobs.len() > 0 && (next < 0 || oldest && jobs.oldest().number < q.waiting[next].oldest().number) {
 			next = kind
 		}
 	}

@@ -1,56 +1,124 @@
 package env
 
 import (
+	"runtime"
 	"sync"
-	"sync/atomic"
 
 	"github.com/asynkron/protoactor-go/actor"
 )
 
-// mailbox wraps protoactor's mailbox so that it accepts messages before its actor runs. Protoactor
-// registers an actor's name just before its mailbox can invoke the actor. A message sent in that
-// window panics in the sender, and leaves the mailbox stuck forever. System messages are not held:
-// the first is actor.Started, which arrives when the actor can be invoked.
+// mailbox is an unbounded mailbox. It differs from protoactor's in two ways.
 //
-// Invariant: once open is set, early is empty.
+// It accepts messages before its actor runs. Protoactor registers an actor's name just before its
+// mailbox can invoke the actor, and a message sent in that window would panic in the sender. System
+// messages do not wait for Start: the first is actor.Started, which arrives when the actor can be invoked.
+//
+// It is one object, and waking its actor allocates nothing. A replicated write wakes about ten actors,
+// which are rarely in the CPU's cache.
+//
+// Invariant: while a message is deliverable, scheduled is set.
 type mailbox struct {
-	actor.Mailbox
-	open atomic.Bool
+	mu           sync.Mutex
+	scheduled    bool // run is waiting for the dispatcher, or is running
+	started      bool
+	suspended    bool // by the actor's supervisor
+	user, system fifo[any]
 
-	mu    sync.Mutex
-	early []any // messages that arrived before Start, in order
+	invoker    actor.MessageInvoker
+	dispatcher actor.Dispatcher
+	run        func() // deliverAll, allocated once
 }
 
 // NewMailbox returns a mailbox that holds early messages.
-func NewMailbox() actor.Mailbox { return &mailbox{Mailbox: actor.Unbounded()()} }
+func NewMailbox() actor.Mailbox { return new(mailbox) }
 
-// PostUserMessage implements actor.Mailbox.
-func (m *mailbox) PostUserMessage(message any) {
-	if !m.open.Load() && m.hold(message) {
-		return
-	}
-	m.Mailbox.PostUserMessage(message)
-}
-
-// hold keeps a message until Start. It returns false if Start has already run.
-func (m *mailbox) hold(message any) bool {
+// RegisterHandlers implements actor.Mailbox.
+func (m *mailbox) RegisterHandlers(invoker actor.MessageInvoker, dispatcher actor.Dispatcher) {
 	m.mu.Lock()
 	defer m.mu.Unlock()
-	if m.open.Load() {
-		return false
-	}
-	m.early = append(m.early, message)
-	return true
+	m.invoker, m.dispatcher, m.run = invoker, dispatcher, m.deliverAll
 }
 
 // Start implements actor.Mailbox. It is the last step of a spawn, after actor.Started.
 func (m *mailbox) Start() {
 	m.mu.Lock()
+	m.started = true
+	m.scheduleAndUnlock()
+}
+
+// PostUserMessage implements actor.Mailbox.
+func (m *mailbox) PostUserMessage(message any) {
+	m.mu.Lock()
+	m.user.push(message)
+	m.scheduleAndUnlock()
+}
+
+// PostSystemMessage implements actor.Mailbox.
+func (m *mailbox) PostSystemMessage(message any) {
+	m.mu.Lock()
+	m.system.push(message)
+	m.scheduleAndUnlock()
+}
+
+// UserMessageCount implements actor.Mailbox.
+func (m *mailbox) UserMessageCount() int {
+	m.mu.Lock()
 	defer m.mu.Unlock()
-	m.Mailbox.Start()
-	for _, message := range m.early {
-		m.Mailbox.PostUserMessage(message)
+	return m.user.len()
+}
+
+func (m *mailbox) deliverable() bool {
+	return m.system.len() > 0 || m.user.len() > 0 && m.started && !m.suspended
+}
+
+func (m *mailbox) scheduleAndUnlock() {
+	schedule := !m.scheduled && m.run != nil && m.deliverable()
+	m.scheduled = m.scheduled || schedule
+	m.mu.Unlock()
+	if schedule {
+		m.dispatcher.Schedule(m.run)
 	}
-	m.early = nil
-	m.open.Store(true)
+}
+
+// deliverAll delivers messages until none is deliverable, system messages first.
+func (m *mailbox) deliverAll() {
+	for n := 1; ; n++ {
+		m.mu.Lock()
+		if !m.deliverable() {
+			m.scheduled = false
+			m.mu.Unlock()
+			return
+		}
+		from := &m.user
+		if m.system.len() > 0 {
+			from = &m.system
+		}
+		message, control := from.pop(), false
+		switch message.(type) {
+		case *actor.SuspendMailbox:
+			m.suspended, control = true, true
+		case *actor.ResumeMailbox:
+			m.suspended, control = false, true
+		}
+		m.mu.Unlock()
+		if !control {
+			m.deliver(message, from == &m.system)
+		}
+		if n%actorTurns == 0 {
+			runtime.Gosched()
+		}
+	}
+}
+
+func (m *mailbox) deliver(message any, system bool) {
+	defer func() {
+		if reason := recover(); reason != nil {
+			m.invoker.EscalateFailure(reason, message)
+		}
+	}()
+	if system {
+		m.invoker.InvokeSystemMessage(message)
+	} else {
+		m.invoker.InvokeUserMessage(message)
+	}
 }

@@ -43,3 +43,83 @@ func TestMailboxOfAnActorBeingSpawned(t *testing.T) {
 		}
 	}
 }
+
+// supervised is an actor that panics at its first message, and is then suspended as by a supervisor.
+type supervised struct {
+	received
+	mailbox actor.Mailbox
+}
+
+func (s *supervised) InvokeUserMessage(message any) {
+	if message == "bad" {
+		panic("reason")
+	}
+	s.received.InvokeUserMessage(message)
+}
+
+func (s *supervised) EscalateFailure(reason, message any) {
+	s.received = append(s.received, reason, message)
+	s.mailbox.PostSystemMessage(&actor.SuspendMailbox{})
+}
+
+func TestMailboxIsSuspendedAfterAPanic(t *testing.T) {
+	m := NewMailbox()
+	s := &supervised{mailbox: m}
+	m.RegisterHandlers(s, atOnce{})
+	m.PostUserMessage("bad")
+	m.PostUserMessage(1)
+	m.Start()
+	m.PostUserMessage(2)
+	m.PostSystemMessage("restart")
+	if n := m.UserMessageCount(); n != 2 {
+		t.Errorf("%d messages wait, want 2", n)
+	}
+	m.PostSystemMessage(&actor.ResumeMailbox{})
+	if want := []any{"reason", "bad", "restart", 1, 2}; !slices.Equal(s.received, want) {
+		t.Errorf("it heard %v, want %v", s.received, want)
+	}
+}
+
+// invoked passes user messages to a function.
+type invoked struct {
+	received
+	with func(any)
+}
+
+func (i *invoked) InvokeUserMessage(message any) { i.with(message) }
+
+func TestMailboxKeepsTheOrderOfEachSender(t *testing.T) {
+	const senders, each = 4, 20_000
+	m, crew, done := NewMailbox(), NewCrew(), make(chan struct{})
+	defer crew.Stop()
+	var next [senders]int
+	left := senders * each
+	m.RegisterHandlers(&invoked{with: func(message any) {
+		n := message.([2]int)
+		if n[1] != next[n[0]] {
+			t.Errorf("got %v after %d", n, next[n[0]]-1)
+		}
+		next[n[0]] = n[1] + 1
+		if left--; left == 0 {
+			close(done)
+		}
+	}}, crew)
+	m.Start()
+	for sender := range senders {
+		go func() {
+			for i := range each {
+				m.PostUserMessage([2]int{sender, i})
+			}
+		}()
+	}
+	<-done
+}
+
+func TestWakingAnActorAllocatesNothing(t *testing.T) {
+	m := NewMailbox()
+	m.RegisterHandlers(&invoked{with: func(any) {}}, atOnce{})
+	m.Start()
+	if n := testing.AllocsPerRun(10, func() { m.PostUserMessage(struct{}{}) }); n != 0 {
+		t.Errorf("%v allocations", n)
+	}
+}
