@@ -36,7 +36,6 @@ type flags struct {
 	fileSystem       string
 	growth           bool
 	upgrade          bool
-	released         bool
 	fromLast         bool
 	fromLevel        int
 	faults           string
@@ -150,8 +149,6 @@ func (f *flags) declareProcesses(c *cobra.Command) {
 	c.Flags().BoolVar(&f.upgrade, "upgrade", false,
 		"upgrade real broker processes from a release to this version under load; from feature level 30 on, "+
 			"also roll back")
-	c.Flags().BoolVar(&f.released, "released", false, "not supported: no release can share a cluster with this version")
-	c.Flags().Lookup("released").Hidden = true
 	c.Flags().BoolVar(&f.fromLast, "from-last", false,
 		"with --upgrade, use the latest release instead of the oldest")
 	c.Flags().IntVar(&f.fromLevel, "from-level", 1,
@@ -216,8 +213,6 @@ func (f *flags) checkRanges(c *cobra.Command) error {
 		return fmt.Errorf("invalid value %v for --real: must be above 0 and at most %d minutes", f.real, maxMinutes)
 	case releases[f.fromLevel] == "":
 		return fmt.Errorf("--from-level %d: no release has that feature level; use 1, 3, 9, 15, 19, 25 or 30", f.fromLevel)
-	case f.released:
-		return errors.New("--released is not supported: no release can share a cluster with this version; use --upgrade")
 	}
 	return nil
 }

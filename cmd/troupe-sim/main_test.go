@@ -202,7 +202,6 @@ func TestWrongUses(t *testing.T) {
 		"--real 0: must be above 0",
 		"--upgrade --from-level 2: no release",
 		"--upgrade --from-level 3 --from-last: cannot be used with",
-		"--growth --released: no release can share a cluster",
 		"--scenario=: needs a file name",
 		"--html .: is a directory",
 		"--html main.go/run.html: not a directory",

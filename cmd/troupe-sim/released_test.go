@@ -15,11 +15,11 @@ import (
 	"troupe/simulation/testenv"
 )
 
-// releasedFlags has every flag of a release, with a value if it takes one.
+// releasedFlags has every flag of a release that UPGRADING.md does not list as removed, with a value if it takes one.
 var releasedFlags = []string{
 	"seed 3", "seeds 2", "length 1s", "nodes 3", "faults crash", "only crash:1", "operations none", "shrink 5",
 	"scenario -seed", "disk real", "compaction never", "transactions never", "queues never", "trace", "check-determinism",
-	"fail-fast", "json", "jobs 1", "study failover", "real 2", "growth", "upgrade", "released", "from-last",
+	"fail-fast", "json", "jobs 1", "study failover", "real 2", "growth", "upgrade", "from-last",
 	"troupe --json", "loopback", "worker", "from-level 9", "mirrors never", "schemas never", "tiering never",
 	"save failure.txt", "html run.html", "verbose", "power-cuts 3", "file-system xfs", "undelete never",
 }
