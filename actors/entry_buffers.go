@@ -34,19 +34,49 @@ func (s *shared) entryBuffers() func(size int) partitions.Buffer {
 	return pooledBuffer
 }
 
-// pooledBuffer returns a buffer of at least size bytes, or nil if that size is not pooled.
-func pooledBuffer(size int) partitions.Buffer {
+// poolFor returns the pool for buffers of at least size bytes, and their size. It returns nil if that size is
+// not pooled.
+func poolFor(size int) (pool *sync.Pool, pooledSize int) {
 	if size <= 1<<minBufferBits || size > 1<<maxBufferBits {
-		return nil
+		return nil, 0
 	}
 	doubling := bits.Len(uint(size-1)) - 1
 	shift := doubling - bufferStepBits
 	steps := (size - 1) >> shift
-	pool := &bufferPools[(doubling-minBufferBits-1)<<bufferStepBits+steps]
+	return &bufferPools[(doubling-minBufferBits-1)<<bufferStepBits+steps], (steps + 1) << shift
+}
+
+// pooledBuffer returns a buffer of at least size bytes, or nil if that size is not pooled.
+func pooledBuffer(size int) partitions.Buffer {
+	pool, size := poolFor(size)
+	if pool == nil {
+		return nil
+	}
 	b, ok := pool.Get().(*entryBuffer)
 	if !ok {
-		b = &entryBuffer{bytes: make([]byte, (steps+1)<<shift), pool: pool}
+		b = &entryBuffer{bytes: make([]byte, size), pool: pool}
 	}
+	b.references.Store(1)
+	return b
+}
+
+// AllocateFrame returns the memory for a frame that Node.Receive will get. It is not zeroed. A large append
+// returns to its pool once the follower has stored and evicted it.
+func AllocateFrame(size int) []byte {
+	if b := pooledBuffer(size); b != nil {
+		return b.Bytes()[:size]
+	}
+	return make([]byte, size)
+}
+
+// frameBuffer returns a Buffer that puts a frame into a pool, or nil if its memory fits none. The caller must
+// own the frame.
+func frameBuffer(frame []byte) partitions.Buffer {
+	pool, size := poolFor(cap(frame))
+	if pool == nil || size != cap(frame) {
+		return nil
+	}
+	b := &entryBuffer{bytes: frame[:size], pool: pool}
 	b.references.Store(1)
 	return b
 }

@@ -21,3 +21,15 @@ func TestBufferIsPoisonedByItsLastRelease(t *testing.T) {
 		}
 	}
 }
+
+func TestOnlyFramesOfAPooledSizeAreReused(t *testing.T) {
+	for size, pooled := range map[int]bool{100: false, 1<<minBufferBits + 1: true, 1 << 20: true, MaxFrameBytes: false} {
+		frame := AllocateFrame(size)
+		if b := frameBuffer(frame); len(frame) != size || (b != nil) != pooled {
+			t.Errorf("a frame of %d bytes has %d, and the buffer %v", size, len(frame), b)
+		}
+		if frameBuffer(frame[1:]) != nil {
+			t.Errorf("a part of a frame of %d bytes is reused", size)
+		}
+	}
+}

@@ -46,8 +46,8 @@ func (s *shared) tickJournal() {
 // pendingCommit is the commit that a partition's storage has in progress on a CommitLog.
 type pendingCommit struct {
 	instance uint64
-	began    time.Duration
-	ends     func()
+	began    time.Duration // by the stopwatch, for the meter
+	timer    writeTimer
 	finish   func(error) // storage.finishCommit, allocated once
 	// open is set until the result is reported. After a panic, the journal may report a second one.
 	open atomic.Bool
@@ -64,7 +64,8 @@ func (s *storage) startCommit(instance uint64, log CommitLog) {
 	if c.finish == nil {
 		c.finish = s.finishCommit
 	}
-	c.instance, c.began, c.ends = instance, s.elapsed(), s.space.writeBegins(s.seams.Clock)
+	c.instance, c.began = instance, s.elapsed()
+	s.space.writeBegins(&c.timer, s.seams.Clock.Now().Elapsed)
 	c.open.Store(true)
 	defer s.RecoverPanic("write", c.finish)
 	if log, ok := log.(DeferringLog); ok && log.TryCommit(s.batch, c.finish) {
@@ -82,7 +83,7 @@ func (s *storage) finishCommit(err error) {
 	if !s.commit.open.Swap(false) {
 		return
 	}
-	s.commit.ends()
+	s.space.writeEnds(&s.commit.timer, s.seams.Clock.Now().Elapsed)
 	if err != nil {
 		s.send(s.self, s.failure(s.commit.instance, "write", err))
 		return

@@ -119,7 +119,8 @@ func TestLeadershipLeavesADiskThatHangs(t *testing.T) {
 	c.pass(20 * time.Second)
 	for _, p := range []id.Partition{p, catalog.Partition()} {
 		hung := c.leader(p)
-		ends := hung.node.shared.space.writeBegins(c)
+		write := new(writeTimer)
+		hung.node.shared.space.writeBegins(write, c.Now().Elapsed)
 		c.pass(hangTime - time.Second)
 		if c.leader(p) != hung || len(hung.node.Problems()) > 0 {
 			t.Errorf("%v: a write is not late yet: %v", p, hung.node.Problems())
@@ -128,7 +129,7 @@ func TestLeadershipLeavesADiskThatHangs(t *testing.T) {
 		if problems := strings.Join(hung.node.Problems(), "\n"); !strings.Contains(problems, "stalled") {
 			t.Errorf("%v: problems: %s", p, problems)
 		}
-		ends()
+		hung.node.shared.space.writeEnds(write, c.Now().Elapsed)
 		c.until("no problem", func() bool { return len(hung.node.Problems()) == 0 })
 		c.pass(time.Minute)
 		if c.leader(p) != hung {

@@ -164,7 +164,8 @@ func (p *partition) finishTurn() {
 // carryOutReplica carries out the replica's Outbox.
 func (p *partition) carryOutReplica() {
 	p.queues.Serve()
-	out := p.current.replica.Outbox()
+	r := p.current.replica
+	out := r.Outbox()
 	p.publishBounds()
 	p.postMessages(out.Messages)
 	for _, n := range out.Notices {
@@ -172,7 +173,7 @@ func (p *partition) carryOutReplica() {
 	}
 	if len(out.Writes) > 0 {
 		p.countAppended(out.Writes)
-		p.storage.submit(writeRequest{instance: p.instance, writes: out.Writes})
+		p.storage.submitWrites(p.instance, out.Writes)
 	}
 	if len(out.Summaries) > 0 {
 		p.saveSummaries(out.Summaries)
@@ -221,6 +222,7 @@ func (p *partition) carryOutReplica() {
 	if out.Pull != nil {
 		p.transfer.startPull(*out.Pull)
 	}
+	r.Recycle(&out)
 	if out.Failed != nil {
 		p.fail(out.Failed)
 	}

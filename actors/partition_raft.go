@@ -26,7 +26,7 @@ type peerMessage struct {
 // deliver passes a frame's messages to their partitions. A replica may retain a message's memory,
 // so a small message is copied to avoid pinning a large frame.
 func (n *Node) deliver(from *peer, frame []byte) error {
-	view := n.routing.published.Load()
+	view, whole := n.routing.published.Load(), frameBuffer(frame)
 	r := frameReader{rest: frame[frameHeader:]}
 	for len(r.rest) > 0 {
 		p := r.partition()
@@ -38,22 +38,36 @@ func (n *Node) deliver(from *peer, frame []byte) error {
 		if a == nil {
 			continue // the replica has left or not started yet; Raft resends what matters
 		}
-		if len(bytes) < len(frame)/4 {
-			bytes = append([]byte(nil), bytes...)
+		buffer := whole
+		if len(bytes) < len(frame)/4 || n.shared.check {
+			bytes, buffer = n.shared.copyMessage(bytes)
+		} else if whole != nil {
+			whole.Retain()
 		}
 		m, err := replica.ParseMessage(bytes)
 		if err != nil {
 			return err
 		}
-		a.receive(peerMessage{from: from, message: m, bytes: int64(len(bytes))})
+		a.receive(peerMessage{from: from, message: m.In(buffer), bytes: int64(len(bytes))})
+	}
+	if whole != nil && !n.shared.check {
+		whole.Release()
 	}
 	return nil
+}
+
+// copyMessage returns a copy of an encoded message, and its Buffer if it has one.
+func (s *shared) copyMessage(message []byte) ([]byte, partitions.Buffer) {
+	if buffer := s.entryBuffers()(len(message)); buffer != nil {
+		return append(buffer.Bytes()[:0], message...), buffer
+	}
+	return append([]byte(nil), message...), nil
 }
 
 // receive puts a message into the inbox. If that is full, the message is dropped, as a network
 // would drop it.
 func (a *address) receive(m peerMessage) {
-	wake := !m.message.Deferrable() || !a.deferred.responses.Load()
+	wake := !m.message.Deferrable(id.Index(a.deferred.applied.Load()))
 	if held := a.inboxBytes.Add(m.bytes); held > max(maxInboxBytes, m.bytes) || a.inbox.add(m, a.inbox.limit, wake) != nil {
 		a.inboxBytes.Add(-m.bytes)
 	}
@@ -96,12 +110,14 @@ func (p *partition) stepReplica() {
 
 // postMessages sends the replica's messages. It drops those whose broker the replica does not know.
 func (p *partition) postMessages(all []replica.Message) {
-	for _, m := range all {
+	posted := make([]replicaMessage, len(all))
+	for i, m := range all {
 		if m.Node == 0 || m.Node == p.shared.node {
 			continue
 		}
 		p.lagging.behind.Sending(m)
-		if !p.peers.to(m.Node).post(&replicaMessage{address: p.address, carriedMessage: carriedMessage{p.partition, m}}) {
+		posted[i] = replicaMessage{address: p.address, carriedMessage: carriedMessage{p.partition, m}}
+		if !p.peers.to(m.Node).post(&posted[i]) {
 			p.send(p.self, unreachable{replica: m.To})
 		}
 	}

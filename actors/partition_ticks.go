@@ -6,6 +6,7 @@ import (
 	"troupe/actors/internal/queueing"
 	"troupe/actors/internal/scrub"
 	"troupe/partitions"
+	"troupe/partitions/id"
 	"troupe/partitions/replica"
 )
 
@@ -18,8 +19,9 @@ import (
 type deferredTicks struct {
 	allowed atomic.Int32 // how many may be owed; written by the actor
 	owed    atomic.Int32
-	// responses is set while heartbeat responses may wait in the inbox for the next turn.
-	responses atomic.Bool
+	// applied is the replica's last index while responses may wait in the inbox for the next turn, and
+	// otherwise 0. See replica.Message.Deferrable.
+	applied atomic.Uint64
 }
 
 // add counts a tick and reports whether it may wait. Only the ticker calls it.
@@ -68,7 +70,11 @@ func (p *partition) scheduleTicks(needsTicks bool) {
 		p.sleep.wakeAt.Store(int64(wakeAt))
 	}
 	p.deferred.allowed.Store(int32(quiet))
-	p.deferred.responses.Store(quiet > 0 && r.AppliedAll())
+	var applied id.Index
+	if quiet > 0 {
+		applied = r.AppliedAll()
+	}
+	p.deferred.applied.Store(uint64(applied))
 }
 
 // endReceive lists the partition in the ticker's agenda, so that it sees what the turn has published.

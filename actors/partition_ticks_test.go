@@ -58,3 +58,30 @@ func TestIdleReplicasTakeOneTurnPerHeartbeat(t *testing.T) {
 		t.Errorf("the first campaign began %d ticks after the leader died (0: not in time)", firstCampaign)
 	}
 }
+
+func TestAcknowledgementAfterTheCommitWakesNobody(t *testing.T) {
+	c := newStoppedCluster(t, Limits{NoSleep: true}, make([]id.Level, 3)...)
+	c.startAll()
+	p := at(c.create(c.brokers[0], "orders", 1, c.brokers...), 0)
+	c.pass(5 * time.Second)
+	leader := c.leader(p)
+	slow, address := leader.other(), leader.node.router.find(p)
+	c.hold = func(from, _ id.Node, _ []byte) bool { return from == slow.id }
+	leader.produce(p, "first")
+	c.releaseHeld()
+	if address.inboxBytes.Load() == 0 {
+		t.Error("the leader woke for an acknowledgement that it did not need")
+	}
+	status := leader.status(p)
+	for _, peer := range status.Peers {
+		if peer.Match != status.Applied {
+			t.Errorf("the leader has applied entry %d, and reports %+v", status.Applied, peer)
+		}
+	}
+
+	c.hold = func(_, to id.Node, _ []byte) bool { return to == slow.other().id }
+	sent := leader.send(p, "second")
+	if c.run(); len(sent.all) != 1 {
+		t.Error("the leader did not wake for an acknowledgement that it needed")
+	}
+}

@@ -1,6 +1,7 @@
 package actors
 
 import (
+	"slices"
 	"time"
 
 	"troupe/actors/internal/demotion"
@@ -19,10 +20,9 @@ const (
 
 // pendingWrites tracks the group commits in progress. The lock of diskSpace guards it.
 type pendingWrites struct {
-	next  int
-	began map[int]time.Duration // monotonic start times
-	late  int                   // consecutive checks that found a late write
-	hangs bool
+	running []*writeTimer // in any order
+	late    int           // consecutive checks that found a late write
+	hangs   bool
 	// backlogAt is when a backlog last made progress. No commit counts as older than that.
 	backlogAt time.Duration
 
@@ -31,29 +31,33 @@ type pendingWrites struct {
 	durations demotion.Window
 }
 
-// writeBegins records the start of a group commit, and returns a function that records its end.
-func (r *diskSpace) writeBegins(clock Clock) (ends func()) {
-	now := clock.Now().Elapsed
+// writeTimer is a group commit in progress. It can be used again once that has ended.
+type writeTimer struct {
+	began time.Duration // monotonic
+	at    int           // its position in pendingWrites.running
+}
+
+// writeBegins records the start of a group commit.
+func (r *diskSpace) writeBegins(t *writeTimer, now time.Duration) {
 	r.mu.Lock()
 	defer r.mu.Unlock()
-	w := &r.writes
-	if w.began == nil {
-		w.began = map[int]time.Duration{}
+	t.began, t.at = now, len(r.writes.running)
+	r.writes.running = append(r.writes.running, t)
+}
+
+// writeEnds records the end of a group commit.
+func (r *diskSpace) writeEnds(t *writeTimer, now time.Duration) {
+	r.mu.Lock()
+	defer r.mu.Unlock()
+	w, took := &r.writes, now-t.began
+	if len(w.running) >= backlogWrites && took >= backlogWait {
+		w.backlogAt = now
 	}
-	n := w.next
-	w.next++
-	w.began[n] = now
-	return func() {
-		took := clock.Now().Elapsed - now
-		r.mu.Lock()
-		defer r.mu.Unlock()
-		if len(w.began) >= backlogWrites && took >= backlogWait {
-			w.backlogAt = now + took
-		}
-		delete(w.began, n)
-		w.ended++
-		w.took += took
-	}
+	last := len(w.running) - 1
+	w.running[t.at], w.running[last].at = w.running[last], t.at
+	w.running = slices.Delete(w.running, last, last+1)
+	w.ended++
+	w.took += took
 }
 
 // sampleWrites takes the mean duration of the commits since the last call as a sample. It returns how
@@ -68,8 +72,8 @@ func (r *diskSpace) sampleWrites(now time.Duration) time.Duration {
 	}
 	recent := w.durations.High(now)
 	if recent == 0 { // a commit may take longer than the window
-		for _, began := range w.began { // any order: a maximum
-			recent = max(recent, now-began)
+		for _, t := range w.running {
+			recent = max(recent, now-t.began)
 		}
 	}
 	return recent
@@ -82,8 +86,8 @@ func (r *diskSpace) watchWrites(now time.Duration) (changed bool) {
 	r.mu.Lock()
 	defer r.mu.Unlock()
 	w, late := &r.writes, false
-	for _, began := range w.began { // any order: one is enough
-		late = late || now-max(began, w.backlogAt) > hangTime
+	for _, t := range w.running {
+		late = late || now-max(t.began, w.backlogAt) > hangTime
 	}
 	w.late++
 	if !late {

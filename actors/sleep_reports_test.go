@@ -149,7 +149,7 @@ func TestLeaderThatLosesItsFollowersInTurnIsReplaced(t *testing.T) {
 // tikv/tikv#16368 and #18916.
 func TestHungDiskMovesSleepingLeaders(t *testing.T) {
 	r := newSleepRig(t, sleepSetup{})
-	r.lead.node.shared.space.writeBegins(r.lead.instance) // of another partition; it never ends
+	r.lead.node.shared.space.writeBegins(new(writeTimer), r.lead.instance.Now().Elapsed) // of another partition; it never ends
 	r.within(hangTime+4*time.Second, "moved", func() bool { return r.leads(r.second) })
 }
 

@@ -101,6 +101,16 @@ func (s *storage) submit(request any) {
 	s.next()
 }
 
+// submitWrites is submit for writes, which it copies. It allocates nothing if they can start at once.
+func (s *storage) submitWrites(instance uint64, writes []partitions.Write) {
+	if s.running {
+		s.submit(writeRequest{instance: instance, writes: slices.Clone(writes)})
+		return
+	}
+	s.batch = append(s.batch[:0], writes...)
+	s.writeBatch(instance, 0)
+}
+
 // next starts the next job, unless one runs.
 func (s *storage) next() {
 	for !s.running && len(s.queue) > 0 {
@@ -167,6 +177,11 @@ func (s *storage) write(instance uint64) {
 		}
 		s.batch = append(s.batch, o.writes...)
 	}
+	s.writeBatch(instance, n)
+}
+
+// writeBatch makes s.batch durable, which has the writes of the first n requests.
+func (s *storage) writeBatch(instance uint64, n int) {
 	if s.log == nil || s.broken {
 		s.queue = slices.Delete(s.queue, 0, n)
 		return
@@ -179,9 +194,9 @@ func (s *storage) write(instance uint64) {
 		s.startCommit(instance, log)
 		return
 	}
-	ends := s.space.writeBegins(s.seams.Clock) // with the wait for the pool, as in startCommit
+	s.space.writeBegins(&s.commit.timer, s.seams.Clock.Now().Elapsed) // with the wait for the pool, as in startCommit
 	s.run(env.WorkWrite, n, func() (d done) {
-		defer ends()
+		defer func() { s.space.writeEnds(&s.commit.timer, s.seams.Clock.Now().Elapsed) }()
 		defer s.RecoverPanic("write", func(err error) { d = s.failure(instance, "write", err) })
 		if err := s.appendAndSync(log, writes); err != nil {
 			return s.failure(instance, "write", err)

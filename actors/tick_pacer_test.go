@@ -78,17 +78,17 @@ func TestFollowersTakeThePaceOfACrowdedLeader(t *testing.T) {
 func TestBacklogOfWritesIsNoStall(t *testing.T) {
 	c := newCluster(t, 1, Limits{})
 	var space diskSpace
-	var pending []func()
-	for range backlogWrites + 20 {
-		pending = append(pending, space.writeBegins(c))
+	pending := make([]writeTimer, backlogWrites+20)
+	for i := range pending {
+		space.writeBegins(&pending[i], c.Now().Elapsed)
 	}
 	stalls := func() bool {
 		c.pass(time.Second)
 		space.watchWrites(c.Now().Elapsed)
 		return space.writes.hangs
 	}
-	for i, end := range pending[:20] {
-		if end(); stalls() {
+	for i := range 20 {
+		if space.writeEnds(&pending[i], c.Now().Elapsed); stalls() {
 			t.Fatalf("stalled after %d s, although a write has just ended", i+1)
 		}
 	}

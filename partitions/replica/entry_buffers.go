@@ -1,6 +1,7 @@
 package replica
 
 import (
+	"slices"
 	"sort"
 
 	pb "go.etcd.io/raft/v3/raftpb"
@@ -10,7 +11,7 @@ import (
 	"troupe/partitions/id"
 )
 
-// entryBuffers holds the replica's reference to each Buffer with a batch that it has proposed.
+// entryBuffers holds the replica's reference to each Buffer with a batch that it has proposed or received.
 //
 // The reference is released after the tail has evicted the entry. Only applied entries are evicted,
 // and Raft applies only durable ones, so the log has finished with it. Any other reader has its own
@@ -21,6 +22,13 @@ import (
 type entryBuffers struct {
 	get  func(size int) partitions.Buffer // nil: every entry is allocated
 	held []heldBuffer
+	// arrived are the appends in Buffers that Raft has got since the last Outbox.
+	arrived []arrivedAppend
+}
+
+type arrivedAppend struct {
+	entries []*pb.Entry
+	buffer  partitions.Buffer
 }
 
 type heldBuffer struct {
@@ -54,9 +62,50 @@ func (b *entryBuffers) hold(q *proposal, buffer partitions.Buffer) {
 	}
 }
 
-// abandon leaves all buffers to the garbage collector. A leader that resigns calls it, so every
-// held entry is in the log of the current leader and cannot be replaced.
-func (b *entryBuffers) abandon() { b.held = nil }
+// In returns a parsed message together with the Buffer that holds its bytes, which may be nil. Step takes over one
+// reference.
+func (m Message) In(buffer partitions.Buffer) Message {
+	m.buffer = buffer
+	return m
+}
+
+// arrive takes over the reference of a message that Raft has got. The state keeps parts of entries other than
+// batches, so a Buffer with one is never released.
+func (b *entryBuffers) arrive(m Message) {
+	if m.buffer == nil || b.get == nil {
+		return
+	}
+	if !slices.ContainsFunc(m.raft.Entries, func(e *pb.Entry) bool { return fromRaft(e).Type != partitions.EntryBatch }) {
+		b.arrived = append(b.arrived, arrivedAppend{m.raft.Entries, m.buffer})
+	}
+}
+
+// holdArrived exchanges the references of the appends for one for each entry that the log has taken from them.
+// Raft must be drained.
+func (b *entryBuffers) holdArrived(t *tail) {
+	for _, a := range b.arrived {
+		for _, e := range a.entries {
+			index := id.Index(e.GetIndex())
+			if item := t.at(index); item != nil && item.payload != nil && &item.raft.Data[0] == &e.Data[0] {
+				a.buffer.Retain()
+				b.held = append(b.held, heldBuffer{index: index, base: item.base, next: item.next, buffer: a.buffer})
+			}
+		}
+		a.buffer.Release()
+	}
+	b.arrived = slices.Delete(b.arrived, 0, len(b.arrived))
+}
+
+// abandon leaves all buffers to the garbage collector. It must be called before entries are replaced.
+func (b *entryBuffers) abandon() { b.held, b.arrived = nil, nil }
+
+func (b *entryBuffers) check() {
+	for i := 1; i < len(b.held); i++ {
+		if before, h := &b.held[i-1], &b.held[i]; h.index <= before.index || h.base < before.next {
+			panic(&partitions.InvariantError{Invariant: "the held buffers must be in the order of the log", Got: h.index, Want: before.index + 1})
+		}
+	}
+}
 
 // releaseBelow releases the buffers of the entries below an index.
 func (b *entryBuffers) releaseBelow(index id.Index) {
@@ -118,6 +167,7 @@ func (l *bufferLease) Release() {
 // the buffers that the tail has evicted. Raft must hold no unsent append: it is drained, or has no
 // peer.
 func (r *Replica) leaseOutbox() {
+	r.buffers.holdArrived(&r.log.tail)
 	if len(r.buffers.held) == 0 {
 		return
 	}

@@ -64,6 +64,7 @@ type group struct {
 	configure func(*replica.Options)
 	// observe, if set, sees every Outbox first, and removes the responses to its own requests.
 	observe func(id.Replica, *replica.Outbox)
+	parse   func([]byte) (replica.Message, error) // of the messages that arrive
 	// workload, if set, runs before each step of injectFaults.
 	workload func()
 	// onFailure, if set, gets the error of a replica that has failed, which is then down.
@@ -101,7 +102,7 @@ func newGroup(t *testing.T, seed uint64, n int) *group {
 	g := &group{
 		t: t, random: rand.New(source), members: map[id.Replica]*member{}, acknowledged: map[id.Offset]string{},
 		pending: map[partitions.Request]string{}, applied: map[id.Index]string{}, leaders: map[id.Term]id.Replica{}, sums: map[id.Offset]uint64{},
-		cut: func(id.Replica, id.Replica) bool { return false },
+		cut: func(id.Replica, id.Replica) bool { return false }, parse: replica.ParseMessage,
 	}
 	var all []id.Replica
 	for r := id.Replica(1); r <= id.Replica(n); r++ {
@@ -305,7 +306,7 @@ func (g *group) deliver(i int) {
 	if to == nil || to.replica == nil || g.cut(s.from, s.to) {
 		return
 	}
-	m, err := replica.ParseMessage(s.bytes)
+	m, err := g.parse(s.bytes)
 	if err != nil {
 		g.t.Fatal(err)
 	}

@@ -33,6 +33,7 @@ func (r *Replica) Check() {
 	}
 	holds(sequence == r.writes.submitted, "every write must be durable or pending", sequence, r.writes.submitted)
 	r.log.tail.check()
+	r.buffers.check()
 	a.producers.check(&a.transactions, a.renamed != 0)
 	a.transactions.check(a.next)
 	err := a.queues.Check()

@@ -1,6 +1,8 @@
 package replica_test
 
 import (
+	"slices"
+
 	"troupe/partitions"
 	"troupe/partitions/batch"
 	"troupe/partitions/id"
@@ -10,6 +12,7 @@ import (
 // memoryLog is an in-memory Log that loses unsynced writes in a crash, and can hold a corrupt
 // entry.
 type memoryLog struct {
+	copies bool // see CopiesPayloads
 	partitions.PlainLog
 	replica    id.Replica
 	entries    []partitions.Entry // from base.Index + 1; each counts as a segment
@@ -89,6 +92,9 @@ func (l *memoryLog) Append(writes []partitions.Write) error {
 			at := int(w.Entries[0].Index - l.first())
 			l.entries = append(l.entries[:at], w.Entries...)
 			l.synced = min(l.synced, at)
+			for i := at; l.copies && i < len(l.entries); i++ {
+				l.entries[i].Payload = slices.Clone(l.entries[i].Payload)
+			}
 		}
 		if w.Changed {
 			l.state = w.HardState
@@ -96,6 +102,8 @@ func (l *memoryLog) Append(writes []partitions.Write) error {
 	}
 	return nil
 }
+
+func (l *memoryLog) CopiesPayloads() bool { return l.copies }
 
 func (l *memoryLog) Sync() error {
 	l.synced, l.durable = len(l.entries), l.state

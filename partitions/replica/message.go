@@ -20,6 +20,7 @@ type Message struct {
 	raft        *pb.Message
 	mergedBytes int // of entry data, once other appends were merged into this one
 	lease       partitions.Lease
+	buffer      partitions.Buffer // see In
 	hint        commitHint
 	point       logPoint  // see logCheck
 	ahead       id.Offset // see aheadFor

@@ -228,24 +228,30 @@ func (f *messageFields) link() *pb.Message {
 	return m
 }
 
+// entryFields is like messageFields for an entry.
+type entryFields struct {
+	entry       pb.Entry
+	term, index uint64
+	kind        pb.EntryType
+}
+
 // decodeEntries reads the entries that follow index.
 func decodeEntries(d *fixed.Decoder, index uint64) []*pb.Entry {
 	n := d.Count(entryFixed)
 	if n == 0 {
 		return nil
 	}
-	values := make([]pb.Entry, n)
+	values := make([]entryFields, n)
 	out := make([]*pb.Entry, n)
-	numbers := make([]uint64, 2*n)
 	for i := range values {
-		at := numbers[2*i : 2*i+2]
-		at[0], at[1] = d.U64(), index+1+uint64(i)
-		e := &values[i]
-		e.Term, e.Index, e.Type = &at[0], &at[1], pb.EntryNormal.Enum()
+		f := &values[i]
+		f.term, f.index, f.kind = d.U64(), index+1+uint64(i), pb.EntryNormal
+		e := &f.entry
+		e.Term, e.Index, e.Type = &f.term, &f.index, &f.kind
 		switch form := d.U8(); form {
 		case formNormal:
 		case formConfiguration:
-			e.Type = pb.EntryConfChangeV2.Enum()
+			f.kind = pb.EntryConfChangeV2
 		default:
 			d.Short = true
 		}

@@ -98,3 +98,20 @@ type Outbox struct {
 	// pending requests have been failed, and only Status and Close are useful afterwards.
 	Failed error
 }
+
+// Recycle lets the next Outbox reuse the lists that nearly every one has. The caller must not use them afterwards.
+func (r *Replica) Recycle(o *Outbox) {
+	recycle(&r.outbox.Messages, o.Messages)
+	recycle(&r.outbox.Writes, o.Writes)
+	recycle(&r.outbox.Produced, o.Produced)
+}
+
+// maxRecycled bounds the lists that a replica keeps.
+const maxRecycled = 2
+
+func recycle[T any](next *[]T, used []T) {
+	if *next == nil && cap(used) <= maxRecycled {
+		clear(used)
+		*next = used[:0]
+	}
+}

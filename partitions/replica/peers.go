@@ -96,6 +96,7 @@ func (r *Replica) Step(from id.Node, m Message) {
 	}
 	if routine {
 		r.deliver(m.raft)
+		r.buffers.arrive(m)
 		r.undrained = true
 		return
 	}
@@ -281,6 +282,7 @@ func (r *Replica) install(s *pb.Snapshot) *partitions.Checkpoint {
 	r.applied.restore(c)
 	r.reconfiguration.sealed = c.Assignment == 0
 	r.keepFormerMembers(before)
+	r.buffers.abandon()
 	r.log.reset(c)
 	r.logCheck.progress.complete = true
 	r.trimmer.rebase(c)

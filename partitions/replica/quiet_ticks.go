@@ -3,7 +3,10 @@ package replica
 import (
 	"time"
 
+	pb "go.etcd.io/raft/v3/raftpb"
+
 	"troupe/partitions"
+	"troupe/partitions/id"
 )
 
 // maxQuietParked bounds the parked fetches whose deadlines QuietTicks examines.
@@ -42,9 +45,23 @@ func (r *Replica) mayTransfer() bool {
 		r.choice.outranked() || r.log.baseMissing
 }
 
-// Deferrable reports whether m is the response to a periodic heartbeat. A leader that has applied its
-// whole log does not need it before its next tick.
-func (m Message) Deferrable() bool { return m.Kind() == KindHeartbeatReply && !m.Urgent() }
+// Deferrable reports whether a leader does not need m before its next tick or request, given the result of its
+// AppliedAll. That holds for the response to a periodic heartbeat, and for a follower's acknowledgement of the whole
+// log, which a quorum has given already.
+func (m Message) Deferrable(applied id.Index) bool {
+	switch m.raft.GetType() {
+	case pb.MsgHeartbeatResp:
+		return applied != 0 && !m.Urgent()
+	case pb.MsgAppResp:
+		return applied != 0 && !m.raft.GetReject() && id.Index(m.raft.GetIndex()) == applied
+	}
+	return false
+}
 
-// AppliedAll reports whether every entry in the log is applied.
-func (r *Replica) AppliedAll() bool { return r.applied.index == r.log.last }
+// AppliedAll returns the log's last index if that entry is applied, and otherwise 0.
+func (r *Replica) AppliedAll() id.Index {
+	if r.applied.index != r.log.last {
+		return 0
+	}
+	return r.log.last
+}

@@ -252,7 +252,7 @@ func (r *Replica) skipTicks(n int) {
 // quietLeader reports whether the replica leads, has applied its whole log, and has no change of the
 // configuration to make.
 func (r *Replica) quietLeader() bool {
-	return r.ready && r.AppliedAll() && r.reconfiguration.settled() && r.reconfiguration.isSealed()
+	return r.ready && r.AppliedAll() != 0 && r.reconfiguration.settled() && r.reconfiguration.isSealed()
 }
 
 // awaitsFollowers reports whether a leader needs Raft's clock for a ReadIndex, a snapshot or a transfer.

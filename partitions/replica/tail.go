@@ -78,6 +78,14 @@ func (t *tail) push(e partitions.Entry, raft *pb.Entry) {
 	t.next = item.next
 }
 
+// at returns the item with an index, or nil if the tail has none.
+func (t *tail) at(i id.Index) *tailItem {
+	if i < t.first || i-t.first >= id.Index(len(t.items)) {
+		return nil
+	}
+	return &t.items[i-t.first]
+}
+
 // cut drops the entries from an index on, because another leader's entries replace them. After a
 // restart the index may precede the tail.
 func (t *tail) cut(from id.Index) {

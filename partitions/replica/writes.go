@@ -52,6 +52,9 @@ func (r *Replica) store(m *pb.Message) {
 		}
 	}
 	if len(m.GetEntries()) > 0 {
+		if id.Index(m.Entries[0].GetIndex()) <= r.log.last {
+			r.buffers.abandon()
+		}
 		w.Entries = r.log.append(m.GetEntries())
 		p.last = r.log.last
 	}

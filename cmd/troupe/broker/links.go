@@ -207,6 +207,7 @@ func (b *service) link(identity wal.Identity, cluster id.Cluster) error {
 			b.links.meter.Received(len(frame))
 			b.node.Receive(from, frame)
 		},
+		Allocate: actors.AllocateFrame,
 		Reachable: func(n id.Node, up bool) {
 			b.links.reachable(n, up)
 			if up {
