@@ -84,7 +84,7 @@ func TestRoundsAlternate(t *testing.T) {
 }
 
 func TestSuiteContinuesAfterFailure(t *testing.T) {
-	s := &suite{versusPlan: versusPlan{workloads: workload.All[:3]}, progress: io.Discard}
+	s := &suite{versusPlan: versusPlan{workloads: workload.All[:4]}, progress: io.Discard}
 	failure := errors.New("not the leader")
 	var saved []string
 	err := s.runAll(t.Context(), func(_ context.Context, w workload.Workload) (results.Series, error) {
@@ -96,7 +96,7 @@ func TestSuiteContinuesAfterFailure(t *testing.T) {
 		saved = append(saved, series.Workload)
 		return nil
 	})
-	if got := strings.Join(saved, " "); got != "single-6 write-100" || !errors.Is(err, failure) {
+	if got := strings.Join(saved, " "); got != "lone-6 single-6 write-100" || !errors.Is(err, failure) {
 		t.Errorf("saved %q, error %v", got, err)
 	}
 }
