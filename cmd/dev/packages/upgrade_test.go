@@ -89,7 +89,7 @@ func lastRelease(t *testing.T) string {
 	clone, out := filepath.Join(t.TempDir(), "troupe"), t.TempDir()
 	run(t, "git", "clone", "-q", "--no-checkout", repository, clone)
 	run(t, "git", "-C", clone, "checkout", "-q", string(released.Last))
-	run(t, "go", "-C", clone, "run", "./cmd/dev/packages", "-out", out, "-architectures", runtime.GOARCH)
+	run(t, "go", "-C", clone, "run", "./cmd/packages", "-out", out, "-architectures", runtime.GOARCH)
 	found, err := filepath.Glob(filepath.Join(out, "*.rpm"))
 	if err != nil || len(found) != 1 {
 		t.Fatalf("the last release has the packages %q, %v", found, err)
