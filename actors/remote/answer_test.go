@@ -57,7 +57,7 @@ func TestOlderProtocolIsNamed(t *testing.T) {
 		client, server := credentialsOf(t, guest, first), keyringOf(t, guest, first).serverTLS()
 		client.NextProtos, server.NextProtos = []string{"h2"}, []string{"h2"}
 		if _, err := readHello(dial(t, p.a.Addr(), client)); !errors.Is(classifyConnError(err), errVersion) {
-			t.Errorf("the dialer is told %v", err)
+			t.Errorf("the dialer got %v", err)
 		}
 		listenAs(t, p, func(s stranger) { _ = tls.Server(s, server).Handshake() }) // it fails
 		check(t, p, refusals)
