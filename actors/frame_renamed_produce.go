@@ -81,8 +81,13 @@ func decodeRenamedProduce(in inbound, r frameReader) (q forwarded, err error) {
 // checkForwardedName rejects a batch from a broker that does not know yet that its topic was renamed. If
 // only the reuse of the name is new, it adds that to the batch.
 func checkForwardedName(s *catalog.State, topic id.TopicID, q forwarded) error {
+	if s.Undeletions == 0 {
+		return nil
+	}
 	produce, ok := q.(*produceRequest)
-	if !ok || s.Undeletions == 0 {
+	if byKey, is := q.(*keyRequest); is && q.kindNumber() == reqKeyAppend {
+		produce = &produceRequest{Produce: partitions.Produce{Renamed: byKey.req.Renamed}}
+	} else if !ok {
 		return nil
 	}
 	switch t := s.Topics.At(topic); {

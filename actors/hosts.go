@@ -10,6 +10,7 @@ import (
 	"troupe/partitions"
 	"troupe/partitions/catalog"
 	"troupe/partitions/id"
+	"troupe/partitions/keyindex"
 	"troupe/partitions/replica"
 )
 
@@ -30,7 +31,7 @@ func (b brokerHost) SendAfter(d time.Duration, to *actor.PID, m any) func() {
 	return b.sendAfter(d, to, m)
 }
 
-// partitionHost implements env.Partition, and the hosts of packages compacting, queueing and tiering.
+// partitionHost implements env.Partition, and the hosts of packages compacting, keys, queueing and tiering.
 type partitionHost struct{ p *partition }
 
 func (h partitionHost) Running() bool                    { return h.p.running() }
@@ -58,6 +59,14 @@ func (h partitionHost) NeedRetention() {
 	if !h.p.retains.Load() {
 		h.p.retains.Store(true)
 	}
+}
+
+func (h partitionHost) NewRequest() partitions.Request { return h.p.next() }
+func (h partitionHost) Moment() partitions.Moment      { return h.p.clocks.forClients() }
+
+func (h partitionHost) TakeKeyIndex() (index keyindex.Index) {
+	index, h.p.current.keys = h.p.current.keys, index
+	return index
 }
 
 func (h partitionHost) StoreTrim(t *replica.Trim) { h.p.storeTrim(t) }

@@ -6,6 +6,7 @@ import (
 
 	"troupe/actors/internal/scrub"
 	"troupe/partitions/groups"
+	"troupe/partitions/keyindex"
 	"troupe/partitions/schemas"
 	"troupe/partitions/sizing"
 	"troupe/partitions/transactions"
@@ -49,7 +50,7 @@ type Limits struct {
 	// they get ErrNotReady.
 	OpeningTicks int // default 60: 3 s
 	// CacheBytes limits the total size of all replicas' tail caches. It is enforced at each tick.
-	// The partitions with scheduled queues share as much again for their next records.
+	// The partitions with scheduled queues share as much again for their next records, and so do the indexes by key.
 	CacheBytes int64 // default 64 MiB
 	// Producers is how many idempotent producers all replicas remember together before idle ones expire early.
 	Producers int64 // default about a million
@@ -90,6 +91,8 @@ type Limits struct {
 	Groups groups.Limits
 	// Transactions are the limits of the transaction coordinators.
 	Transactions transactions.Limits
+	// Keys are the sizes of the indexes by key.
+	Keys keyindex.Limits
 	// Schemas are the limits of the schema registry.
 	Schemas schemas.Limits
 	// ChunkedBytes bounds the snapshots and large batches that are queued for one other broker, and

@@ -54,7 +54,7 @@ func collectOffsets(p *partition, out replica.Outbox) {
 	}
 }
 
-// completeOffsets completes a request for an offset, or resumes the coordinator read that used the
+// completeOffsets completes a request for an offset, or resumes the reads that used the
 // request to confirm leadership.
 func (p *partition) completeOffsets(resp partitions.OffsetAnswer) {
 	switch q := p.finish(resp.Request).(type) {
@@ -62,6 +62,8 @@ func (p *partition) completeOffsets(resp partitions.OffsetAnswer) {
 		q.respond(p.route.rejectStaleOffsets(resp))
 	case coordinatorRequest:
 		p.coordination.resumeRead(q, resp.Err)
+	case nil:
+		p.keys.Confirmed(resp)
 	}
 }
 

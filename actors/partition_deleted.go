@@ -19,7 +19,7 @@ type deletionChanged struct{ unlogged }
 // needsLiveTopic reports whether a request reads or changes records for a client.
 func needsLiveTopic(q request) bool {
 	switch q.(type) {
-	case *produceRequest, *fetchRequest, *queueRequest, *deleteRequest, *compactRequest:
+	case *produceRequest, *fetchRequest, *queueRequest, *deleteRequest, *compactRequest, *keyRequest:
 		return true
 	}
 	return false

@@ -4,6 +4,7 @@ import (
 	"troupe/actors/internal/catchup"
 	"troupe/actors/internal/compacting"
 	"troupe/actors/internal/env"
+	"troupe/actors/internal/keys"
 	"troupe/actors/internal/queueing"
 	"troupe/actors/internal/tiering"
 	"troupe/partitions"
@@ -20,14 +21,15 @@ type partitionFeatures struct {
 	tier         tierFeature
 	lastCopy     lastCopyCheck
 	backlogs     catchUpFeature
+	keys         keys.Runner
 	sleeper      sleepRunner
 }
 
 // features lists the features in the order in which the actor calls them.
-func (f *partitionFeatures) features() [10]env.Feature {
+func (f *partitionFeatures) features() [11]env.Feature {
 	return [...]env.Feature{
 		&f.compaction, &f.transfer, &f.queues, &f.transactions, &f.coordination, &f.repair, &f.tier, &f.lastCopy,
-		&f.backlogs, &f.sleeper,
+		&f.backlogs, &f.keys, &f.sleeper,
 	}
 }
 
@@ -45,6 +47,10 @@ func (s *shared) connectServices() {
 		Broker: brokerHost{s}, Router: s.router, CacheBytes: l.CacheBytes, Lend: s.inflate.lend, Elapsed: s.elapsed,
 		CountRead: s.meter.Read,
 	}}
+	s.keyIndexes = keys.NewServices(keys.Config{
+		Broker: brokerHost{s}, Disk: spaceHost{s}, Limits: l.Keys, MemoryBytes: l.CacheBytes, Requests: l.Requests,
+		Pause: s.compactions.Pause, Delay: l.delay,
+	})
 }
 
 // connectFeatures gives each feature its host, and the other features that it uses.
@@ -60,6 +66,7 @@ func (p *partition) connectFeatures() {
 		tier:         tierFeature{featureBase: base, host: partitionHost{p}},
 		lastCopy:     lastCopyCheck{featureBase: base, host: p},
 		backlogs:     catchUpFeature{base, catchup.NewSender(p.catchUp, p.address.partition, partitionHost{p})},
+		keys:         p.keyIndexes.NewRunner(partitionHost{p}, p.address.partition, p.address.replica),
 		sleeper:      sleepRunner{featureBase: base, host: p},
 	}
 	p.tier.Reset() // a partition may stop before it opens

@@ -173,6 +173,7 @@ func (p *partition) carryOutReplica() {
 	}
 	if len(out.Writes) > 0 {
 		p.countAppended(out.Writes)
+		p.keys.Appended(out.Writes)
 		p.storage.submitWrites(p.instance, out.Writes)
 	}
 	if len(out.Summaries) > 0 {
@@ -194,6 +195,8 @@ func (p *partition) carryOutReplica() {
 		switch q := p.finish(a.Request).(type) {
 		case *produceRequest:
 			q.respond(p.route.produced(a))
+		case *keyRequest:
+			q.respond(q.req.Appended(p.route.produced(a)))
 		case *proposalRequest:
 			p.coordination.coordinator.Concluded(q.proposal, a, p.moment())
 		}

@@ -6,9 +6,11 @@ import (
 	"fmt"
 	"slices"
 
+	"troupe/actors/internal/keys"
 	"troupe/partitions"
 	"troupe/partitions/catalog"
 	"troupe/partitions/id"
+	"troupe/partitions/keyindex"
 	"troupe/partitions/replica"
 )
 
@@ -34,6 +36,7 @@ type replicaInstance struct {
 	log        partitions.Log // nil in quarantine when there is nothing to read from
 	replica    *replica.Replica
 	quarantine *replica.Quarantine
+	keys       keyindex.Index // as it was loaded, until the feature takes it
 }
 
 // openLog opens the replica's log, and creates it first if the replica is new. It returns
@@ -108,6 +111,9 @@ func (p *replicaSpec) start(s *shared, log partitions.Log, o openRequest) (*repl
 	if errors.Is(err, partitions.ErrDamaged) {
 		l.replica, l.quarantine = nil, replica.NewQuarantine(log, err)
 		return l, nil
+	}
+	if err == nil {
+		l.keys, err = keys.Load(log, l.replica, p.address.replica)
 	}
 	return l, err
 }

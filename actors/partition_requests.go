@@ -75,6 +75,8 @@ func (p *partition) handle(q request, now partitions.Moment) {
 			p.coordination.submit(q)
 		case *queueRequest:
 			p.submitQueueRequest(q, now)
+		case *keyRequest:
+			p.submitKeyRequest(q)
 		case *producersRequest:
 			p.scanProducers(q)
 		case *compactRequest:

@@ -40,6 +40,8 @@ func init() {
 		&clientsKind,
 		&boundsKind,
 		tierRepairKind.row(),
+		&keyReadKind,
+		&keyAppendKind,
 	} {
 		addRequestKind(kind)
 	}

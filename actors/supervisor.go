@@ -15,6 +15,7 @@ import (
 	"troupe/actors/internal/demotion"
 	"troupe/actors/internal/downloads"
 	"troupe/actors/internal/env"
+	"troupe/actors/internal/keys"
 	"troupe/actors/internal/queueing"
 	"troupe/actors/internal/scrub"
 	"troupe/actors/internal/slots"
@@ -56,6 +57,7 @@ type shared struct {
 	inflate     inflater
 	excerpts    excerpts
 	queueing    *queueing.Services
+	keyIndexes  *keys.Services
 	ahead       readAhead
 	tiers       *tiering.Services
 	tierCache   *downloads.Cache

@@ -195,6 +195,9 @@ type Log interface {
 	// Summaries returns the summaries of closed segments, or nil if the log has none.
 	Summaries() SummaryStore
 
+	// KeyFiles returns the files of the index by key, or nil if the log cannot have any.
+	KeyFiles() KeyFiles
+
 	// Close makes everything appended durable, records that in the hard state, and releases the
 	// files. A poisoned log is only released. Concurrent reads finish first or fail with ErrClosed.
 	Close() error
@@ -223,6 +226,9 @@ func (PlainLog) Index() SegmentIndex { return nil }
 
 // Summaries implements Log. It returns nil.
 func (PlainLog) Summaries() SummaryStore { return nil }
+
+// KeyFiles implements Log. It returns nil.
+func (PlainLog) KeyFiles() KeyFiles { return nil }
 
 // LogSize is a log's disk usage.
 type LogSize struct {

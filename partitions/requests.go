@@ -189,6 +189,8 @@ type Settings struct {
 	Writers       Writers
 	Tiering       TierSettings
 	SegmentMillis int64 // segment.ms, or 0 for its default
+	// Keys is enforced if the topic has an index by key.
+	Keys batch.Placement
 
 	// The gateway applies the rest, because a replica does not decode records.
 

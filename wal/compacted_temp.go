@@ -26,6 +26,14 @@ type tempFile struct {
 
 // Create implements compaction.Files.
 func (s *compactedStore) Create() (compaction.TempFile, error) {
+	t, err := s.createTemp()
+	if err != nil {
+		return nil, err
+	}
+	return t, nil
+}
+
+func (s *compactedStore) createTemp() (*tempFile, error) {
 	s.mu.Lock()
 	s.temps++
 	path := s.path(fmt.Sprintf("compacting-%d%s", s.temps, fsys.NewSuffix))
@@ -76,23 +84,26 @@ func (t *tempFile) Commit(segment compaction.Segment) error {
 	if t.failed == nil && t.size != segment.Size {
 		t.failed = fmt.Errorf("%s has %d bytes, expected %d", segment.Name(), t.size, segment.Size)
 	}
-	t.sync()
-	if t.failed != nil {
-		return t.failed
+	if err := t.commitAs(segment.Name()); err != nil {
+		return err
 	}
 	s := t.store
-	t.failed = fsys.MarkDiskFull(t.Close())
-	if t.failed == nil {
-		t.failed = s.whileOpen(func() error { return fsys.MarkDiskFull(s.log.sys.Rename(t.Name(), s.path(segment.Name()))) })
-	}
-	if t.failed != nil {
-		return t.failed
-	}
-	t.done = true
 	s.mu.Lock()
 	defer s.mu.Unlock()
 	s.unlisted = append(s.unlisted, segment)
 	return nil
+}
+
+// commitAs makes the content durable, closes the file and gives it a name.
+func (t *tempFile) commitAs(name string) error {
+	if t.sync(); t.failed == nil {
+		t.failed = fsys.MarkDiskFull(t.Close())
+	}
+	if s := t.store; t.failed == nil {
+		t.failed = s.whileOpen(func() error { return fsys.MarkDiskFull(s.log.sys.Rename(t.Name(), s.path(name))) })
+	}
+	t.done = t.failed == nil
+	return t.failed
 }
 
 // Discard implements compaction.TempFile.

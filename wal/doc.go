@@ -231,6 +231,9 @@
 // checkpoint (terms_file.go). With it and the index file, a start reads no closed segment that the
 // checkpoint covers (open_closed.go). No torn write can be there, because those entries were durable.
 //
+// The files of the index by key are durable before they get their names (key_files.go). Package keyindex
+// verifies them, and rebuilds what is missing.
+//
 // # A full disk
 //
 // Freeing space itself takes space. On a completely full disk the steps keep their usual order: the

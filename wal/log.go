@@ -97,6 +97,7 @@ type Log struct {
 	index      segmentIndex
 	termsFile  termsFile
 	compacted  compactedStore
+	keys       keyFiles
 	writebacks writebackResult
 }
 
@@ -425,6 +426,7 @@ func (l *Log) replaceFailed(what string, err error) error {
 // Size implements partitions.Log.
 func (l *Log) Size() partitions.LogSize {
 	size := l.compacted.size()
+	size.Bytes += l.keys.size()
 	l.mu.Lock()
 	defer l.mu.Unlock()
 	size.Bytes += HardStateBytes + l.checkpoints.bytes.Load()

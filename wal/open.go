@@ -316,6 +316,7 @@ func (o *opening) log() *Log {
 	}
 	l.begin, l.commit, l.requiredEnd = o.firsts[0], l.state.Commit, o.requiredEnd
 	l.compacted.open(l, o.manifest, o.compacted)
+	l.keys.open(l, o.names)
 	if begins := o.checkpoints.baseIndex(); begins != 0 && begins < l.begin {
 		l.begin = begins + 1
 	}

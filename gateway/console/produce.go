@@ -11,8 +11,8 @@ import (
 	"strings"
 
 	"troupe/gateway/protocol"
-	"troupe/gateway/tools/partitioner"
 	"troupe/gateway/tools/schemaclient"
+	"troupe/partitions/batch"
 	"troupe/partitions/catalog"
 	"troupe/partitions/id"
 )
@@ -278,14 +278,14 @@ func (f produceForm) partition(key []byte, partitions int32) (int32, error) {
 }
 
 func automaticPartition(partitionerName string, key []byte, partitions int32) (int32, error) {
-	partitionOf, err := partitioner.Parse(cmp.Or(partitionerName, partitioner.Default))
+	partitioner, err := batch.ParsePartitioner(cmp.Or(partitionerName, batch.Java.String()))
 	switch {
 	case err != nil:
 		return 0, &formError{"invalid partitioner: " + err.Error()}
 	case key == nil:
 		return rand.Int32N(partitions), nil
 	}
-	return partitionOf(key, partitions), nil
+	return partitioner.Partition(key, partitions), nil
 }
 
 func parsePartition(text string, partitions int) (int32, error) {

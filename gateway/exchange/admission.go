@@ -19,10 +19,11 @@ type Admission struct {
 	shared *Shared
 }
 
-// Admission returns the checks for batches that are produced to a topic now.
+// Admission returns the checks for batches that are produced to a topic now. The caller sets Limits.Partition
+// for each batch.
 func (s *Shared) Admission(limits *Limits, topic partitions.Settings, now id.Timestamp) Admission {
 	a := Admission{Limits: limits.Batches(topic.MaxBatchBytes), Now: now, topic: topic, shared: s}
-	a.Limits.RequireKey = topic.RequireKey
+	a.Limits.RequireKey, a.Limits.Placement = topic.RequireKey, topic.Keys
 	return a
 }
 

@@ -7,6 +7,7 @@ import (
 	"troupe/partitions/catalog"
 	"troupe/partitions/groups"
 	"troupe/partitions/id"
+	"troupe/partitions/keyindex"
 	"troupe/partitions/queues"
 	"troupe/partitions/schemas"
 	"troupe/partitions/transactions"
@@ -150,6 +151,8 @@ type PartitionLogs interface {
 	// records that are available. That function may be called at any time, more than once.
 	Fetch(p id.Partition, r partitions.Fetch, done func(partitions.FetchAnswer)) (giveUp func())
 	ListOffsets(p id.Partition, r partitions.ListOffsets, done func(partitions.OffsetAnswer))
+	// Keys reads or appends by key, in a topic with that index.
+	Keys(p id.Partition, r keyindex.Request, done func(keyindex.Response))
 	DeleteRecords(p id.Partition, r partitions.DeleteRecords, done func(partitions.DeleteAnswer))
 }
 

@@ -65,6 +65,7 @@ var Codes = []struct {
 	{catalog.ErrNodeInUse, protocol.CodeBrokerInUse},
 	{partitions.ErrNotRecoverable, protocol.CodeNotRecoverable},
 	{partitions.ErrNotCompacted, protocol.CodeNotCompacted},
+	{ErrNotIndexed, protocol.CodeNotIndexed},
 	{catalog.ErrUnknownUser, protocol.CodeUnknownUser},
 	{catalog.ErrInvalidUser, protocol.CodeInvalidUser},
 	{catalog.ErrInvalidCredential, protocol.CodeInvalidCredential},
@@ -124,6 +125,7 @@ var Codes = []struct {
 	{batch.ErrChecksum, protocol.CodeInvalidBatch},
 	{batch.ErrCodec, protocol.CodeInvalidBatch},
 	{batch.ErrMissingKey, protocol.CodeInvalidBatch},
+	{batch.ErrMisplacedKey, protocol.CodeInvalidBatch},
 	{batch.ErrTooLarge, protocol.CodeBatchTooLarge},
 }
 

@@ -48,6 +48,9 @@ func (s *redriveStep) bySource(op catalog.Operation, target func(*letter) *catal
 				p.Number = batch.PartitionFor(l.record.Key, int32(len(t.Partitions)))
 			}
 		}
+		if l.outcome == outcomeMissing && t.Indexed() && len(l.record.Key) > 0 {
+			p.Number = t.KeyPlacement().Partition(l.record.Key)
+		}
 		if index[p] == nil {
 			index[p] = &source{topic: t, partition: p}
 			all = append(all, index[p])

@@ -1,14 +1,19 @@
 package exchange
 
-import "sync/atomic"
+import (
+	"sync/atomic"
+
+	"troupe/gateway/internal/keyed"
+)
 
 // Shared holds the resources that all connections of a server share.
 type Shared struct {
-	Inflate  Decompressors
-	Bytes    *Budget
-	Excerpts Excerpts
-	Notices  func() []string // those of DescribeCluster that only this broker knows; may be nil
-	parked   atomic.Int64    // fetches that wait for records, at most Limits.ParkedFetchesInAll
+	Inflate    Decompressors
+	Bytes      *Budget
+	Excerpts   Excerpts
+	Placements keyed.Placements
+	Notices    func() []string // those of DescribeCluster that only this broker knows; may be nil
+	parked     atomic.Int64    // fetches that wait for records, at most Limits.ParkedFetchesInAll
 
 	idleEntries atomic.Int64 // in the sets that connections keep between fetches
 

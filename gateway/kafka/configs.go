@@ -185,7 +185,7 @@ func topicConfigs(t *catalog.Topic) (all []config) {
 		}
 		o := config{Setting: v.Setting}
 		o.fromStored(kmsg.ConfigSourceDynamicTopicConfig, v.Name, own)
-		if value, ok := t.Inherited[v.Name]; ok {
+		if value, ok := t.InheritedValues()[v.Name]; ok {
 			o.from(kmsg.ConfigSourceDynamicDefaultBrokerConfig, v.Synonym, value)
 		}
 		o.from(kmsg.ConfigSourceDefaultConfig, cmp.Or(v.Synonym, v.Name), v.Default)

@@ -162,7 +162,7 @@ func (p *produceCall) append(topic *catalog.Topic, err error, req *kmsg.ProduceR
 	cfg := &p.session.cfg
 	if err == nil {
 		admission = cfg.Shared.Admission(&cfg.Limits, p.session.written.settingsOf(topic), p.now)
-		admission.Limits.AllowTransactional = true
+		admission.Limits.AllowTransactional, admission.Limits.Partition = true, req.Partition
 	}
 	header, code, err := admit(p.call, p.request, &admission, err, req)
 	if err == nil && header.Transactional() {

@@ -29,6 +29,9 @@ func recordErrors(err error) (all []recordError) {
 		add(times.Records, "the timestamp is outside the range that the topic accepts")
 		add(times.Keyless, missingKey)
 	}
+	if misplaced, ok := errors.AsType[*batch.MisplacedKeyError](err); ok {
+		add([]int32{misplaced.Record}, misplaced.Error())
+	}
 	if schema := (*exchange.SchemaError)(nil); errors.As(err, &schema) {
 		add(schema.Records, schema.Reason)
 	}

@@ -49,6 +49,7 @@ var apis = newTable(
 	createTopicAPI, deleteTopicAPI, describeTopicAPI, alterTopicAPI, addPartitionsAPI, assignReplicasAPI, recoverPartitionAPI, compareReplicasAPI,
 	listDeletedTopicsAPI, undeleteTopicAPI, purgeDeletedTopicAPI,
 	initProducerAPI, produceAPI, fetchAPI, listOffsetsAPI, deleteRecordsAPI, compactAPI,
+	readKeyAPI, appendKeyAPI, describeKeyIndexAPI,
 	groupHeartbeatAPI, leaveGroupAPI, commitOffsetsAPI, groupOffsetsAPI, describeGroupAPI, listGroupsAPI, deleteGroupAPI, deleteGroupOffsetsAPI,
 	groupLagAPI,
 	initTransactionsAPI, endTransactionAPI, listTransactionsAPI, describeTransactionAPI, abortTransactionAPI,

@@ -84,6 +84,7 @@ func (s *Session) describeRoutes(seen exchange.CatalogView, view partitions.Clus
 		}
 		resp.Topics[i] = protocol.MetadataTopic{
 			Topic: name, TopicID: topic.ID, Partitions: s.routes(topic, view, alive), Mirror: mirrorPhase(topic),
+			KeyIndex: keyIndexOf(topic),
 		}
 	}
 	return resp

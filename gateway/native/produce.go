@@ -66,6 +66,7 @@ func (s *Session) produce(c call, r *protocol.ProduceRequest, seen exchange.Cata
 			Partition: req.Partition, BaseOffset: protocol.NoOffset, AppendTime: protocol.NoTimestamp,
 			LogStart: protocol.NoOffset, HighWatermark: protocol.NoOffset,
 		}
+		admission.Limits.Partition = req.Partition
 		checked, err := admit(&admission, seen, topic, r, req)
 		if err != nil {
 			produced.Err = s.batchError(r.Topic, req.Partition, err)
@@ -183,6 +184,9 @@ func build(records *protocol.Records, admission *exchange.Admission) (built []by
 		}
 		if limits.RequireKey && rec.Key == nil {
 			return nil, 0, &batch.MissingKeyError{Records: []int32{int32(builder.Count())}, Count: int32(records.Len())}
+		}
+		if err := limits.Placement.Check(rec.Key, int32(builder.Count()), limits.Partition); err != nil {
+			return nil, 0, err
 		}
 		headers = headers[:0]
 		for _, h := range rec.Headers {

@@ -14,7 +14,7 @@ func (s *Session) chargeOnReceipt(c *call, security *catalog.Security, bytes int
 		s.quota.Heartbeat(security)
 	default:
 		c.quota = s.quota.Begin(security, s.identity.User(), s.client)
-		if c.api == protocol.APIProduce {
+		if c.api == protocol.APIProduce || c.api == protocol.APIAppendKey {
 			c.quota.ChargeProduce(bytes)
 		}
 	}

@@ -57,7 +57,12 @@ func (c *call) trackError(code protocol.Code, resp protocol.Message) {
 
 // failedTopic returns the topic of a producer's or consumer's first error, or "".
 func failedTopic(request, resp protocol.Message) string {
-	if r, ok := request.(*protocol.ProduceRequest); ok {
+	switch r := request.(type) {
+	case *protocol.ProduceRequest:
+		return r.Topic
+	case *protocol.AppendKeyRequest:
+		return r.Topic
+	case *protocol.ReadKeyRequest:
 		return r.Topic
 	}
 	switch resp := resp.(type) {

@@ -29,6 +29,9 @@ const (
 	APIFetch              API = 22
 	APIListOffsets        API = 23
 	APIDeleteRecords      API = 24
+	APIReadKey            API = 25
+	APIAppendKey          API = 26
+	APIDescribeKeyIndex   API = 27
 	APIGroupHeartbeat     API = 30
 	APILeaveGroup         API = 31
 	APICommitOffsets      API = 32
@@ -128,6 +131,9 @@ var apis = []struct {
 	{APIFetch, "Fetch", 3, func() Message { return new(FetchRequest) }, func() Message { return new(FetchResponse) }},
 	{APIListOffsets, "ListOffsets", 2, func() Message { return new(ListOffsetsRequest) }, func() Message { return new(ListOffsetsResponse) }},
 	{APIDeleteRecords, "DeleteRecords", 2, func() Message { return new(DeleteRecordsRequest) }, func() Message { return new(DeleteRecordsResponse) }},
+	{APIReadKey, "ReadKey", 1, func() Message { return new(ReadKeyRequest) }, func() Message { return new(ReadKeyResponse) }},
+	{APIAppendKey, "AppendKey", 1, func() Message { return new(AppendKeyRequest) }, func() Message { return new(AppendKeyResponse) }},
+	{APIDescribeKeyIndex, "DescribeKeyIndex", 1, func() Message { return new(DescribeKeyIndexRequest) }, func() Message { return new(DescribeKeyIndexResponse) }},
 	{APIGroupHeartbeat, "GroupHeartbeat", 1, func() Message { return new(GroupHeartbeatRequest) }, func() Message { return new(GroupHeartbeatResponse) }},
 	{APILeaveGroup, "LeaveGroup", 1, func() Message { return new(LeaveGroupRequest) }, func() Message { return new(LeaveGroupResponse) }},
 	{APICommitOffsets, "CommitOffsets", 2, func() Message { return new(CommitOffsetsRequest) }, func() Message { return new(CommitOffsetsResponse) }},

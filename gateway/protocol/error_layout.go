@@ -32,6 +32,9 @@ func (w *writer) error(e *Error) {
 		w.putNode("leader", e.Details.Leader)
 		w.putStr("gateway", e.Details.Gateway)
 		w.putUint("term", uint64(e.Details.Term))
+	case detailsVersion:
+		w.fields(1)
+		w.putInt("version", int64(e.Details.Version))
 	case detailsStore:
 		if !e.Details.ObjectStore {
 			w.fields(0)
@@ -91,6 +94,8 @@ func (r *reader) error() *Error {
 				e.Details.Record = int32(r.int(0, math.MaxInt32))
 			case "latest_time":
 				e.Details.LatestTime = r.timestamp()
+			case "version":
+				e.Details.Version = r.offset()
 			case "object_store":
 				e.Details.ObjectStore = r.bool()
 			case "missing_key":

@@ -109,6 +109,10 @@ const (
 
 	CodeTopicProtected        Code = 120
 	CodeTopicDeletionDisabled Code = 121
+
+	CodeNotIndexed      Code = 130
+	CodeVersionMismatch Code = 131
+	CodeMisplacedKeys   Code = 132
 )
 
 // Outcome reports whether a failed request took effect.
@@ -138,6 +142,7 @@ const (
 	detailsLeader          // leader, gateway, term
 	detailsRecords         // record and latest_time, or missing_key; nothing if the whole batch is invalid
 	detailsStore           // object_store, if it is true
+	detailsVersion         // version
 )
 
 // ErrorKind describes an error code.
@@ -236,8 +241,8 @@ var kinds = []ErrorKind{
 		"The producer's epoch is out of date: another producer has taken over, or this producer's transaction " +
 			"timed out or was aborted by an administrator.", detailsNone},
 	{CodeInvalidBatch, "INVALID_BATCH", false, NotDone,
-		"The batch is malformed or fails its checksum, a record's timestamp is too far from the broker's clock, or a " +
-			"record for a compacted topic has no key. If a timestamp is too far in the future, the details give the " +
+		"The batch is malformed or fails its checksum, a record's timestamp is too far from the broker's clock, a " +
+			"record for a compacted topic has no key, or a key for an indexed topic belongs in another partition. If a timestamp is too far in the future, the details give the " +
 			"record's position and the maximum allowed timestamp. If a key is missing, missing_key is true. Remove " +
 			"the rejected records and resend the batch.", detailsRecords},
 	{CodeBatchTooLarge, "BATCH_TOO_LARGE", false, NotDone,
@@ -362,6 +367,14 @@ var kinds = []ErrorKind{
 		"The request would delete records of a protected topic. First set deletion.protection=false on it.", detailsNone},
 	{CodeTopicDeletionDisabled, "TOPIC_DELETION_DISABLED", false, NotDone,
 		"The cluster setting delete.topic.enable is false.", detailsNone},
+
+	{CodeNotIndexed, "TOPIC_NOT_INDEXED", false, NotDone, "A request by key needs the topic setting key.index.", detailsNone},
+	{CodeVersionMismatch, "VERSION_MISMATCH", false, NotDone,
+		"The condition of an append by key does not hold. The details have the key's version, or -1 if it has no record.",
+		detailsVersion},
+	{CodeMisplacedKeys, "MISPLACED_KEYS", false, NotDone,
+		"It is unknown whether the key is new, because older records of the topic are not in the partitions of their keys.",
+		detailsNone},
 }
 
 // Kinds returns the table of errors, in the order of their codes. The caller must not change it.
@@ -413,6 +426,8 @@ type Details struct {
 	MissingKey bool
 	// ObjectStore is set if tiered records cannot be read, because the object store is slow or failing.
 	ObjectStore bool
+	// Version is that of a key, or NoOffset if it has no record.
+	Version id.Offset
 }
 
 // maxMessageBytes bounds an error's message. A message may quote a client's input, which must not

@@ -35,6 +35,8 @@ type MetadataTopic struct {
 	// Mirror is the phase of a mirrored topic: RestoreLoading before its cut-over, and RestoreLoaded
 	// until it is confirmed. Otherwise it is empty.
 	Mirror string
+	// KeyIndex is the partitioner of a topic with an index by key. Otherwise it is empty.
+	KeyIndex string
 }
 
 // MetadataPartition describes one partition. Any broker accepts requests for it, but sending them
@@ -88,6 +90,7 @@ func (m *MetadataTopic) layout() []field {
 		errorField(&m.Err),
 		listField("partitions", &m.Partitions, maxResponseItems),
 		textField("mirror", &m.Mirror),
+		omitZero(textField("key_index", &m.KeyIndex), &m.KeyIndex),
 	}
 }
 

@@ -115,7 +115,12 @@ func (b *RecordsWriter) Len() int { return b.n }
 func (b *RecordsWriter) Records() Records { return Records{n: b.n, raw: b.w.buf.Bytes()} }
 
 func (w *writer) putRecords(s Records) {
-	w.putList("records", s.n)
+	w.str("records")
+	w.records(s)
+}
+
+func (w *writer) records(s Records) {
+	w.array(s.n)
 	if s.one != nil {
 		s.one.encode(w, (*writer).bin)
 	}

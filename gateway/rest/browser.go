@@ -33,13 +33,14 @@ func (c *call) checkBrowser() (done bool, err error) {
 	if slices.Contains(c.Origins, origin) { // "*" must not let every site use the browser's logins
 		header.Set("Access-Control-Allow-Credentials", "true")
 	}
-	header.Set("Access-Control-Expose-Headers", "Retry-After")
+	header.Set("Access-Control-Expose-Headers", "ETag, Retry-After")
 	if c.r.Method != http.MethodOptions || c.r.Header.Get("Access-Control-Request-Method") == "" {
 		return false, nil
 	}
-	header.Set("Access-Control-Allow-Methods", "GET, POST")
+	header.Set("Access-Control-Allow-Methods", "GET, POST, DELETE")
 	header.Set("Access-Control-Allow-Headers",
-		"Accept, Authorization, Cache-Control, Content-Encoding, Content-Type, Last-Event-ID, "+clientIDHeader)
+		"Accept, Authorization, Cache-Control, Content-Encoding, Content-Type, Idempotency-Key, If-Match, If-None-Match, "+
+			"Last-Event-ID, "+clientIDHeader)
 	header.Set("Access-Control-Allow-Private-Network", "true")
 	header.Set("Access-Control-Max-Age", "600")
 	c.extendDeadline()

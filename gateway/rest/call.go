@@ -26,8 +26,7 @@ type call struct {
 	conn    *connection
 	session *session // nil before the login
 
-	name      string // the topic or queue in the path
-	partition string // the partition in the path, or ""
+	variables // in the path
 	query     url.Values
 
 	body        exchange.BodyMemory

@@ -25,6 +25,7 @@ type failure struct {
 	Message string `json:"message"`
 
 	EndOffset *id.Offset `json:"end_offset,omitempty"` // after a failed condition
+	Version   *id.Offset `json:"version,omitempty"`    // of a key, after a failed condition
 	Resume    string     `json:"resume,omitempty"`     // a value for from that accepts the loss of records
 	Offsets   any        `json:"offsets,omitempty"`    // the result of each record of a write
 	Acks      any        `json:"acks,omitempty"`       // the result of each acknowledgement
@@ -84,11 +85,13 @@ var statuses = map[protocol.Code]int{
 	protocol.CodeGroupInUse: http.StatusConflict, protocol.CodeTooManyGroups: http.StatusConflict,
 	protocol.CodeTooManyTopics: http.StatusConflict, protocol.CodeUpgradeNeeded: http.StatusConflict,
 	protocol.CodeTopicRecreated: http.StatusGone, protocol.CodeOffsetOutOfRange: http.StatusGone,
-	protocol.CodeOffsetMismatch: http.StatusPreconditionFailed,
-	protocol.CodeBatchTooLarge:  http.StatusRequestEntityTooLarge,
-	protocol.CodeInvalidBatch:   http.StatusUnprocessableEntity,
-	protocol.CodeThrottled:      http.StatusTooManyRequests,
-	protocol.CodeInternal:       http.StatusInternalServerError,
+	protocol.CodeOffsetMismatch:  http.StatusPreconditionFailed,
+	protocol.CodeVersionMismatch: http.StatusPreconditionFailed, protocol.CodeNotIndexed: http.StatusConflict,
+	protocol.CodeMisplacedKeys: http.StatusConflict, protocol.CodeNotCompacted: http.StatusConflict,
+	protocol.CodeBatchTooLarge: http.StatusRequestEntityTooLarge,
+	protocol.CodeInvalidBatch:  http.StatusUnprocessableEntity,
+	protocol.CodeThrottled:     http.StatusTooManyRequests,
+	protocol.CodeInternal:      http.StatusInternalServerError,
 }
 
 // failureOf converts any error to a response.

@@ -41,6 +41,7 @@ const maxRecordsBytes = 16 << 20
 type input struct {
 	*call
 	common     record // what the parameters give every record
+	pathKey    []byte // the key of records without one, or nil
 	due        bool   // common.time replaces the time of a line
 	key, value partSchema
 	parser     recordjson.Parser
@@ -198,6 +199,9 @@ func (in *input) finish(r *record, from recordjson.Parsed) error {
 	}
 	if err := in.value.encode(r, &r.value, from.ValueSchema); err != nil {
 		return err
+	}
+	if r.key == nil {
+		r.key = in.pathKey
 	}
 	const headerBytes = 40 // in memory
 	if in.bytes += batch.RecordBound(r.key, r.value, r.headers) + headerBytes*len(r.headers); in.bytes > maxRecordsBytes {

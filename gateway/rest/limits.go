@@ -30,6 +30,8 @@ const (
 	stopRetryTimeout = 3 * time.Second
 	// readRetryTimeout replaces it for reads, unless they ask for a longer wait.
 	readRetryTimeout = 10 * time.Second
+	// keyRetryTimeout replaces it for requests by key.
+	keyRetryTimeout = 5 * time.Second
 	// writeTimeout is how long a client may take to accept smallBytes of a response. shortWriteTimeout
 	// replaces it when the broker stops, or when other clients need the memory of the response.
 	writeTimeout      = 30 * time.Second

@@ -30,32 +30,8 @@ func (c *call) produce() error {
 	if err != nil {
 		return err
 	}
-	w, in := &write{call: c, topic: topic}, &input{call: c}
-	in.parser.Advice, in.parser.MaxHeaders = "add the parameter format=lines", protocol.MaxHeaders
-	if err := in.parseParameters(w); err != nil {
-		return err
-	}
-	body, err := c.readBody()
-	if err != nil {
-		return err
-	}
-	if err := in.setTime(topic); err != nil {
-		return err
-	}
-	if err := in.loadSchemas(); err != nil {
-		return err
-	}
-	format, err := in.format(body)
-	if err != nil {
-		return err
-	}
-	count := 1
-	if format != formatRaw {
-		count = min(count+bytes.Count(body, []byte("\n")), maxWriteRecords)
-	}
-	in.work = in.encodingBytes(body, format)
-	err = w.load(body, count, in.work, func() ([]record, error) { return in.records(body, format, count) })
-	if err == nil {
+	w := &write{call: c, topic: topic}
+	if err = w.loadBody(nil); err == nil {
 		err = w.prepare()
 	}
 	if err != nil {
@@ -82,6 +58,35 @@ func (c *call) produce() error {
 	return f
 }
 
+// loadBody converts the request's body to records. If pathKey is not nil, it is the key of those that have none.
+func (w *write) loadBody(pathKey []byte) error {
+	in := &input{call: w.call, pathKey: pathKey}
+	in.parser.Advice, in.parser.MaxHeaders = "add the parameter format=lines", protocol.MaxHeaders
+	if err := in.parseParameters(w); err != nil {
+		return err
+	}
+	body, err := w.readBody()
+	if err != nil {
+		return err
+	}
+	if err := in.setTime(w.topic); err != nil {
+		return err
+	}
+	if err := in.loadSchemas(); err != nil {
+		return err
+	}
+	format, err := in.format(body)
+	if err != nil {
+		return err
+	}
+	count := 1
+	if format != formatRaw {
+		count = min(count+bytes.Count(body, []byte("\n")), maxWriteRecords)
+	}
+	in.work = in.encodingBytes(body, format)
+	return w.load(body, count, in.work, func() ([]record, error) { return in.records(body, format, count) })
+}
+
 // parseParameters reads the parameters that apply to every record, other than the time.
 func (in *input) parseParameters(w *write) error {
 	partition, err := in.number("partition", anyPartition, 0, math.MaxInt32)
@@ -95,6 +100,7 @@ func (in *input) parseParameters(w *write) error {
 	if in.common.partition, w.expectEnd = int32(partition), id.Offset(end); end >= 0 && partition == anyPartition {
 		return invalidf("expect_end requires the parameter partition")
 	}
+	w.atomic = w.atomic || end >= 0
 	if in.query.Has("key") {
 		in.common.key = append([]byte{}, in.query.Get("key")...)
 	}

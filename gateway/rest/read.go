@@ -137,11 +137,8 @@ func (r *reader) each(g group, limit int, visit func(*client.Record) error) erro
 			if limit--; limit < 0 {
 				return nil
 			}
-			out.Partition, out.Offset, out.Timestamp = p.Partition, rec.Offset, time.UnixMilli(int64(rec.Timestamp))
-			out.Key, out.Value, out.Headers = rec.Key, rec.Value, out.Headers[:0]
-			for _, h := range rec.Headers {
-				out.Headers = append(out.Headers, client.Header{Key: h.Name, Value: h.Value})
-			}
+			out.Partition = p.Partition
+			setRecord(&out, &rec)
 			if err := visit(&out); err != nil {
 				return err
 			}
@@ -150,6 +147,15 @@ func (r *reader) each(g group, limit int, visit func(*client.Record) error) erro
 		*next = max(*next, p.NextOffset)
 	}
 	return nil
+}
+
+// setRecord copies a record's fields to out, and reuses its list of headers.
+func setRecord(out *client.Record, rec *protocol.Record) {
+	out.Offset, out.Timestamp = rec.Offset, time.UnixMilli(int64(rec.Timestamp))
+	out.Key, out.Value, out.Headers = rec.Key, rec.Value, out.Headers[:0]
+	for _, h := range rec.Headers {
+		out.Headers = append(out.Headers, client.Header{Key: h.Name, Value: h.Value})
+	}
 }
 
 // advance moves the cursor past the offsets of a group without records, such as those of aborted

@@ -1,6 +1,7 @@
 package rest
 
 import (
+	"cmp"
 	_ "embed" // for the OpenAPI document
 	"maps"
 	"net/http"
@@ -25,6 +26,9 @@ type route struct {
 	parameters []string
 	public     bool // it needs no login
 	patient    bool // a quota delays it, but never refuses it
+	streams    bool // it can respond with events
+	// conditional is set if it honors If-Match, If-None-Match and Idempotency-Key.
+	conditional bool
 	// quotas are those that the route uses besides request_percentage.
 	quotas []catalog.QuotaKind
 }
@@ -38,8 +42,15 @@ var routes = []route{
 		"format", "key", "header", "partition", "expect_end", "in", "at",
 		"schema", "message", "key_schema", "key_message",
 	}},
-	{method: "GET", path: "/v1/topics/{topic}/records", serve: (*call).read, quotas: reads,
+	{method: "GET", path: "/v1/topics/{topic}/records", serve: (*call).read, quotas: reads, streams: true,
 		parameters: []string{"from", "partition", "limit", "wait", "lastEventId"}},
+	{method: "GET", path: "/v1/topics/{topic}/keys/{key}", serve: (*call).getKey, quotas: reads, parameters: []string{"key_encoding"}},
+	{method: "DELETE", path: "/v1/topics/{topic}/keys/{key}", serve: (*call).deleteKey, quotas: writes, conditional: true,
+		parameters: []string{"key_encoding"}},
+	{method: "GET", path: "/v1/topics/{topic}/keys/{key}/records", serve: (*call).keyHistory, quotas: reads,
+		parameters: []string{"after", "before", "order", "limit", "key_encoding"}},
+	{method: "POST", path: "/v1/topics/{topic}/keys/{key}/records", serve: (*call).appendKey, quotas: writes, conditional: true,
+		parameters: []string{"format", "header", "in", "at", "schema", "message", "key_encoding"}},
 	{method: "POST", path: "/v1/queues/{queue}/acquire", serve: (*call).acquire, quotas: reads,
 		parameters: []string{"topic", "limit", "wait"}},
 	{method: "POST", path: "/v1/queues/{queue}/acknowledge", serve: (*call).acknowledge, parameters: []string{},
@@ -57,24 +68,35 @@ var routes = []route{
 // repeatable lists the parameters that may be given more than once.
 var repeatable = []string{"header", "topic"}
 
+// variables has the values of a route's variables.
+type variables struct {
+	name      string // the topic or queue
+	partition string
+	key       string
+}
+
 // match returns the values of the route's variables, if it has the path.
-func (r *route) match(path string) (name, partition string, ok bool) {
+func (r *route) match(path string) (v variables, ok bool) {
 	for pattern := r.path; pattern != "" || path != ""; {
 		var want, got string
 		want, pattern, _ = strings.Cut(pattern, "/")
 		got, path, _ = strings.Cut(path, "/")
-		switch {
-		case !strings.HasPrefix(want, "{") || got == "":
+		if !strings.HasPrefix(want, "{") || got == "" {
 			if got != want {
-				return "", "", false
+				return v, false
 			}
-		case want == "{partition}":
-			partition = got
+			continue
+		}
+		switch got, _ = url.PathUnescape(got); want { // the server has validated the escapes
+		case "{partition}":
+			v.partition = got
+		case "{key}":
+			v.key = got
 		default:
-			name = got
+			v.name = got
 		}
 	}
-	return name, partition, true
+	return v, true
 }
 
 // findRoute returns the request's route, and parses its path and query. Unlike http.ServeMux it never
@@ -84,25 +106,24 @@ func (c *call) findRoute() (*route, error) {
 	var allowed []string
 	for i := range routes {
 		r := &routes[i]
-		name, partition, ok := r.match(path)
+		values, ok := r.match(path)
 		if !ok {
 			continue
 		}
 		if allowed = append(allowed, r.method); r.method != c.r.Method && !(r.public && c.r.Method == http.MethodHead) {
 			continue
 		}
-		c.name, _ = url.PathUnescape(name) // the server has validated the escapes
-		c.partition, _ = url.PathUnescape(partition)
+		c.variables = values
 		if r.parameters == nil {
 			if !r.public {
 				c.contentType = v2Type
 			}
-			return r, nil
+			return r, c.checkConditionHeaders(r)
 		}
-		if r.method == http.MethodGet && strings.Contains(c.r.Header.Get("Accept"), eventsType) {
+		if r.streams && strings.Contains(c.r.Header.Get("Accept"), eventsType) {
 			c.contentType = eventsType
 		}
-		return r, c.parseQuery(r.parameters)
+		return r, cmp.Or(c.parseQuery(r.parameters), c.checkConditionHeaders(r))
 	}
 	switch {
 	case allowed != nil:

@@ -40,6 +40,7 @@ type write struct {
 	topic     *catalog.Topic
 	records   []record
 	expectEnd id.Offset // or protocol.NoOffset
+	atomic    bool      // the records must fit one batch
 	lanes     []*lane
 }
 
@@ -98,6 +99,7 @@ func (w *write) prepare() error {
 	}
 	admission := config.Shared.Admission(&config.Limits, w.topic.Effective(), w.Broker.Now().Time)
 	for _, l := range w.lanes {
+		admission.Limits.Partition = l.partition
 		for rest := l.records; len(rest) > 0; {
 			next, err := w.build(&admission, rest)
 			if err != nil {
@@ -105,8 +107,8 @@ func (w *write) prepare() error {
 			}
 			l.batches, rest = append(l.batches, next), rest[len(next.records):]
 		}
-		if w.expectEnd != protocol.NoOffset && len(l.batches) > 1 {
-			return tooLargef("a conditional write must fit one batch of %d bytes (the topic's max.message.bytes); "+
+		if w.atomic && len(l.batches) > 1 {
+			return tooLargef("a conditional write or an append by key must fit one batch of %d bytes (the topic's max.message.bytes); "+
 				"send fewer records", admission.Limits.Bytes)
 		}
 	}
@@ -132,13 +134,13 @@ func (w *write) assign() (err error) {
 		}
 	}
 	count, lanes := int32(len(w.topic.Partitions)), map[int32]*lane{}
-	keyless := w.keylessPartition()
+	keyless, partitioner := w.keylessPartition(), w.topic.KeyPartitioner()
 	for i := range w.records {
 		r := &w.records[i]
 		if r.partition == anyPartition && r.key == nil {
 			r.partition = keyless
 		} else if r.partition == anyPartition {
-			r.partition = batch.PartitionFor(r.key, count)
+			r.partition = partitioner.Partition(r.key, count)
 		}
 		l := lanes[r.partition]
 		if l == nil {
@@ -229,6 +231,8 @@ func (w *write) invalidBatch(records []*record, err error) error {
 	at, reason := int32(0), ""
 	if e, ok := errors.AsType[*batch.MissingKeyError](err); ok {
 		at, reason = e.Records[0], "the topic is compacted, so each record needs a key"
+	} else if e, ok := errors.AsType[*batch.MisplacedKeyError](err); ok {
+		at, reason = e.Record, fmt.Sprintf("the topic has key.index, and its key belongs in partition %d; name no partition", e.Want)
 	} else if e, ok := errors.AsType[*exchange.SchemaError](err); ok {
 		at, reason = e.Records[0], e.Reason
 	} else if e, ok := errors.AsType[*exchange.TimesError](err); ok {
@@ -325,12 +329,7 @@ func (w *write) sendRound() []*lane {
 	var resp protocol.ProduceResponse
 	// A client that has only closed its sending side still gets the result.
 	err := w.session.RequestFor(context.WithoutCancel(w.r.Context()), w.body.Hold(), req, &resp)
-	all, ok := errors.AsType[*protocol.Error](err)
-	if errors.Is(err, access.ErrSessionExpired) {
-		all = protocol.NewError(protocol.CodeLoginRequired, "%v", access.ErrSessionExpired)
-	} else if err != nil && !ok {
-		all = protocol.NewError(protocol.CodeOutcomeUnknown, "%v", err)
-	}
+	all := writeError(err)
 	sent := w.lanes[:len(req.Partitions)]
 	for i, l := range sent {
 		result := protocol.ProducedPartition{Err: all}
@@ -342,6 +341,17 @@ func (w *write) sendRound() []*lane {
 		}
 	}
 	return sent
+}
+
+// writeError converts the error of a native request that writes. It returns nil for nil.
+func writeError(err error) *protocol.Error {
+	e, ok := errors.AsType[*protocol.Error](err)
+	if errors.Is(err, access.ErrSessionExpired) {
+		return protocol.NewError(protocol.CodeLoginRequired, "%v", access.ErrSessionExpired)
+	} else if err != nil && !ok {
+		return protocol.NewError(protocol.CodeOutcomeUnknown, "%v", err)
+	}
+	return e
 }
 
 // mayRetry reports whether a lane's batch has failed without any effect, and may succeed if it is sent again.

@@ -1,6 +1,7 @@
 package batch
 
 import (
+	"bytes"
 	"fmt"
 
 	"troupe/partitions/id"
@@ -13,6 +14,32 @@ type RawRecord struct {
 	Key       []byte // nil if the record has no key
 	Tombstone bool   // the value is null
 	Fields    []byte // key, value and headers, as encoded in the batch
+	Headers   int    // their number
+
+	headers []byte // the end of Fields, after the number of headers
+}
+
+// Header returns the value of the record's last header with a name, or nil.
+func (r *RawRecord) Header(name string) (last []byte) {
+	for b := r.headers; len(b) > 0; {
+		var key, value []byte
+		key, b, _ = readBytes(b)
+		if value, b, _ = readBytes(b); string(key) == name {
+			last = value
+		}
+	}
+	return last
+}
+
+// Decode returns a copy of the record that shares no memory with it.
+func (r *RawRecord) Decode() Record {
+	record := Record{Offset: r.Offset, Timestamp: r.Timestamp}
+	b := bytes.Clone(r.Fields)
+	record.Key, b, _ = readBytes(b)
+	record.Value, b, _ = readBytes(b)
+	v := view{headers: r.Headers, headerBytes: b[len(b)-len(r.headers):]}
+	record.Headers = v.appendHeaders(nil)
+	return record
 }
 
 // Scanner reads the records of stored batches without allocating for each. It accepts what Decode
@@ -54,6 +81,7 @@ func (d *Decompressor) Scan(b []byte, visit func(RawRecord) bool) error {
 		r := RawRecord{
 			Offset: h.BaseOffset + id.Offset(v.offsetDelta), Timestamp: h.FirstTimestamp + id.Timestamp(v.timestampDelta),
 			Key: v.key, Tombstone: v.value == nil, Fields: fieldsOf(body[:len(body)-len(rest)]),
+			Headers: v.headers, headers: v.headerBytes,
 		}
 		if h.AppendTime() {
 			r.Timestamp = h.MaxTimestamp

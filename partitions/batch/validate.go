@@ -16,6 +16,9 @@ type Limits struct {
 	RecordHeaders int // of one record
 	// RequireKey rejects records without a key. An empty key is a key.
 	RequireKey bool
+	// Placement rejects records whose key does not belong in Partition.
+	Placement Placement
+	Partition int32
 	// AllowCompacted accepts a batch from which compaction has removed some or all records.
 	AllowCompacted bool
 	// AllowTransactional accepts a batch of a transaction. A control batch is never accepted.
@@ -30,7 +33,7 @@ type Limits struct {
 //     offset delta, unless limits allow compacted batches;
 //   - the header's MaxTimestamp is the maximum of the records' timestamps.
 //
-// Errors wrap ErrMalformed, ErrChecksum, ErrTooLarge or ErrCodec. A *MissingKeyError is returned
+// Errors wrap ErrMalformed, ErrChecksum, ErrTooLarge, ErrCodec or ErrMisplacedKey. A *MissingKeyError is returned
 // only if the records are well formed, and a *NewestError only if the batch has no other fault.
 //
 // An uncompressed batch causes no allocation. A compressed one creates a Decompressor, so use
@@ -144,6 +147,11 @@ func validateRecords(h Header, body []byte, limits Limits) error {
 		newest, last = max(newest, timestamp), v.offsetDelta
 		if limits.RequireKey && v.key == nil && len(keyless) < MaxRecordErrors {
 			keyless = append(keyless, i)
+		}
+		if limits.Placement.Enforced() {
+			if err := limits.Placement.Check(v.key, i, limits.Partition); err != nil {
+				return err
+			}
 		}
 	}
 	if len(body) != 0 {

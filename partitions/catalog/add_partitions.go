@@ -20,7 +20,7 @@ type AddPartitions struct {
 }
 
 // Missing returns how many partitions must be added to reach wanted. It returns
-// ErrInvalidPartitions if wanted is above the limit or below the current count.
+// ErrInvalidPartitions if wanted is above the limit or below the current count, or if the topic has an index by key.
 func (t *Topic) Missing(wanted int32) (int32, error) {
 	have := int32(len(t.Partitions))
 	switch {
@@ -31,6 +31,10 @@ func (t *Topic) Missing(wanted int32) (int32, error) {
 		return 0, fmt.Errorf("cannot reduce topic %q from %d partitions to %d, because records would be lost; "+
 			"create a new topic with fewer partitions: %w",
 			t.Name, have, wanted, ErrInvalidPartitions)
+	case wanted > have:
+		if err := t.checkIndexedGrowth(); err != nil {
+			return 0, err
+		}
 	}
 	return wanted - have, nil
 }

@@ -48,7 +48,7 @@ func (c AlterTopic) result(s *State) (*Topic, error) {
 		}
 	}
 	return altered, cmp.Or(t.CheckProtection(altered), s.admitTiered(altered), s.checkScheduledReaders(t, altered), s.checkLettersCompacted(t, altered),
-		s.checkProtectedHolds(t, altered), s.checkHeldLetters(t, altered))
+		s.checkProtectedHolds(t, altered), s.checkHeldLetters(t, altered), t.checkIndexRemoval(altered))
 }
 
 // Altered returns a copy of the topic with changed settings. It returns ErrInvalidSetting like
@@ -75,6 +75,9 @@ func (t *Topic) altered(set map[string]string, unset []string, level id.Level) (
 	altered.Settings = settings
 	altered.LegacyPolicy = hasSentinel(settings) && (level < KafkaParity || t.LegacyPolicy && !namesPolicy)
 	altered.Tiered = t.Tiered || t.isSet(RemoteStorageEnable) || altered.isSet(RemoteStorageEnable)
+	if altered.KeyPartitioner() != t.KeyPartitioner() {
+		altered.KeyIndexChanges++
+	}
 	return &altered, cmp.Or(checkDisabling(t, &altered), altered.checkSettings())
 }
 

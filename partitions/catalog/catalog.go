@@ -129,6 +129,8 @@ type Topic struct {
 	// the original's inherited value, if the cluster's default is shorter, and a mirror raises it with its
 	// source's. It needs InheritsRetention.
 	RetentionFloor int64
+	// KeyIndexChanges counts the changes of KeyIndex since the topic was created.
+	KeyIndexChanges uint64
 	// Restore is zero unless the topic was created from a backup.
 	Restore RestoreState
 	// Compactable is set for user topics from feature level Compaction on. It is derived, and no

@@ -168,8 +168,8 @@ func (s *State) ClusterNumber(name string) (int64, bool) {
 // InheritedSettings returns a copy of Inherited that includes the default retention, for clients
 // that do not know InheritsRetention. It is nil if the topic inherits nothing.
 func (t *Topic) InheritedSettings() map[string]string {
-	if !t.InheritsRetention {
-		return maps.Clone(t.Inherited)
+	if !t.InheritsRetention || t.Indexed() {
+		return t.InheritedValues()
 	}
 	inherited := map[string]string{RetentionMillis: DefaultRetention}
 	maps.Copy(inherited, t.Inherited)

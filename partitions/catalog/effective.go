@@ -15,7 +15,7 @@ import (
 //
 //  1. the value that was set on the topic (Topic.Settings);
 //  2. the value of the cluster-wide synonym (Topic.Inherited), which for the retention settings and
-//     the cleanup policy reaches only topics that inherit the default retention;
+//     the cleanup policy reaches only topics that inherit the default retention, and have no index by key;
 //  3. the default, which may depend on how and when the topic was created.
 
 // Effective returns what a topic's settings mean for its partitions, defaults included.
@@ -36,7 +36,7 @@ func (t *Topic) Effective() partitions.Settings {
 		e.SegmentMillis = storedNumber(v)
 	}
 	e.Compression, e.Recompress = t.compression()
-	e.RequireKey, e.Writers = t.Compacted(), t.Restore.writers()
+	e.RequireKey, e.Writers, e.Keys = t.Compacted(), t.Restore.writers(), t.KeyPlacement()
 	if e.RequireKey && !t.Restore.suspendsCompaction() {
 		e.Compaction = t.compaction()
 	}
@@ -99,10 +99,10 @@ func (t *Topic) replicationFactor() int {
 }
 
 // Values describes the settings of the topic, in the order of Settings. It leaves out those of schema
-// validation and deletion protection unless they are set.
+// validation, deletion protection and the index by key unless they are set.
 func (t *Topic) Values() []Value {
-	all := slices.DeleteFunc(topicTable.values(t.Settings, t.Inherited), func(v Value) bool {
-		return !v.Chosen && (v.Name == KeySchemaValidation || v.Name == ValueSchemaValidation || v.Name == DeletionProtection)
+	all := slices.DeleteFunc(topicTable.values(t.Settings, t.InheritedValues()), func(v Value) bool {
+		return !v.Chosen && slices.Contains([]string{KeySchemaValidation, ValueSchemaValidation, DeletionProtection, KeyIndex}, v.Name)
 	})
 	for i := range all {
 		v := &all[i]
@@ -131,8 +131,7 @@ func (t *Topic) override(name string) (string, bool) {
 	if v, ok := t.Settings[name]; ok {
 		return v, true
 	}
-	v, ok := t.Inherited[name]
-	return v, ok
+	return t.inherited(name)
 }
 
 // defaultOf returns the value that a setting has for this topic if it is set nowhere.
@@ -140,7 +139,7 @@ func (t *Topic) defaultOf(s *Setting) string {
 	switch {
 	case t.Level < s.changed:
 		return s.earlier
-	case s.Name == RetentionMillis && t.InheritsRetention:
+	case s.Name == RetentionMillis && t.InheritsRetention && !t.Indexed():
 		return DefaultRetention
 	case s.Name == replicas && len(t.Partitions) > 0:
 		return strconv.Itoa(len(t.Partitions[0].Replicas))
@@ -158,7 +157,7 @@ func (t *Topic) checkSettings() error {
 	if err := checkCompactionLags(t.number(minCompactionLag), t.number(maxCompactionLag)); err != nil {
 		return err
 	}
-	return cmp.Or(checkMinInsync(t.number(MinInsyncReplicas), t.replicationFactor()), t.checkTiering())
+	return cmp.Or(checkMinInsync(t.number(MinInsyncReplicas), t.replicationFactor()), t.checkTiering(), t.checkKeyIndex())
 }
 
 // wantedReplicas returns the replication factor in canonical settings, or 0 if there is none.

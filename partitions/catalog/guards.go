@@ -18,7 +18,10 @@ func (t *Topic) IsGuard(name string) bool {
 	if name == CleanupPolicy && t.LegacyPolicy {
 		return true // a reset would also remove the retention.bytes that encodes it
 	}
-	fallback, inherited := t.Inherited[name]
+	if name == KeyIndex {
+		return t.Indexed()
+	}
+	fallback, inherited := t.inherited(name)
 	if !inherited {
 		fallback = t.defaultOf(topicTable.lookup(name))
 	}

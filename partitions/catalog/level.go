@@ -102,13 +102,14 @@ const (
 	Scheduling id.Level = 29
 	// StreamsGroups adds the group protocol of Kafka Streams, and cluster-wide defaults for its settings.
 	StreamsGroups id.Level = 30
-	// SafeDefaults adds the state that keeps default settings from losing, skipping or revealing records.
+	// SafeDefaults adds the state that keeps default settings from losing, skipping or revealing records, and
+	// the index by key.
 	SafeDefaults id.Level = 31
 )
 
 // levels summarizes the features of each level above MinLevel.
 var levels = [...]string{
-	SafeDefaults: "keeping exhausted jobs, and the other state behind safe defaults",
+	SafeDefaults: "the index by key, keeping exhausted jobs, and the other state behind safe defaults",
 }
 
 // MinLevel is the lowest feature level at which this release serves. It raises an older cluster to that

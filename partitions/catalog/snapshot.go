@@ -19,7 +19,7 @@ import (
 //	topic       id uvarint | name string | created varint | level uvarint | inherits retention u8 | legacy policy u8
 //	            | restore phase u8, from format 9 on | backup u64, unless the phase is 0
 //	            | mirror bool, from format 12 on, unless the phase is 0
-//	            | retention floor varint, from format 20 on
+//	            | retention floor varint | key index changes uvarint, both from format 20 on
 //	            | settings | partitions: uvarint n, n × assignment
 //	assignment  founders | replicas | leaving | ruined: uvarint n, n × uvarint replica | version varint | settled varint
 //	            | recoveries: uvarint n, n × recovery | fresh uvarint | pinned u8, from format 8 on
@@ -54,8 +54,8 @@ import (
 // The primitives are those of commands (codec.go). Equal states have equal snapshots. The feature level
 // determines the format:
 //
-//   - Format 20 is written while a user or an ACL is marked as a copy, a topic has a RetentionFloor, or a
-//     queue awaits a topic. All need level SafeDefaults.
+//   - Format 20 is written while a user or an ACL is marked as a copy, a topic has a RetentionFloor or
+//     KeyIndexChanges, or a queue awaits a topic. All need level SafeDefaults.
 //   - Format 18 is written unless its section is all zero, which needs level Undo. From level SafeDeletion on,
 //     format 19 takes its place.
 //   - Format 17 is written while any Node.Demotion is not zero, which needs level Demotions.
@@ -101,7 +101,7 @@ func (s *State) Snapshot() []byte { return s.encode() }
 // format returns the oldest snapshot format that can represent the state.
 func (s *State) format() byte {
 	switch {
-	case s.Level >= SafeDefaults && (s.Security.hasCopies() || s.hasRetentionFloor() || len(s.queueIndex.awaited) > 0):
+	case s.Level >= SafeDefaults && (s.Security.hasCopies() || s.needsTopicsOfFormat20() || len(s.queueIndex.awaited) > 0):
 		return snapshotFormatCopies
 	case s.Level >= Undo && (s.keepsDeleted || s.Undeletions > 0 || s.Deleted.Len() > 0):
 		if s.Level >= SafeDeletion {
@@ -225,6 +225,15 @@ func (s *State) encodeSections(b []byte, format byte) []byte {
 	return b
 }
 
+func (s *State) needsTopicsOfFormat20() bool {
+	for t := range s.StoredTopics() {
+		if t.RetentionFloor != 0 || t.KeyIndexChanges != 0 {
+			return true
+		}
+	}
+	return false
+}
+
 func (t *Topic) encode(b []byte, format byte) []byte {
 	b = binary.AppendUvarint(b, uint64(t.ID))
 	b = appendString(b, string(t.Name))
@@ -239,7 +248,7 @@ func (t *Topic) encode(b []byte, format byte) []byte {
 		b = t.Restore.encode(b, format)
 	}
 	if format >= snapshotFormatCopies {
-		b = binary.AppendVarint(b, t.RetentionFloor)
+		b = binary.AppendUvarint(binary.AppendVarint(b, t.RetentionFloor), t.KeyIndexChanges)
 	}
 	b = appendSettings(b, t.Settings)
 	b = binary.AppendUvarint(b, uint64(len(t.Partitions)))
@@ -420,6 +429,7 @@ func decodeTopic(r *reader, format byte) *Topic {
 		if t.RetentionFloor = r.varint(); t.RetentionFloor < 0 {
 			r.fail()
 		}
+		t.KeyIndexChanges = r.uvarint()
 	}
 	t.Settings = r.settings()
 	if format < snapshotFormatParity {

@@ -54,10 +54,10 @@ const (
 	day = 24 * 3600 * 1000
 )
 
-// topicTable holds every topic setting of Kafka 4.4, replicas, and those of schema validation and
-// deletion protection.
+// topicTable holds every topic setting of Kafka 4.4, replicas, and those of schema validation,
+// deletion protection and the index by key.
 var topicTable = newTable(activeTopicSettings, compactionSettings, tieringSettings, storedTopicSettings, schemaSettings,
-	protectionSettings)
+	protectionSettings, keyIndexSettings)
 
 // activeTopicSettings have an effect.
 var activeTopicSettings = []Setting{

@@ -31,7 +31,7 @@ const (
 )
 
 var brokerPackages = []string{
-	"partitions", "partitions/replica", "partitions/id", "partitions/batch", "partitions/catalog", "partitions/codec", "partitions/compaction", "partitions/excerpt", "partitions/groups", "partitions/queues", "partitions/schemas", "partitions/transactions", "partitions/sizing", "partitions/sorted", "partitions/tier", "wal", "wal/directory", "membership", "actors", "actors/admin",
+	"partitions", "partitions/replica", "partitions/id", "partitions/batch", "partitions/catalog", "partitions/codec", "partitions/compaction", "partitions/excerpt", "partitions/groups", "partitions/keyindex", "partitions/queues", "partitions/schemas", "partitions/transactions", "partitions/sizing", "partitions/sorted", "partitions/tier", "wal", "wal/directory", "membership", "actors", "actors/admin",
 	"gateway", "gateway/access", "gateway/exchange", "gateway/kafka", "gateway/native", "gateway/protocol", "gateway/client", "gateway/troupetest",
 }
 
@@ -51,7 +51,7 @@ var commandImports = []string{
 	"cmd/troupe/terminal", "gateway/access", "gateway/certfile", "gateway/client", "gateway/protocol",
 	"gateway/schema", "partitions", "partitions/batch", "partitions/catalog", "partitions/groups", "partitions/id",
 	"partitions/queues", "partitions/schemas", "partitions/tier", "partitions/transactions", "wal", "wal/directory",
-	"gateway/tools/partitioner", "cmd/troupe/internal/smallfile", "gateway/tools/hint",
+	"cmd/troupe/internal/smallfile", "gateway/tools/hint",
 }
 
 var commandLibraries = []string{"github.com/spf13/cobra", "github.com/spf13/pflag", "github.com/dustin/go-humanize"}
@@ -86,6 +86,9 @@ var layers = []layer{
 		clockless: true, sequential: true, ordered: true},
 	{folder: "partitions/excerpt", imports: []string{"partitions/id", "partitions/batch", "partitions/queues"},
 		banned:    []string{"os", "net", "sync", "math/rand", "crypto/rand"},
+		clockless: true, sequential: true, ordered: true},
+	{folder: "partitions/keyindex", imports: []string{"partitions", "partitions/id", "partitions/batch", "partitions/codec", "partitions/compaction"},
+		libraries: []string{"github.com/cespare/xxhash/v2"}, banned: []string{"os", "net", "sync", "math/rand", "crypto/rand"},
 		clockless: true, sequential: true, ordered: true},
 	{folder: "partitions/groups", imports: []string{"partitions", "partitions/id", "partitions/batch", "partitions/catalog", "partitions/codec", "partitions/internal/proposals", "partitions/queues"},
 		tests:     []string{"partitions/sorted"},
@@ -122,7 +125,7 @@ var layers = []layer{
 		banned:  []string{"net", "crypto/rand"}, clockless: true, sequential: true},
 	{folder: "membership", imports: []string{"partitions/id"}, libraries: []string{"github.com/hashicorp/serf", "github.com/hashicorp/memberlist", "github.com/hashicorp/go-msgpack", "github.com/cespare/xxhash/v2"}},
 	{folder: "actors",
-		imports:   []string{"actors/internal/capacity", "actors/internal/delta", "actors/internal/demotion", "actors/planner", "partitions", "partitions/replica", "partitions/id", "partitions/batch", "partitions/catalog", "partitions/codec", "partitions/compaction", "partitions/excerpt", "partitions/groups", "partitions/queues", "partitions/schemas", "partitions/transactions", "partitions/sizing", "partitions/sorted", "partitions/tier", "membership"},
+		imports:   []string{"actors/internal/capacity", "actors/internal/delta", "actors/internal/demotion", "actors/planner", "partitions", "partitions/replica", "partitions/id", "partitions/batch", "partitions/catalog", "partitions/codec", "partitions/compaction", "partitions/excerpt", "partitions/groups", "partitions/keyindex", "partitions/queues", "partitions/schemas", "partitions/transactions", "partitions/sizing", "partitions/sorted", "partitions/tier", "membership"},
 		tests:     []string{"actors/admin", "wal", "wal/directory"},
 		libraries: []string{protoactor, "github.com/orcaman/concurrent-map"}, banned: []string{"os", "net", "math/rand", "crypto/rand"},
 		exempt:    []string{"actors/world.go", "actors/internal/env/clock.go", "actors/internal/env/crew.go", "actors/internal/env/pool.go"},
@@ -150,8 +153,10 @@ var layers = []layer{
 		imports: []string{"partitions", "partitions/catalog", "partitions/sizing", "gateway/access", "gateway/protocol", "gateway/exchange", "gateway/internal/activity", "gateway/internal/handover", "gateway/internal/httpport", "gateway/internal/quota"},
 		tests:   []string{"gateway/native", "partitions/batch", "partitions/id"}},
 	{folder: "gateway/native", libraries: []string{"github.com/twmb/franz-go/pkg/kmsg"},
-		imports: []string{"gateway/aclrule", "partitions", "partitions/id", "partitions/batch", "partitions/catalog", "partitions/groups", "partitions/queues", "partitions/transactions", "gateway/access", "gateway/protocol", "gateway/exchange", "gateway/internal/degraded", "gateway/internal/activity", "gateway/internal/fanout", "gateway/internal/handover", "gateway/internal/quota"},
+		imports: []string{"gateway/aclrule", "partitions", "partitions/id", "partitions/batch", "partitions/catalog", "partitions/groups", "partitions/keyindex", "gateway/internal/keyed", "partitions/queues", "partitions/transactions", "gateway/access", "gateway/protocol", "gateway/exchange", "gateway/internal/degraded", "gateway/internal/activity", "gateway/internal/fanout", "gateway/internal/handover", "gateway/internal/quota"},
 		banned:  []string{"os"}, clockless: true},
+	{folder: "gateway/internal/keyed", imports: []string{"partitions", "partitions/id", "partitions/catalog", "partitions/keyindex"},
+		banned: []string{"os", "net"}, clockless: true, sequential: true},
 	{folder: "gateway/internal/fanout", imports: []string{"gateway/exchange"}},
 	{folder: "gateway/internal/handover",
 		imports: []string{"gateway/exchange", "gateway/internal/activity", "gateway/internal/fanout", "gateway/protocol", "partitions", "partitions/catalog", "partitions/groups", "partitions/id"}},
@@ -167,7 +172,7 @@ var layers = []layer{
 	{folder: "gateway/aclrule", imports: []string{"gateway/protocol", "partitions/catalog"}, banned: []string{"os", "net"}, clockless: true},
 	{folder: "gateway/certfile", banned: []string{"net", "os/exec"}, clockless: true, sequential: true},
 	{folder: "gateway/exchange",
-		imports: []string{"partitions", "partitions/id", "partitions/batch", "partitions/catalog", "partitions/excerpt", "partitions/groups", "partitions/queues", "partitions/schemas", "partitions/transactions", "gateway/access", "gateway/internal/activity", "gateway/internal/quota", "gateway/protocol", "gateway/schema/wire"},
+		imports: []string{"partitions", "partitions/id", "partitions/batch", "partitions/catalog", "partitions/excerpt", "partitions/groups", "partitions/keyindex", "partitions/queues", "partitions/schemas", "partitions/transactions", "gateway/access", "gateway/internal/activity", "gateway/internal/keyed", "gateway/internal/quota", "gateway/protocol", "gateway/schema/wire"},
 		banned:  []string{"os", "net"}, clockless: true},
 	{folder: "gateway/kafka",
 		imports:   []string{"partitions", "partitions/id", "partitions/batch", "partitions/catalog", "partitions/groups", "partitions/queues", "partitions/transactions", "gateway/access", "gateway/protocol", "gateway/exchange", "gateway/internal/degraded", "gateway/internal/quota"},
@@ -261,7 +266,6 @@ var layers = []layer{
 	{folder: "gateway/console",
 		imports: []string{"gateway/tools/task", "gateway/tools/hostcheck", "gateway/tools/inprocess", "gateway/tools/health", "gateway/tools/hint", "gateway/tools/mirror", "gateway/tools/position", "gateway/tools/recordjson", "gateway/tools/rules", "gateway", "gateway/access", "gateway/client", "gateway/exchange", "gateway/protocol", "partitions", "partitions/batch",
 			"partitions/catalog", "partitions/groups", "partitions/id", "partitions/schemas", "partitions/transactions",
-			"gateway/tools/partitioner",
 			"gateway/tools/jsontext", "gateway/tools/recordfilter", "gateway/tools/loss",
 			"gateway/tools/clienttext", "gateway/tools/accounts",
 			"gateway/tools/quotatext", "gateway/tools/schemaclient", "gateway/schema", "gateway/schema/wire", "gateway/tools/oidc"},
@@ -292,7 +296,6 @@ var layers = []layer{
 		tests: []string{"cmd/troupe/internal/objectstore/s3test"}},
 	{folder: "gateway/tools/oidc", imports: []string{"gateway/access"}, tests: []string{"gateway/tools/oidctest"}, banned: []string{"os"}},
 	{folder: "gateway/tools/oidctest", libraries: []string{"github.com/go-jose/go-jose/v4"}},
-	{folder: "gateway/tools/partitioner", imports: []string{"partitions/batch"}, banned: []string{"os", "net"}},
 	{folder: "gateway/tools/loss", libraries: []string{"github.com/dustin/go-humanize"}, banned: []string{"os", "net"}, clockless: true,
 		imports: []string{"gateway/tools/clienttext", "gateway/protocol", "partitions", "partitions/catalog", "partitions/id"}},
 	{folder: "gateway/tools/position", imports: []string{"gateway/client", "gateway/protocol", "partitions/id"},

@@ -153,7 +153,14 @@ func (r *Request) ChargeFetch(batches [][]byte) {
 	for _, b := range batches {
 		bytes += len(b)
 	}
-	r.charge(catalog.ConsumerByteRate, float64(bytes), unconditional)
+	r.ChargeRead(int64(bytes))
+}
+
+// ChargeRead charges the bytes of batches that the broker has read for the client.
+func (r *Request) ChargeRead(bytes int64) {
+	if bytes > 0 {
+		r.charge(catalog.ConsumerByteRate, float64(bytes), unconditional)
+	}
 }
 
 // AdmitMutation charges for creating or deleting partitions. If the client is in debt, it returns an

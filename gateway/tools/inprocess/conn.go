@@ -141,6 +141,8 @@ func handOver(response, resp protocol.Message) bool {
 		*resp.(*protocol.FetchResponse) = *response
 	case *protocol.AcquireResponse:
 		*resp.(*protocol.AcquireResponse) = *response
+	case *protocol.ReadKeyResponse:
+		*resp.(*protocol.ReadKeyResponse) = *response
 	default:
 		return false
 	}

@@ -17,7 +17,6 @@ import (
 	"troupe/gateway/client"
 	"troupe/gateway/protocol"
 	"troupe/gateway/tools/display"
-	"troupe/gateway/tools/partitioner"
 	"troupe/gateway/tools/recordjson"
 	"troupe/gateway/tools/schemaclient"
 	"troupe/partitions/batch"
@@ -139,9 +138,9 @@ func ProduceCommand(s *cli.Session) *cobra.Command {
 	f.StringVar(&flags.compression, "compression", "none", "compression codec: none, gzip, snappy, lz4 or zstd")
 	f.StringVar(&flags.acks, "acks", "quorum", cli.AcksUsage)
 	f.Int32VarP(&flags.partition, "partition", "p", -1, "partition to produce to, regardless of the key")
-	f.StringVar(&flags.partitioner, "partitioner", partitioner.Default,
+	f.StringVar(&flags.partitioner, "partitioner", batch.Java.String(),
 		"map keys to partitions as this client does: java (murmur2), librdkafka (CRC32) or sarama (FNV-1a)")
-	cli.CompleteWords(command, "partitioner", partitioner.Names()...)
+	cli.CompleteWords(command, "partitioner", batch.PartitionerNames()...)
 	f.Int64Var(&flags.expectEnd, "expect-end", -1,
 		"produce only if the partition's end offset equals this number; all lines are sent as one batch (requires "+
 			"--partition)")
@@ -251,12 +250,12 @@ func producerOptions(flags produceFlags) ([]client.Option, error) {
 	if !ok {
 		return nil, terminal.Usagef("invalid value %q for --acks: must be %s", flags.acks, cli.AcksValues)
 	}
-	partitionOf, err := partitioner.Parse(flags.partitioner)
+	partitioner, err := batch.ParsePartitioner(flags.partitioner)
 	if err != nil {
 		return nil, terminal.Usagef("invalid value %q for --partitioner: %v", flags.partitioner, err)
 	}
 	options, err := transactionOptions(flags)
-	options = append(options, client.WithPartitioner(partitionOf))
+	options = append(options, client.WithPartitioner(partitioner.Partition))
 	return append(options, client.WithCompression(codec), client.WithAcks(chosen), client.WithDeliveryTimeout(deliveryTimeout),
 		client.WithBufferBytes(bufferBytes), client.WithMaxRecordBytes(batch.MaxBytes)), err
 }

@@ -1,4 +1,4 @@
-package partitioner
+package batch
 
 import "testing"
 
@@ -13,12 +13,12 @@ func TestPartitionsOfRealClients(t *testing.T) {
 		"Größe":         {{5, 7}, {6, 9}, {4, 10}},
 		"order-1234567": {{6, 9}, {0, 5}, {5, 2}},
 	} {
-		for i, name := range Names() {
-			partitionOf, err := Parse(name)
+		for i, name := range PartitionerNames() {
+			p, err := ParsePartitioner(name)
 			if err != nil {
 				t.Fatal(err)
 			}
-			if got := [2]int32{partitionOf([]byte(key), 7), partitionOf([]byte(key), 12)}; got != want[i] {
+			if got := [2]int32{p.Partition([]byte(key), 7), p.Partition([]byte(key), 12)}; got != want[i] {
 				t.Errorf("%s maps %q to %v, want %v", name, key, got, want[i])
 			}
 		}

@@ -1,2 +1,0 @@
-// Package partitioner maps keys to partitions as the common Kafka clients do by default.
-package partitioner
