@@ -262,7 +262,7 @@ func (n *Node) Problems() []string {
 	if restoring := n.shared.restoreProblem(); restoring != "" {
 		all = append(all, restoring)
 	}
-	all = slices.Concat(all, n.damageProblems(), n.divergenceProblems(), n.shared.catchUpProblems())
+	all = slices.Concat(all, n.damageProblems(), n.divergenceProblems(), n.missedMoveProblems(), n.shared.catchUpProblems())
 	view := n.options.Members.View()
 	return append(append(all, n.routing.problems()...), n.routing.lags(func(node id.Node) bool {
 		m, found := view.Member(node)

@@ -58,6 +58,8 @@ type address struct {
 	rival         atomic.Uint64 // see Replica.Rival
 	awaitsRestore atomic.Bool   // see Replica.AwaitsRestore
 
+	electorate atomic.Pointer[electorate] // nil unless the replica is alone
+
 	limitGauge limitGauge
 	heldGauge  heldGauge
 	follower   followerState

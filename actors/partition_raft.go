@@ -133,6 +133,7 @@ func (p *partition) publishRaftStatus() {
 	if alone := s.Silent > silentTicks; alone != p.alone.Load() {
 		p.alone.Store(alone)
 	}
+	p.publishElectorate(s)
 	if rival := uint64(p.current.replica.Rival()); rival != p.rival.Load() {
 		p.rival.Store(rival)
 	}
@@ -172,6 +173,16 @@ func (p *partition) publishRaftStatus() {
 		p.settle()
 		p.handleHeld()
 		p.carryOutReplica()
+	}
+}
+
+// publishElectorate publishes the voters of a replica that has long been without a leader.
+func (p *partition) publishElectorate(s replica.RaftStatus) {
+	switch known := p.electorate.Load(); {
+	case s.Silent > silentTicks && (known == nil || known.applied != s.Applied):
+		p.electorate.Store(electorateOf(p.current.replica.Status()))
+	case s.Silent <= silentTicks && known != nil:
+		p.electorate.Store(nil)
 	}
 }
 

@@ -206,3 +206,69 @@ func (r *rejoining) round(c *catalogActor) {
 		s.readmission.active.Store(false)
 	})
 }
+
+// electorate has the sets of voters in each of which a replica needs a majority. It is immutable.
+type electorate struct {
+	applied id.Index
+	sets    [][]partitions.Placed // one empty set if the log is empty
+}
+
+func electorateOf(s partitions.Status) *electorate {
+	if s.Joint {
+		return &electorate{s.Applied, [][]partitions.Placed{s.Incoming, s.Outgoing}}
+	}
+	return &electorate{s.Applied, [][]partitions.Placed{s.Voters}}
+}
+
+// outlivedBy reports whether an assignment has too few of the voters for an election. An empty log counts
+// only after its move, which cannot end before the log is filled.
+func (e *electorate) outlivedBy(a catalog.Assignment) bool {
+	listed := a.All()
+	return slices.ContainsFunc(e.sets, func(voters []partitions.Placed) bool {
+		if len(voters) == 0 {
+			return !a.Moving()
+		}
+		left := 0
+		for _, v := range voters {
+			if slices.Contains(listed, v) {
+				left++
+			}
+		}
+		return 2*left <= len(voters)
+	})
+}
+
+// missedMoveProblems describes the partitions whose logs and catalog were restored to different sides of a move.
+// The voters that such a log needs are removed, so only a recovery can give it a leader.
+//
+// A replica that only lags looks the same until its leader reaches it. So nothing is reported while a broker
+// is down or still opening, or while the replicas wait for each other after a restore.
+func (n *Node) missedMoveProblems() []string {
+	v, now := n.routing.published.Load(), n.shared.seams.Clock.Now().Elapsed
+	absent := func(r partitions.Placed) bool { return !n.shared.hasOpened(r.Node) }
+	count, name := 0, ""
+	for _, a := range v.liveAddresses() {
+		e := a.electorate.Load()
+		if e == nil || a.partition == catalog.Partition() || !a.leaderless(now) || a.awaitsRestore.Load() {
+			continue
+		}
+		assignment, _ := v.state.Assignment(a.partition)
+		listed, own := assignment.All(), partitions.Placed{Replica: a.replica, Node: n.shared.node}
+		if slices.Contains(listed, own) && e.outlivedBy(assignment) && !slices.ContainsFunc(listed, absent) {
+			count, name = count+1, v.state.Name(a.partition)
+		}
+	}
+	if count == 0 {
+		return nil
+	}
+	if down, _ := n.down(); down > 0 {
+		return nil
+	}
+	subject := name
+	if count > 1 {
+		subject, name = fmt.Sprintf("%d partitions, including %s,", count, name), "--all"
+	}
+	return []string{fmt.Sprintf("%s cannot elect a leader, because this broker's log and the catalog are from "+
+		"different sides of a move, as after a restore from snapshots; if that lasts, run "+
+		"`troupe partition recover %s --accept-loss` (preview it with --dry-run)", subject, name)}
+}

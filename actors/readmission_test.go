@@ -6,6 +6,7 @@ import (
 	"testing"
 	"time"
 
+	"troupe/actors/admin"
 	"troupe/partitions"
 	"troupe/partitions/catalog"
 	"troupe/partitions/id"
@@ -205,6 +206,78 @@ func TestRestoredSoleVoterWaitsForLaterReplicas(t *testing.T) {
 	c.pass(10 * time.Second)
 	if got := c.leader(p).everything(p); len(got) != 1 || c.brokers[0].hasProblem("diverged") {
 		t.Errorf("records %q; problems %q", got, c.brokers[0].node.Problems())
+	}
+}
+
+// The catalog has moved two of three replicas, and the logs of all three new ones are from before that.
+func TestRestoredLogsThatMissAMoveNameTheirRecovery(t *testing.T) {
+	for _, how := range []Readmission{ReadmittedAlone, ReadmittedWithAll} {
+		r := newAwakeRig(t, sleepSetup{})
+		r.pass(time.Second)
+		var disks []*copiedDisk
+		for _, b := range r.brokers {
+			disks = append(disks, b.copyDisk())
+		}
+		move := catalog.Assign{Partition: r.p, Nodes: []id.Node{4, 1, 5}, If: catalog.AnyVersion, Pinned: true}
+		admin.New(r.lead.node.Router()).Assign(move, func(*catalog.Topic, error) {})
+		r.pass(5 * time.Second)
+		disks[1], disks[2] = r.lead.copyDisk(), r.second.copyDisk()
+		r.restoreDisks(how, disks...)
+		for _, b := range r.brokers {
+			b.start()
+		}
+		const advice = "`troupe partition recover t/0 --accept-loss`"
+		if r.pass(10 * time.Second); how == ReadmittedWithAll {
+			if r.last.hasProblem(advice) {
+				t.Fatal("a recovery is advised while the replicas wait for each other")
+			}
+			r.pass(2 * time.Minute)
+		}
+		if !r.last.hasProblem(advice) {
+			t.Fatalf("readmission %d: problems %q", how, r.last.node.Problems())
+		}
+
+		r.brokers[4].kill()
+		if r.pass(5 * time.Second); r.last.hasProblem(advice) {
+			t.Fatal("a recovery is advised while a replica's broker is down")
+		}
+		r.brokers[4].start()
+		r.pass(5 * time.Second)
+		r.until("advised again", func() bool { return r.last.hasProblem(advice) })
+
+		if err := r.last.recover(r.p, 0); err != nil {
+			t.Fatal(err)
+		}
+		r.write(r.leader(r.p))
+		if got := r.last.everything(r.p); len(got) != 2 || r.last.hasProblem(advice) {
+			t.Errorf("records %q; problems %q", got, r.last.node.Problems())
+		}
+	}
+}
+
+func TestElectorateNeedsEachMajorityInTheAssignment(t *testing.T) {
+	on := func(replicas ...id.Replica) (all []partitions.Placed) {
+		for _, r := range replicas {
+			all = append(all, partitions.Placed{Replica: r, Node: id.Node(r)})
+		}
+		return all
+	}
+	moved := catalog.Assignment{Replicas: on(3, 4, 5)}
+	moving := catalog.Assignment{Replicas: on(3, 4, 5), Leaving: on(1, 2), Version: 1}
+	joint := partitions.Status{Joint: true, Voters: on(1, 2, 3, 4, 5), Incoming: on(3, 4, 5), Outgoing: on(1, 2, 3)}
+	for name, c := range map[string]struct {
+		log      partitions.Status
+		outlived bool
+	}{
+		"one of three": {partitions.Status{Voters: on(1, 2, 3)}, true},
+		"one of two":   {partitions.Status{Voters: on(2, 3)}, true},
+		"two of three": {partitions.Status{Voters: on(2, 3, 4)}, false},
+		"joint":        {joint, true},
+		"empty":        {partitions.Status{}, true},
+	} {
+		if e := electorateOf(c.log); e.outlivedBy(moved) != c.outlived || e.outlivedBy(moving) {
+			t.Errorf("%s: %t after the move, %t during it", name, e.outlivedBy(moved), e.outlivedBy(moving))
+		}
 	}
 }
 

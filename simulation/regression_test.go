@@ -37,3 +37,6 @@ func TestCompactionFinishesAtTheLowestRate(t *testing.T) { wantPass(t, 114500198
 
 // The initial checkpoint of a log that does not start at offset 0 is damaged.
 func TestDamagedInitialCheckpointHidesTheFirstOffset(t *testing.T) { wantPass(t, 118000367, 5) }
+
+// The restored catalog has completed a move of two replicas, and all restored logs are from before it.
+func TestRestoredLogsMissAMove(t *testing.T) { wantPass(t, 120001054, 5) }

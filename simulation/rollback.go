@@ -215,7 +215,7 @@ func (x *rollback) recover() bool {
 		return false
 	}
 	x.logs.check()
-	return !w.over() && x.resolveDeadlocks()
+	return !w.over() && x.resolveDeadlocks() && x.recoverMissedMoves()
 }
 
 // failOver takes a broker away, and checks that the others accept writes and have every safe record.

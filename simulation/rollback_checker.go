@@ -50,10 +50,10 @@ type forkReplica struct {
 	diverged   bool      // it was quarantined as diverged
 	stored     bool      // and that is durable
 	complete   bool      // tip is from after that
-	// If its partition has moved: its voters, the new ones of a joint configuration, and the last broker
+	// If its partition has moved: its voters, the two sides of a joint configuration, and the last broker
 	// whose vote it could not count.
-	voters, incoming []partitions.Placed
-	rival            id.Node
+	voters, incoming, outgoing []partitions.Placed
+	rival                      id.Node
 }
 
 // forkDisk is the disk of a broker instance. It bypasses the ReplicaChecker.
@@ -85,7 +85,7 @@ func (c *forkChecker) rolledBack(b *Broker) {
 	clear(c.terms)
 	for _, r := range c.replicas { // any order: the replicas are independent
 		if r.tip, r.reached = nil, false; r.broker == b {
-			r.applied, r.assignment, r.voters, r.incoming = 0, 0, nil, nil
+			r.applied, r.assignment, r.voters, r.incoming, r.outgoing = 0, 0, nil, nil, nil
 		}
 	}
 }
@@ -185,6 +185,7 @@ func (d *forkDisk) watch(r *replica.Replica) {
 	if d.checker.moved[known.partition] && s.Applied != d.status[s.Replica].Applied {
 		status := r.Status()
 		known.assignment, known.voters, known.incoming = status.Assignment, status.Voters, status.Incoming
+		known.outgoing = status.Outgoing
 	}
 	known.rival, known.next = r.Rival(), r.Reads().Bounds().HighWatermark
 	known.reached = known.reached || len(known.tip) > 0 && s.Leader != 0 && s.Applied > known.tip[0].Index
@@ -249,13 +250,17 @@ func (c *forkChecker) replica(r partitions.Placed) (replica.RaftStatus, partitio
 
 // stranded reports whether a partition follows a reassignment that the restored catalog has
 // forgotten. Its members then differ from the catalog's, and brokers only report that. A
-// deadlocked partition counts too, also after its recovery, which may lose records.
+// deadlocked partition counts too, also after its recovery, which may lose records. One that has missed a
+// move counts only until its recovery.
 func (c *forkChecker) stranded(p id.Partition) bool {
 	if !c.moved[p] || !c.afterLoss() {
 		return false
 	}
 	a := c.world.operator.assignment(p)
-	return c.recovered[p] || c.deadlocked(p) || slices.ContainsFunc(a.Replicas, func(r partitions.Placed) bool {
+	if c.recovered[p] || c.deadlocked(p) || c.missedMove(p) {
+		return true
+	}
+	return slices.ContainsFunc(a.Replicas, func(r partitions.Placed) bool {
 		known := c.replicas[r]
 		return known != nil && !known.diverged && known.assignment > a.Version
 	})

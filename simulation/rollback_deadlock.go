@@ -100,6 +100,18 @@ func (x *rollback) giveUp(p id.Partition, b *Broker) bool {
 	w.trace.Event("operator", "recover", "%v without %s", p, b.name)
 	c.recovered[p] = true
 	x.powerOff(b)
+	if !x.recoverPartition(p) {
+		return false
+	}
+	x.startWithin(b, pollInterval)
+	return x.reach("return after a recovery", func() bool {
+		return x.converged() && c.partitionBehind(w.operator.catalog(), p) == ""
+	})
+}
+
+// recoverPartition does what `troupe partition recover --wait` does.
+func (x *rollback) recoverPartition(p id.Partition) bool {
+	c, w := x.logs, x.world
 	leads := func() bool { _, log := c.leader(w.operator.assignment(p)); return log != nil }
 	x.load.call("recover a partition through", catalog.Partition(), func(r *actors.Router, accept func(error) bool) {
 		r.Recover(p, 0, func(_ *catalog.Topic, err error) {
@@ -109,11 +121,64 @@ func (x *rollback) giveUp(p id.Partition, b *Broker) bool {
 			accept(err)
 		})
 	})
-	if !x.reach("recovery of a deadlocked partition", func() bool { return x.load.waiting() == "" && leads() }) {
+	return x.reach("recovery of a deadlocked partition", func() bool { return x.load.waiting() == "" && leads() })
+}
+
+// missedMove reports whether a partition's logs are all from before a move that the restored catalog has
+// completed, so that none has a quorum left, and status tells the operator to recover it.
+func (c *forkChecker) missedMove(p id.Partition) bool {
+	if !c.moved[p] || p == catalog.Partition() {
 		return false
 	}
-	x.startWithin(b, pollInterval)
-	return x.reach("return after a recovery", func() bool {
-		return x.converged() && c.partitionBehind(w.operator.catalog(), p) == ""
+	a := c.world.operator.assignment(p)
+	opening := func(r partitions.Placed) bool { s, _ := c.replica(r); return s.Replica == 0 }
+	if slices.ContainsFunc(a.All(), opening) || !c.needsRemovedVoters(a) {
+		return false
+	}
+	command := "`troupe partition recover " + c.world.operator.catalog().Name(p) + " --accept-loss`"
+	return slices.ContainsFunc(c.phase.brokers, func(b *Broker) bool {
+		return b.Up() && slices.ContainsFunc(b.node.Problems(), func(problem string) bool {
+			return strings.Contains(problem, "different sides of a move") &&
+				(strings.Contains(problem, command) || strings.Contains(problem, "recover --all"))
+		})
 	})
+}
+
+// needsRemovedVoters reports whether some assigned replica has a log, and each such log has no quorum
+// without voters that the catalog has removed.
+func (c *forkChecker) needsRemovedVoters(a catalog.Assignment) bool {
+	listed, logs := a.All(), 0
+	removed := func(voter partitions.Placed) bool { return !slices.Contains(listed, voter) }
+	for _, placed := range listed {
+		switch r := c.replicas[placed]; {
+		case r == nil || r.assignment > a.Version:
+			return false
+		case len(r.voters) == 0:
+		case len(r.outgoing) == 0 && blocksQuorum(r.voters, removed),
+			blocksQuorum(r.outgoing, removed), blocksQuorum(r.incoming, removed):
+			logs++
+		default:
+			return false
+		}
+	}
+	return logs > 0
+}
+
+// recoverMissedMoves follows the advice of status for each partition that has missed a move. All checks then
+// apply to it again.
+func (x *rollback) recoverMissedMoves() bool {
+	w := x.world
+	for _, p := range storedPartitions(w.operator.catalog()) {
+		if !x.logs.missedMove(p) {
+			continue
+		}
+		w.trace.Event("operator", "recover", "%v, which has missed a move", p)
+		replicas := len(w.operator.assignment(p).Replicas)
+		regrown := func() bool { return len(w.operator.assignment(p).Replicas) >= replicas && x.converged() }
+		if !x.recoverPartition(p) || !x.reach("convergence after a recovery", regrown) {
+			return false
+		}
+		x.logs.check()
+	}
+	return !w.over()
 }

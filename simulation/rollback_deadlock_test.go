@@ -57,3 +57,30 @@ func TestRemovedVoterIsADeadlockOnlyIfNoHistoryHasAQuorum(t *testing.T) {
 		}
 	}
 }
+
+func TestMissedMoveNeedsARecoveryOnlyIfNoLogHasAQuorum(t *testing.T) {
+	on := func(replicas ...id.Replica) (all []partitions.Placed) {
+		for _, r := range replicas {
+			all = append(all, partitions.Placed{Replica: r, Node: id.Node(10 + r)})
+		}
+		return all
+	}
+	before, after := on(1, 2, 3), on(3, 4, 5)
+	for name, c := range map[string]struct {
+		shared, added forkReplica
+		want          bool
+	}{
+		"old voters":          {forkReplica{voters: before}, forkReplica{}, true},
+		"joint":               {forkReplica{voters: on(1, 2, 3, 4, 5), incoming: after, outgoing: before}, forkReplica{}, true},
+		"a majority is left":  {forkReplica{voters: on(1, 3, 4)}, forkReplica{}, false},
+		"a log has the move":  {forkReplica{voters: before}, forkReplica{voters: after}, false},
+		"the catalog is late": {forkReplica{voters: before, assignment: 1}, forkReplica{}, false},
+		"no log":              {forkReplica{}, forkReplica{}, false},
+	} {
+		checker := newForkChecker(&rollback{})
+		checker.replicas = map[partitions.Placed]*forkReplica{after[0]: &c.shared, after[1]: &c.added, after[2]: {}}
+		if got := checker.needsRemovedVoters(catalog.Assignment{Replicas: after}); got != c.want {
+			t.Errorf("%s: got %t, want %t", name, got, c.want)
+		}
+	}
+}

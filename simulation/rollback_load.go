@@ -250,7 +250,21 @@ func (l *rollbackLoad) trim(t *rollbackTopic, before id.Offset) {
 func (l *rollbackLoad) acknowledged(t *rollbackTopic, a *ackedBatch) {
 	t.acked = append(t.acked, a)
 	l.world.trace.Event("producer", "acknowledged", "offset %d of %v", a.base, t.partition)
-	l.world.cluster.checkHolders("a producer", l.replicas()/2+1, t.partition, a.base, a.bytes)
+	quorum := l.replicas()/2 + 1
+	if l.regrows(t.partition) {
+		quorum = 1
+	}
+	l.world.cluster.checkHolders("a producer", quorum, t.partition, a.base, a.bytes)
+}
+
+// regrows reports whether a recovery has left a partition with one replica, and the others are not back yet.
+func (l *rollbackLoad) regrows(p id.Partition) bool {
+	s := l.world.operator.catalog()
+	if s == nil {
+		return false
+	}
+	a, _ := s.Assignment(p)
+	return len(a.Recoveries) > 0 && (len(a.Replicas) < l.replicas() || a.Moving())
 }
 
 // countCopies counts the batches on a broker's disk, which will be as it is now after the rollback.
