@@ -144,7 +144,7 @@ func refusalCause(self id.Node, r remote.Refusal) string {
 			"its own data directory, at any address, and change no secret. If it seems to be running, check that its " +
 			"disk is mounted"
 	case remote.PeerVersion:
-		return fmt.Sprintf("it runs a version that cannot connect to that of broker %v; %s", self, useOneVersion)
+		return fmt.Sprintf("%s to that of broker %v; %s", health.OtherVersion, self, useOneVersion)
 	case remote.PeerUntrusted:
 		return fmt.Sprintf("broker %v does not trust its certificate; give it the same --secret-file as the other "+
 			"brokers, or a certificate for its address from a CA that they trust", self)

@@ -108,7 +108,7 @@ func (n Node) Heard() string {
 }
 
 // Assess returns a cluster's health and all its problems. Unavailability comes first, with its
-// cause.
+// cause. Only mixed versions precede it: they lose no replica, so no recovery is advised then.
 func Assess(cluster *protocol.DescribeClusterResponse) Cluster {
 	h := Cluster{
 		Cluster: cluster.Cluster.String(), Epoch: cluster.Epoch, Asked: cluster.Self.String(), Topics: cluster.Topics, Partitions: cluster.Partitions,
@@ -156,19 +156,21 @@ func Assess(cluster *protocol.DescribeClusterResponse) Cluster {
 		}
 		h.Brokers++
 	}
-	cause := h.Cause()
-	for _, problem := range leaderless(cluster, h.down > 0 || len(damaged.all) > 0) {
+	versions, rest := splitVersionProblems(slices.Concat(down, damaged.lines(), reported, cutOffLines(cluster)))
+	cause, mixed := h.Cause(), len(versions) > 0
+	h.Problems = append(h.Problems, versions...)
+	for _, problem := range leaderless(cluster, !mixed && (h.down > 0 || len(damaged.all) > 0)) {
 		if cause != "" {
 			problem = cause + ": " + problem
 		}
 		h.Problems = append(h.Problems, problem)
 	}
-	if others && !anyReachable {
+	if others && !anyReachable && !mixed {
 		h.Problems = append(h.Problems, "broker "+h.Asked+" cannot reach any other broker: "+
 			"either the others are down or this broker is isolated; check its log for peer connection errors, or "+
 			"query another broker with --broker")
 	}
-	for _, p := range slices.Concat(down, damaged.lines(), reported, cutOffLines(cluster)) {
+	for _, p := range rest {
 		if same, _ := partitions.CutBrokersDown(p); cause == "" || same != cause { // otherwise it is already listed
 			h.Problems = append(h.Problems, p)
 		}

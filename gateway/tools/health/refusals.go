@@ -15,6 +15,9 @@ import (
 // that reports it.
 const NewestRecords = "it may hold the newest records"
 
+// OtherVersion begins the cause of a RefusalProblem if two brokers have no peer protocol in common.
+const OtherVersion = "it runs a version that cannot connect"
+
 // RefusalProblem returns the problem that gives the cause of a broker's absence, with the next step.
 func RefusalProblem(node id.Node, cause string) string {
 	return "no link to broker " + node.String() + ": " + cause
@@ -32,6 +35,18 @@ func refusalOf(cluster *protocol.DescribeClusterResponse, node id.Node) (found s
 		}
 	}
 	return found
+}
+
+// splitVersionProblems separates the problems that name a broker of another version from the rest.
+func splitVersionProblems(problems []string) (versions, rest []string) {
+	for _, p := range problems {
+		if strings.Contains(p, ": "+OtherVersion) {
+			versions = append(versions, p)
+		} else {
+			rest = append(rest, p)
+		}
+	}
+	return versions, rest
 }
 
 // MayHoldNewestRecords reports whether a broker refuses others because their data is older than its own.

@@ -38,3 +38,17 @@ func TestReplacementEndsARefusal(t *testing.T) {
 		}
 	}
 }
+
+func TestMixedVersionsComeFirstAndNeedNoRecovery(t *testing.T) {
+	for name, third := range map[string][]string{"both refused": {RefusalProblem(3, OtherVersion)}, "one down": nil} {
+		cluster := &protocol.DescribeClusterResponse{Cluster: 1, Self: 1, Leaderless: 3, Nodes: []protocol.ClusterNode{
+			{Node: 1, Alive: true, Problems: append(third, RefusalProblem(2, OtherVersion))}, {Node: 3}, {Node: 2},
+		}}
+		got := Assess(cluster).Problems
+		all := strings.Join(got, "\n")
+		if !strings.Contains(got[0], OtherVersion) || !strings.Contains(all, "2 partitions without a leader") ||
+			strings.Contains(all, "recover") || strings.Contains(all, "isolated") {
+			t.Errorf("%s:\n%s", name, all)
+		}
+	}
+}
