@@ -3,6 +3,7 @@ package remote
 import (
 	"crypto/tls"
 	"errors"
+	"strings"
 	"testing"
 
 	"troupe/partitions/id"
@@ -77,6 +78,29 @@ func TestOlderProtocolIsNamed(t *testing.T) {
 		listenAs(t, p, func(s stranger) { s.Close() })
 		check(t, p, refusals)
 	})
+}
+
+func TestOnlyABrokerIsNamedAnIncompatibleVersion(t *testing.T) {
+	for _, c := range []struct {
+		offered []string
+		cause   string
+	}{
+		{[]string{"h2", "http/1.1"}, "no handshake"},
+		{[]string{"http/1.1"}, "no handshake"},
+		{[]string{"h2"}, "incompatible version"},
+		{[]string{"troupe/4"}, "incompatible version"},
+	} {
+		t.Run(strings.Join(c.offered, ","), func(t *testing.T) {
+			p := newPair(t, withSecrets(first))
+			client := credentialsOf(t, guest, first)
+			client.NextProtos = c.offered
+			if _, err := readHello(dial(t, p.a.Addr(), client)); err == nil {
+				t.Error("the connection was accepted")
+			}
+			p.a.log.says(t, "peer handshake failed", c.cause)
+			p.undisturbed(t)
+		})
+	}
 }
 
 // A later version offers this one too, so that a cluster can roll to it.

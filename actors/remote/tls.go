@@ -9,6 +9,7 @@ import (
 	"net"
 	"os"
 	"slices"
+	"strings"
 	"time"
 )
 
@@ -46,8 +47,8 @@ func (k *keyring) secure(s *socket, side func(net.Conn, *tls.Config) *tls.Conn, 
 	return &secureConn{ReadWriter: conn, socket: s, chain: conn.ConnectionState().PeerCertificates, began: k.now()}, nil
 }
 
-// secureAccepted is secure for a connection that a peer has dialed. It returns errVersion if that offers only other
-// protocols. Package tls tells the peer, but has no type for the error.
+// secureAccepted is secure for a connection that a peer has dialed. If that offers only other protocols, it returns
+// errVersion for a broker and otherwise errHandshake. Package tls tells the peer, but has no type for the error.
 func (k *keyring) secureAccepted(s *socket) (*secureConn, error) {
 	var offered []string
 	config := k.serverTLS()
@@ -58,11 +59,23 @@ func (k *keyring) secureAccepted(s *socket) (*secureConn, error) {
 		return nil, nil
 	}
 	conn, err := k.secure(s, tls.Server, config)
-	if len(offered) > 0 && !slices.Contains(offered, protocolName) {
+	switch shown := offered[:min(len(offered), 4)]; {
+	case len(offered) == 0 || slices.Contains(offered, protocolName):
+		return conn, err
+	case offeredByBroker(offered):
 		return nil, fmt.Errorf("the peer offers the protocols %.20q, but this broker supports only %q: %w",
-			offered[:min(len(offered), 4)], protocolName, errVersion)
+			shown, protocolName, errVersion)
+	default:
+		return nil, fmt.Errorf("the remote process offers the protocols %.20q, and is not a Troupe broker: %w",
+			shown, errHandshake)
 	}
-	return conn, err
+}
+
+// offeredByBroker reports whether a broker of some version offers these protocols. One before version 3 offers
+// h2 alone, whereas browsers and curl add http/1.1.
+func offeredByBroker(protocols []string) bool {
+	return slices.Equal(protocols, []string{"h2"}) ||
+		slices.ContainsFunc(protocols, func(p string) bool { return strings.HasPrefix(p, "troupe/") })
 }
 
 // noProtocol is the alert no_application_protocol (RFC 7301).
