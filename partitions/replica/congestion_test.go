@@ -67,6 +67,58 @@ func TestLeaderOutlastsAStallOfASlowLink(t *testing.T) {
 	}
 }
 
+// sleepingLeader returns a group that sleeps under replica 1, and the silence that it sees on every link.
+func sleepingLeader(t *testing.T, phase int) (*group, *int) {
+	g, silent := ledByPreferred(t, 1), new(int)
+	g.plain = true
+	g.configure = func(o *replica.Options) {
+		o.MaySleep = func() bool { return true }
+		o.Contact = func(id.Node) replica.Contact { return replica.Contact{Incarnation: 1, Silent: *silent} }
+	}
+	for _, r := range g.order {
+		g.crash(r)
+		g.start(r)
+	}
+	g.tick(220)
+	for range phase { // writes keep it awake
+		g.produce(1)
+		g.tick(1)
+	}
+	if g.tick(3 * partitions.ElectionTicks); !g.members[1].replica.Status().Asleep {
+		t.Fatalf("not asleep: %s", g.describe())
+	}
+	return g, silent
+}
+
+// A sleeping leader may get every tick, only some, or none until its links count as silent.
+func TestSleepingLeaderOutlastsAStallOfASlowLink(t *testing.T) {
+	for _, c := range []struct {
+		roundTrip, stall time.Duration
+		leads            bool
+	}{
+		{slowRoundTrip, 1500 * time.Millisecond, true},
+		{time.Millisecond, 1500 * time.Millisecond, false},
+		{time.Minute, 3500 * time.Millisecond, false},
+	} {
+		for _, tickedUntil := range []int{0, 8, partitions.ElectionTicks} {
+			for phase := range partitions.ElectionTicks { // of Raft's quorum check
+				g, silent := sleepingLeader(t, phase)
+				g.roundTrip = c.roundTrip
+				for range c.stall.Milliseconds() / partitions.TickMillis {
+					if *silent++; *silent <= tickedUntil || *silent > partitions.ElectionTicks {
+						g.stall(1, partitions.TickMillis*time.Millisecond)
+					} else {
+						g.now += partitions.TickMillis
+					}
+				}
+				if (g.leader() == 1) != c.leads {
+					t.Errorf("%+v, ticked until %d, phase %d: %s", c, tickedUntil, phase, g.describe())
+				}
+			}
+		}
+	}
+}
+
 // The candidate campaigns as early as on a fast link, but waits longer for the vote.
 func TestCandidateOutlastsAStallOfASlowLink(t *testing.T) {
 	g := ledByPreferred(t, 1)

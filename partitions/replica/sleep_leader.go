@@ -205,7 +205,8 @@ func (s *Sleeper) checkOffer() {
 }
 
 // deliverMissedTicks advances Raft's clock by the silence that has ended the sleep, so that a leader
-// without a majority steps down as soon as if it had been awake.
+// without a majority steps down as soon as if it had been awake. The allowance for slow links applies to
+// these ticks too: see skipsTick.
 func (s *Sleeper) deliverMissedTicks() {
 	s.muted = true
 	for i := 0; i < partitions.ElectionTicks && s.ready; i++ {
