@@ -16,6 +16,7 @@ import (
 	"troupe/partitions/catalog"
 	"troupe/partitions/groups"
 	"troupe/partitions/id"
+	"troupe/partitions/keyindex"
 	"troupe/partitions/queues"
 	"troupe/partitions/transactions"
 )
@@ -102,6 +103,10 @@ func (m stubBroker) DiskSpace() partitions.Space { return partitions.Space{} }
 
 func (m stubBroker) Producers(_ id.Partition, done func([]partitions.ActiveProducer, error)) {
 	done(nil, m.err)
+}
+
+func (m stubBroker) Keys(_ id.Partition, _ keyindex.Request, done func(keyindex.Response)) {
+	done(keyindex.Response{Err: m.err})
 }
 
 func (m stubBroker) TransferLeader(_ id.Partition, _ id.Replica, done func(bool, error)) {

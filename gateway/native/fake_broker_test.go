@@ -15,6 +15,7 @@ import (
 	"troupe/partitions/catalog"
 	"troupe/partitions/groups"
 	"troupe/partitions/id"
+	"troupe/partitions/keyindex"
 	"troupe/partitions/transactions"
 )
 
@@ -528,6 +529,10 @@ func (b *fakeBroker) DiskSpace() partitions.Space { return partitions.Space{} }
 
 func (b *fakeBroker) Producers(_ id.Partition, done func([]partitions.ActiveProducer, error)) {
 	done(nil, nil)
+}
+
+func (b *fakeBroker) Keys(_ id.Partition, _ keyindex.Request, done func(keyindex.Response)) {
+	done(keyindex.Response{Version: keyindex.NoVersion, Current: true})
 }
 
 func (b *fakeBroker) TransferLeader(_ id.Partition, _ id.Replica, done func(bool, error)) {
