@@ -156,7 +156,7 @@ func sampleFrames(t testing.TB) []namedFrame {
 	repaired := partitions.TierRepairAnswer{Term: 4, Done: true, Changes: "c", Problem: "p"}
 	inspect := requestFrame(3, p, &describeRequest{replica: 7, inspect: true}, 0)
 	setNumber(inspect, 0x31)
-	return append(slices.Concat(all, compactedFrames(p), transactionFrames(p), transactionalProduceFrames(p), queueFrames(p), schemaFrames(), scheduleFrames(p)),
+	return append(slices.Concat(all, compactedFrames(p), transactionFrames(p), transactionalProduceFrames(p), queueFrames(p), schemaFrames(), scheduleFrames(p), keyFrames(p)),
 		namedFrame{"answer 1", head(reqProduce).produced(partitions.ProduceAnswer{Base: 1, AppendTime: -1, LogStart: 2, HighWatermark: 3, Term: 4, Duplicate: true})},
 		namedFrame{"answer 1 of the catalog", head(reqProduce).produced(partitions.ProduceAnswer{Base: 1, Result: result})},
 		namedFrame{"answer 1 refused", head(reqProduce).errorFrame(elsewhere)},
@@ -336,6 +336,9 @@ func reencodeResponse(r frameReader) ([]byte, error) {
 	case reqDelete:
 		a, err := decodeDeleted(&r)
 		return encodeDeleted(q, a), err
+	case reqKeyRead, reqKeyAppend:
+		a, err := r.keyResponse()
+		return q.keyResponse(a), err
 	case reqRepairTier:
 		a, err := tierRepairKind.decodeResponse(&r)
 		return tierRepairKind.encodeResponse(q, a), err

@@ -26,7 +26,7 @@ var appendKeyAPI = api{
 // keyAppend is an AppendKey request in progress.
 type keyAppend struct {
 	call
-	asked     *protocol.AppendKeyRequest
+	message   *protocol.AppendKeyRequest
 	topic     *catalog.Topic
 	partition id.Partition
 	req       keyindex.Request
@@ -34,7 +34,7 @@ type keyAppend struct {
 
 // appendKey checks a batch of one key, and hands it to the leader of the key's partition.
 func (s *Session) appendKey(c call, r *protocol.AppendKeyRequest, seen exchange.CatalogView) {
-	k := &keyAppend{call: c, asked: r}
+	k := &keyAppend{call: c, message: r}
 	next, err := k.admit(seen)
 	switch {
 	case err != nil:
@@ -51,12 +51,12 @@ func (k *keyAppend) fail(err error) {
 		k.reject(e)
 		return
 	}
-	k.reject(k.session.clientError(subject(k.asked.Topic), err))
+	k.reject(k.session.clientError(subject(k.message.Topic), err))
 }
 
 // admit applies the checks of a produce, and fills in the request for the leader. It returns the batch to send.
 func (k *keyAppend) admit(seen exchange.CatalogView) (next *exchange.Append, err error) {
-	s, r := k.session, k.asked
+	s, r := k.session, k.message
 	if k.topic, err = seen.ResolveIndexed(r.Topic, r.TopicID); err != nil {
 		return nil, err
 	}
@@ -96,7 +96,7 @@ func (k *keyAppend) admit(seen exchange.CatalogView) (next *exchange.Append, err
 
 // inspect validates the batch, and takes the key, the ID and the condition from the request.
 func (k *keyAppend) inspect(admission *exchange.Admission) error {
-	r, q := k.asked, &k.req
+	r, q := k.message, &k.req
 	header, err := admission.Check(r.Batch, false)
 	if err != nil {
 		return err
@@ -148,7 +148,7 @@ func (k *keyAppend) send(checked []byte, err error) {
 		case err != nil:
 			k.fail(err)
 		case misplaced > 0:
-			k.fail(protocol.MisplacedKeysError(k.asked.Topic, misplaced))
+			k.fail(protocol.MisplacedKeysError(k.message.Topic, misplaced))
 		default:
 			s.broker.Keys(k.partition, k.req, k.received)
 		}
@@ -161,10 +161,10 @@ func (k *keyAppend) send(checked []byte, err error) {
 }
 
 func (k *keyAppend) received(a keyindex.Response) {
-	s, topic := k.session, k.asked.Topic
+	s, topic := k.session, k.message.Topic
 	k.quota.ChargeRead(a.ReadBytes)
 	appended := !a.Conflict && !a.Duplicate
-	if k.asked.DeleteKey && appended {
+	if k.message.DeleteKey && appended {
 		s.auditKeyDeletion(topic, k.partition.Number, partitions.ProduceAnswer{Err: a.Err, Base: a.Version})
 	}
 	switch {

@@ -26,13 +26,14 @@ func TestEverySentinelHasACode(t *testing.T) {
 			want[name] = true
 		}
 	}
-	for _, file := range []string{"../../partitions/transaction.go", "../../partitions/transactions/request.go"} {
+	for _, file := range []string{"../../partitions/transaction.go", "../../partitions/transactions/request.go", "../../partitions/batch/placement.go"} {
 		for _, name := range sentinels(t, file) {
 			want[name] = true
 		}
 	}
 	want[access.ErrNotAuthorized.Error()] = true
 	want[partitions.ErrNotCompacted.Error()] = true
+	want[exchange.ErrNotIndexed.Error()] = true
 	seen := map[string]bool{}
 	for _, r := range exchange.Codes {
 		text := r.Sentinel.Error()

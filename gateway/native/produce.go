@@ -66,7 +66,6 @@ func (s *Session) produce(c call, r *protocol.ProduceRequest, seen exchange.Cata
 			Partition: req.Partition, BaseOffset: protocol.NoOffset, AppendTime: protocol.NoTimestamp,
 			LogStart: protocol.NoOffset, HighWatermark: protocol.NoOffset,
 		}
-		admission.Limits.Partition = req.Partition
 		checked, err := admit(&admission, seen, topic, r, req)
 		if err != nil {
 			produced.Err = s.batchError(r.Topic, req.Partition, err)
@@ -137,7 +136,7 @@ func admit(admission *exchange.Admission, seen exchange.CatalogView, topic *cata
 	if err := seen.Serves(topic, req.Partition); err != nil {
 		return nil, err
 	}
-	if req.Batch == nil {
+	if admission.Limits.Partition = req.Partition; req.Batch == nil {
 		if r.TransactionalID != "" {
 			return nil, fmt.Errorf("a request with a transactional_id must use the batch field, not the records "+
 				"field: %w", partitions.ErrInvalidBatch)

@@ -53,7 +53,7 @@ func readPage(t *testing.T) page {
 		case strings.HasPrefix(line, "Response:"):
 			message = api + "Response"
 			p.messages[message] = nil
-		case strings.HasPrefix(line, "|") && !strings.HasPrefix(line, "|---") && !strings.HasPrefix(line, "| key") && message != "":
+		case strings.HasPrefix(line, "|") && !strings.HasPrefix(line, "|---") && !strings.HasPrefix(line, "| key | type") && message != "":
 			cells := strings.Split(line, " | ")
 			r := row{key: strings.TrimPrefix(cells[0], "| "), kind: cells[1]}
 			if strings.HasSuffix(message, "Request") {
@@ -251,7 +251,7 @@ func literal(v any) string {
 func TestPageTellsErrors(t *testing.T) {
 	p := readPage(t)
 	detailKeys := [...]string{detailsNone: "", detailsRange: "asked, log_start, log_end", detailsLimit: "limit", detailsWait: "limit, wait_ms", detailsLeader: "leader, gateway, term",
-		detailsRecords: "record, latest_time, missing_key", detailsStore: "object_store"}
+		detailsRecords: "record, latest_time, missing_key", detailsStore: "object_store", detailsVersion: "version"}
 	var want, names []string
 	for _, k := range kinds {
 		retriable := map[bool]string{true: "yes", false: "no"}[k.Retriable]

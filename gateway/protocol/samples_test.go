@@ -89,7 +89,7 @@ func samples() []sample {
 		{"MetadataResponse", &MetadataResponse{Cluster: cluster, Catalog: 12, Stale: true,
 			Nodes: []MetadataNode{{Node: node, Gateway: "127.0.0.1:9642", Alive: true, Rack: "zone-a"}},
 			Topics: []MetadataTopic{
-				{Topic: "orders", TopicID: 17, Mirror: RestoreLoading, Partitions: []MetadataPartition{{Partition: 1, Leader: node, Term: 5, Replicas: []id.Node{node, other}}}},
+				{Topic: "orders", TopicID: 17, Mirror: RestoreLoading, KeyIndex: "java", Partitions: []MetadataPartition{{Partition: 1, Leader: node, Term: 5, Replicas: []id.Node{node, other}}}},
 				{Topic: "gone", Err: NewError(CodeUnknownTopic, "topic gone: there is none")}}}},
 		{"DescribeClusterRequest", &DescribeClusterRequest{}},
 		{"DescribeClusterResponse", &DescribeClusterResponse{Cluster: cluster, Epoch: "1-0000000734", Self: node, Catalog: 12, Topics: 3, Partitions: 18, Leaderless: 2, CatalogLeader: node,
@@ -315,6 +315,14 @@ func samples() []sample {
 		{"RevokeCertificatesResponse", &RevokeCertificatesResponse{Revocations: sampleRevocations()}},
 		{"UnrevokeCertificatesRequest", &UnrevokeCertificatesRequest{Revocations: sampleRevocations()}},
 		{"UnrevokeCertificatesResponse", &UnrevokeCertificatesResponse{}},
+		{"ReadKeyRequest", &ReadKeyRequest{Topic: "orders", TopicID: 17, Key: []byte("k"), After: 3, Before: 90, NewestFirst: true, Limit: 10}},
+		{"ReadKeyResponse", &ReadKeyResponse{TopicID: 17, Partition: 3, Records: keyRecords(), Next: 60, More: true, Current: true,
+			Version: 60, Complete: true, Misplaced: 2}},
+		{"AppendKeyRequest", &AppendKeyRequest{Topic: "orders", TopicID: 17, Batch: []byte("batch"), IfVersion: 60, IfNew: true, DeleteKey: true}},
+		{"AppendKeyResponse", &AppendKeyResponse{TopicID: 17, Partition: 3, Version: 61, Duplicate: true}},
+		{"DescribeKeyIndexRequest", &DescribeKeyIndexRequest{Topic: "orders", TopicID: 17}},
+		{"DescribeKeyIndexResponse", &DescribeKeyIndexResponse{Partitioner: "java", Partitions: []KeyIndexPartition{
+			{Missing: 1, Bytes: 2, Misplaced: 3}, {Err: sampleRange()}}}},
 		{"DeleteRecordsRequest", &DeleteRecordsRequest{FromSource: true, Partitions: []DeletePartition{
 			{Topic: "orders", TopicID: 17, Partition: 3, Before: 60},
 			{Topic: "orders", Partition: 4, Before: EverythingSoFar}}}},
@@ -322,6 +330,12 @@ func samples() []sample {
 			{Topic: "orders", TopicID: 17, Partition: 3, LogStart: 60, HighWatermark: 75, Term: 2},
 			{Topic: "orders", Partition: 4, Err: sampleRange(), LogStart: NoOffset, HighWatermark: NoOffset}}}},
 	}, queueSamples()...)
+}
+
+func keyRecords() Records {
+	w := NewRecordsWriter()
+	w.Append(Record{Key: []byte("k"), Value: []byte("v"), Timestamp: 5, Offset: 60})
+	return w.Records()
 }
 
 func sampleCompaction() *CompactionState {

@@ -16,20 +16,26 @@ func TestEveryRouteChecksItsACLs(t *testing.T) {
 	p, native := start(t, 1,
 		troupetest.WithUser("admin", password, "all"),
 		troupetest.WithUser("none", password, "read,write topic:other group:other"),
-		troupetest.WithUser("writer", password, "write topic:t"),
-		troupetest.WithUser("reader", password, "read topic:t"),
+		troupetest.WithUser("writer", password, "write topic:t topic:e"),
+		troupetest.WithUser("reader", password, "read topic:t topic:e"),
 		troupetest.WithUser("member", password, "read group:q", "describe topic:t"),
-		troupetest.WithUser("worker", password, "read topic:t group:q"))
+		troupetest.WithUser("worker", password, "read topic:t topic:e group:q"))
+	createIndexed(t, native, 1, "cleanup.policy=compact")
+	p.want(200, "", postKey+"GET/records", "secret", basic("admin", password))
 	p.want(200, "", post, "secret", basic("admin", password))
 	job := decode[page](t, p.want(200, "secret", "POST /v1/queues/q/acquire?topic=t", "", basic("admin", password))).Records[0]
 	const record, describers = `{"records":[{"value":1}]}`, "writer reader member worker"
 	cases := map[string]struct{ query, body, header, allowed string }{
-		"POST /v1/topics/{topic}/records":                    {"", "x", curl, "writer"},
-		"GET /v1/topics/{topic}/records":                     {"", "", curl, "reader worker"},
-		"POST /v1/queues/{queue}/acquire":                    {"?wait=0&topic=t", "", curl, "worker"},
-		"POST /v1/queues/{queue}/acknowledge":                {"", acks(job.Receipt, "renew"), curl, "worker"},
-		"POST /topics/{topic}":                               {"", record, v2JSON, "writer"},
-		"POST /topics/{topic}/partitions/{partition}":        {"", record, v2JSON, "writer"},
+		"POST /v1/topics/{topic}/records":             {"", "x", curl, "writer"},
+		"GET /v1/topics/{topic}/records":              {"", "", curl, "reader worker"},
+		"GET /v1/topics/{topic}/keys/{key}":           {"", "", curl, "reader worker"},
+		"DELETE /v1/topics/{topic}/keys/{key}":        {"", "", curl, "writer"},
+		"GET /v1/topics/{topic}/keys/{key}/records":   {"", "", curl, "reader worker"},
+		"POST /v1/topics/{topic}/keys/{key}/records":  {"", "x", curl, "writer"},
+		"POST /v1/queues/{queue}/acquire":             {"?wait=0&topic=t", "", curl, "worker"},
+		"POST /v1/queues/{queue}/acknowledge":         {"", acks(job.Receipt, "renew"), curl, "worker"},
+		"POST /topics/{topic}":                        {"", record, v2JSON, "writer"},
+		"POST /topics/{topic}/partitions/{partition}": {"", record, v2JSON, "writer"},
 		"GET /brokers":                                       {"", "", curl, "none " + describers},
 		"GET /topics":                                        {"", "", curl, "none " + describers},
 		"GET /topics/{topic}":                                {"", "", curl, describers},
@@ -45,7 +51,7 @@ func TestEveryRouteChecksItsACLs(t *testing.T) {
 		if !ok {
 			continue
 		}
-		request := r.method + " " + strings.NewReplacer("{topic}", "t", "{queue}", "q", "{partition}", "0").Replace(r.path) + c.query
+		request := r.method + " " + strings.NewReplacer("{topic}/keys/{key}", "e/keys/"+r.method, "{topic}", "t", "{queue}", "q", "{partition}", "0").Replace(r.path) + c.query
 		for _, user := range strings.Fields("none " + describers) {
 			status := 403
 			if strings.Contains(c.allowed, user) {
@@ -54,6 +60,9 @@ func TestEveryRouteChecksItsACLs(t *testing.T) {
 			p.want(status, "", request, c.body, c.header, basic(user, password))
 		}
 		p.want(401, "log in", request, c.body, c.header)
+	}
+	for _, header := range []string{ifNew, "If-Match: 0", "Idempotency-Key: x"} { // their outcomes tell about the records
+		p.want(403, "read", postKey+"GET/records", "x", header, basic("writer", password))
 	}
 	p.want(200, "[]", "GET /topics", "", basic("none", password))
 	p.want(200, `"configs":{}`, "GET /topics/t", "", basic("reader", password))
@@ -67,7 +76,7 @@ func TestEveryRouteChecksItsACLs(t *testing.T) {
 	if err != nil || len(listed.Clients) != 1 {
 		t.Fatalf("clients: %+v, %v", listed, err)
 	}
-	if c := listed.Clients[0]; c.Protocol != "http" || c.Software != "Go-http-client" || c.Writes[0].Records != 3 {
+	if c := listed.Clients[0]; c.Protocol != "http" || c.Software != "Go-http-client" || len(c.Writes) != 2 || c.Writes[0].Records+c.Writes[1].Records != 5 {
 		t.Errorf("listed %+v", c)
 	}
 

@@ -23,7 +23,7 @@ const (
 	readOnlyAPIs = `Hello Ping Authenticate Metadata DescribeCluster PlanMoves DescribeTopic CompareReplicas Fetch
 		ListOffsets GroupOffsets DescribeGroup ListGroups GroupLag ListTransactions DescribeTransaction ListQueues
 		DescribeQueue ListDeadLetters ListUsers ListRules ListRevocations ListQuotas CheckRestore ListClients
-		ListDeletedTopics
+		ListDeletedTopics ReadKey DescribeKeyIndex
 		KafkaFetch KafkaListOffsets KafkaOffsetFetch KafkaFindCoordinator KafkaDescribeGroups KafkaListGroups
 		KafkaSaslHandshake KafkaSaslAuthenticate KafkaApiVersions KafkaOffsetForLeaderEpoch KafkaDescribeAcls
 		KafkaDescribeConfigs KafkaDescribeLogDirs KafkaListPartitionReassignments KafkaDescribeClientQuotas
@@ -32,7 +32,7 @@ const (
 		KafkaDescribeTopicPartitions KafkaShareGroupDescribe KafkaDescribeShareGroupOffsets
 		KafkaAlterReplicaLogDirs KafkaUpdateFeatures KafkaStreamsGroupDescribe`
 	// trafficAPIs are the ordinary work of producers, consumers and workers.
-	trafficAPIs = `InitProducer Produce RestoreRecords GroupHeartbeat InitTransactions EndTransaction Acquire Acknowledge
+	trafficAPIs = `InitProducer Produce AppendKey RestoreRecords GroupHeartbeat InitTransactions EndTransaction Acquire Acknowledge
 		KafkaProduce KafkaInitProducerId KafkaJoinGroup KafkaHeartbeat KafkaSyncGroup KafkaAddPartitionsToTxn
 		KafkaAddOffsetsToTxn KafkaEndTxn KafkaTxnOffsetCommit KafkaConsumerGroupHeartbeat KafkaShareGroupHeartbeat
 		KafkaShareFetch KafkaShareAcknowledge`

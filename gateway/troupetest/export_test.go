@@ -11,3 +11,6 @@ func CutLink(c *Cluster, a, b id.Node) {
 		delete(c.links, pair)
 	}
 }
+
+// DataDirectory returns the path of the broker's data.
+func (b *Broker) DataDirectory() string { return b.data }

@@ -52,7 +52,7 @@ func TestAdministrationInAnOutage(t *testing.T) {
 		}
 	}
 	others := []protocol.API{protocol.APIPing, protocol.APIAuthenticate, protocol.APIFetch, protocol.APIGroupHeartbeat,
-		protocol.APIAcquire, protocol.APIAcknowledge}
+		protocol.APIAcquire, protocol.APIAcknowledge, protocol.APIReadKey, protocol.APIAppendKey, protocol.APIDescribeKeyIndex}
 	for _, v := range protocol.Versions() {
 		if _, sent := o.sent.Load(v.API); !sent && !slices.Contains(others, v.API) {
 			t.Errorf("%s was not sent: add it to this test", v.Name)

@@ -76,8 +76,8 @@ func (t *Topic) checkKeyIndex() error {
 	return nil
 }
 
-// checkIndexRemoval rejects a change after which a formerly indexed topic deletes records by a setting that nobody
-// chose for it. A copy follows its source.
+// checkIndexRemoval rejects a change after which a formerly indexed topic deletes records by an inherited
+// setting. A copy follows its source.
 func (t *Topic) checkIndexRemoval(after *Topic) error {
 	if !t.Indexed() || after.Indexed() || t.Restore.Phase == RestoreLoading {
 		return nil
@@ -106,4 +106,13 @@ func (t *Topic) checkIndexedGrowth() error {
 	}
 	return fmt.Errorf("topic %q cannot get more partitions while it has %s, because the records of most keys would no "+
 		"longer be found; copy them to a new topic instead: %w", t.Name, KeyIndex, ErrInvalidPartitions)
+}
+
+func (s *State) hasKeyIndexChanges() bool {
+	for t := range s.StoredTopics() {
+		if t.KeyIndexChanges != 0 {
+			return true
+		}
+	}
+	return false
 }

@@ -52,3 +52,12 @@ func (t *Topic) withRetentionFloor(defaults map[string]string) map[string]string
 	raised[RetentionMillis] = strconv.FormatInt(t.RetentionFloor, 10)
 	return raised
 }
+
+func (s *State) hasRetentionFloor() bool {
+	for t := range s.StoredTopics() {
+		if t.RetentionFloor != 0 {
+			return true
+		}
+	}
+	return false
+}

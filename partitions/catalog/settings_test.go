@@ -196,7 +196,7 @@ func TestEveryDefaultIsAllowed(t *testing.T) {
 			t.Errorf("a snapshot cannot hold all %d settings", len(table))
 		}
 	}
-	if got := len(topicTable) - 1 - len(schemaSettings) - len(protectionSettings); got != 37 {
+	if got := len(topicTable) - 1 - len(schemaSettings) - len(protectionSettings) - len(keyIndexSettings); got != 37 {
 		t.Errorf("%d topic settings besides replicas, Kafka 4.4 has 37", got)
 	}
 }

@@ -101,7 +101,8 @@ func (s *State) Snapshot() []byte { return s.encode() }
 // format returns the oldest snapshot format that can represent the state.
 func (s *State) format() byte {
 	switch {
-	case s.Level >= SafeDefaults && (s.Security.hasCopies() || s.needsTopicsOfFormat20() || len(s.queueIndex.awaited) > 0):
+	case s.Level >= SafeDefaults && (s.Security.hasCopies() || s.hasRetentionFloor() || s.hasKeyIndexChanges() ||
+		len(s.queueIndex.awaited) > 0):
 		return snapshotFormatCopies
 	case s.Level >= Undo && (s.keepsDeleted || s.Undeletions > 0 || s.Deleted.Len() > 0):
 		if s.Level >= SafeDeletion {
@@ -223,15 +224,6 @@ func (s *State) encodeSections(b []byte, format byte) []byte {
 		b = s.encodeAwaited(s.Security.encodeCopies(b))
 	}
 	return b
-}
-
-func (s *State) needsTopicsOfFormat20() bool {
-	for t := range s.StoredTopics() {
-		if t.RetentionFloor != 0 || t.KeyIndexChanges != 0 {
-			return true
-		}
-	}
-	return false
 }
 
 func (t *Topic) encode(b []byte, format byte) []byte {

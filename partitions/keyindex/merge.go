@@ -52,7 +52,7 @@ func (c *Config) NextMerge(x Index, now Compacted, busy []partitions.Span) *Merg
 		newest--
 	}
 	var best []part
-	least := int64(math.MaxInt64)
+	lowest := int64(math.MaxInt64)
 	for i, first := range x.parts {
 		total, largest, outdated := int64(0), int64(0), first.run.outdated(now)
 		for j := i; j < min(len(x.parts), i+maxMergeRuns); j++ {
@@ -64,8 +64,8 @@ func (c *Config) NextMerge(x Index, now Compacted, busy []partitions.Span) *Merg
 			weight := p.run.pairs + blockPairs
 			total, largest = total+weight, max(largest, weight)
 			clipped := j == i && !outdated && float64(p.Next-p.First) < 0.75*float64(p.run.Next-p.run.First)
-			if total < least && (clipped || j-i+1 >= minMergeRuns && 3*largest <= total) {
-				best, least = x.parts[i:j+1], total
+			if total < lowest && (clipped || j-i+1 >= minMergeRuns && 3*largest <= total) {
+				best, lowest = x.parts[i:j+1], total
 			}
 		}
 	}
@@ -88,6 +88,14 @@ func (c *Config) newMerge(parts []part) *Merge {
 
 // Saves reports whether the job takes a run in memory. It then has one step.
 func (m *Merge) Saves() bool { return m.parts[0].run.Number == 0 }
+
+// Bytes returns about how large the new file can be.
+func (m *Merge) Bytes() (n int64) {
+	for _, p := range m.parts {
+		n += pairsBytes(p.run.pairs)
+	}
+	return n
+}
 
 // Step writes a part of the file with the given number, and returns how many bytes. It returns the new run after the
 // last step. After an error, or if the job is given up, call Abort.
@@ -154,13 +162,13 @@ func (m *Merge) addFiles() (ended bool, err error) {
 	}
 	m.out.out = make([]byte, 0, min(pairsBytes(left), stepBlocks*blockBytes)+int64(trailerBytes))
 	for len(inputs) > 0 && len(m.out.out) < stepBlocks*blockBytes {
-		least := 0
+		lowest := 0
 		for i := 1; i < len(inputs); i++ {
-			if inputs[i].head.hash < inputs[least].head.hash { // with equal hashes, the earlier part has the lower offsets
-				least = i
+			if inputs[i].head.hash < inputs[lowest].head.hash { // with equal hashes, the earlier part has the lower offsets
+				lowest = i
 			}
 		}
-		in := &inputs[least]
+		in := &inputs[lowest]
 		if in.err != nil {
 			return false, in.err
 		}
@@ -170,7 +178,7 @@ func (m *Merge) addFiles() (ended bool, err error) {
 		if *in.taken++; *in.taken < in.run.pairs {
 			in.head = in.at(*in.taken)
 		} else {
-			inputs = append(inputs[:least], inputs[least+1:]...)
+			inputs = append(inputs[:lowest], inputs[lowest+1:]...)
 		}
 	}
 	return len(inputs) == 0, nil

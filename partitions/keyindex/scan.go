@@ -91,6 +91,9 @@ func overlaps(spans []partitions.Span, s partitions.Span) bool {
 // Scan indexes the start of a span, and returns a run in memory and the bytes that it has read. Only one scan of an
 // index may run at a time.
 func (c *Config) Scan(s Scan, source Source) (_ *Run, read int, err error) {
+	if source.Compacted() != s.compacted {
+		return nil, 0, ErrChanged
+	}
 	r := Run{Span: partitions.Span{First: s.First, Next: s.First}, placement: c.Placement}
 	if s.continues != nil {
 		r = *s.continues

@@ -2,6 +2,7 @@ package compacting
 
 import (
 	"fmt"
+	"math"
 	"sync/atomic"
 	"time"
 
@@ -125,6 +126,14 @@ func (s *Services) Floor() int64 {
 		return reserve / 2
 	}
 	return reserve + min(Margin, reserve)
+}
+
+// Room returns the free space above Floor, which is unlimited while the disk's size is unknown.
+func (s *Services) Room() int64 {
+	if space, _ := s.Disk.Space(); space.Total != 0 {
+		return space.Free - s.Floor()
+	}
+	return math.MaxInt64
 }
 
 // checkSpace returns the free space above a floor, and an error if there is none.

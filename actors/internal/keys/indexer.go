@@ -24,6 +24,8 @@ const (
 	maxUnsaved = 3
 )
 
+var errNoMemory = errors.New("too many entries are waiting in memory to be written to disk")
+
 // indexer keeps the index of one instance of a partition up to date.
 //
 // Invariants: at most one scan is on the pool. The spans of the merges in progress are in busy, and do not overlap.
@@ -49,6 +51,7 @@ type indexer struct {
 
 	busy         []partitions.Span
 	resting      []*keyindex.Merge // between two steps
+	savesPaused  bool
 	mergesPaused bool
 	untidy       bool   // files may be unused
 	sweeping     bool   // a job removes such files
@@ -152,12 +155,15 @@ func (x *indexer) startScan(urgent bool) {
 	small := s.Next-s.First <= id.Offset(x.config.RunPairs/smallScanShare)
 	switch {
 	case unsaved >= maxUnsaved || unsaved > 0 && !urgent:
-		if x.mergesPaused {
+		if x.savesPaused {
 			x.releasePermit()
 		}
 		return
 	case s.First >= s.Next || !urgent && x.now() < x.restsUntil:
 		x.releasePermit()
+		return
+	case !small && x.runner.services.outOfMemory():
+		x.pause(&x.scanPaused, errNoMemory)
 		return
 	case !small && !x.awaitPermit(urgent):
 		return

@@ -9,18 +9,21 @@ import (
 	"troupe/partitions/keyindex"
 )
 
-var errDiskFull = fmt.Errorf("merging the files would use the disk reserve: %w", partitions.ErrDiskFull)
+var errDiskFull = fmt.Errorf("its files would use the disk reserve: %w", partitions.ErrDiskFull)
 
 // startMerges starts to save runs and to merge files, as far as that is due.
 func (x *indexer) startMerges() {
 	services := x.runner.services
 	growing := x.usedAt != 0 && x.now()-x.usedAt < keepFor && !services.shortOfMemory()
-	for !x.mergesPaused {
-		m := x.config.NextSave(x.index, x.busy, growing)
-		if m == nil {
+	for {
+		var m *keyindex.Merge
+		if !x.savesPaused {
+			m = x.config.NextSave(x.index, x.busy, growing)
+		}
+		if m == nil && !x.mergesPaused {
 			m = x.config.NextMerge(x.index, x.log.Compacted, x.busy)
 		}
-		if m == nil {
+		if m == nil || !m.Saves() && m.Bytes() > services.Room()/2 { // without a merge, lookups are only slower
 			break
 		}
 		x.lastFile++
@@ -33,7 +36,7 @@ func (x *indexer) startMerges() {
 	}
 }
 
-// stepMerge runs the next step of a merge. A full disk stops all but saves, which are small, and free memory.
+// stepMerge runs the next step of a merge.
 func (x *indexer) stepMerge(m *keyindex.Merge, config *keyindex.Config, number uint64) {
 	services, began, obsolete := x.runner.services, x.now(), config != x.config
 	var (
@@ -44,7 +47,7 @@ func (x *indexer) stepMerge(m *keyindex.Merge, config *keyindex.Config, number u
 		switch {
 		case obsolete:
 			err = keyindex.ErrChanged
-		case !m.Saves() && services.Disk.Full():
+		case services.Room() <= 0:
 			err = errDiskFull
 		default:
 			run, written, err = m.Step(number)
@@ -54,14 +57,18 @@ func (x *indexer) stepMerge(m *keyindex.Merge, config *keyindex.Config, number u
 		}
 		return err
 	}, func(err error) {
-		services.Disk.Spent(written)
+		services.Spent(written)
 		switch {
 		case x.stopped:
 			m.Abort()
 		case err != nil:
 			m.Abort() // the job has, unless it panicked
 			x.endMerge(number)
-			x.pause(&x.mergesPaused, err)
+			if m.Saves() {
+				x.pause(&x.savesPaused, err)
+			} else {
+				x.pause(&x.mergesPaused, err)
+			}
 		case run == nil:
 			x.resting = append(x.resting, m)
 			x.runner.host.After(services.Pause(2*written, x.now()-began), func() {

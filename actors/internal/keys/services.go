@@ -14,24 +14,18 @@ import (
 // Config is what the indexes of one broker share.
 type Config struct {
 	Broker env.Broker
-	Disk   Disk
 	Limits keyindex.Limits
-	// MemoryBytes is the size above which runs in memory are saved early.
+	// MemoryBytes is the size above which runs in memory are saved early. At twice that, large scans wait.
 	MemoryBytes int64
 	// Requests is how many may be in progress in one partition.
 	Requests int
+	// Room returns how many bytes background work may still write to the disk, and Spent counts those that it has.
+	Room  func() int64
+	Spent func(bytes int64)
 	// Pause returns how long background work waits after so many bytes of I/O, which took a given time.
 	Pause func(bytes int64, took time.Duration) time.Duration
 	// Delay returns the back-off before attempt n, counted from 1.
 	Delay func(n int) time.Duration
-}
-
-// Disk is the broker's view of its free space.
-type Disk interface {
-	// Full reports whether producers are rejected.
-	Full() bool
-	// Spent counts bytes that were written since the last measurement.
-	Spent(bytes int64)
 }
 
 const (
@@ -70,6 +64,9 @@ func (s *Services) lend(f func(*batch.Decompressor)) {
 }
 
 func (s *Services) shortOfMemory() bool { return s.memory.Load() > s.MemoryBytes }
+
+// outOfMemory reports whether saving has not helped, as on a full disk.
+func (s *Services) outOfMemory() bool { return s.memory.Load() > 2*s.MemoryBytes }
 
 // permit allows a large scan. It lasts until the resulting run is saved, or counted as memory.
 type permit struct {

@@ -176,7 +176,7 @@ var layers = []layer{
 		banned:  []string{"os", "net"}, clockless: true},
 	{folder: "gateway/kafka",
 		imports:   []string{"partitions", "partitions/id", "partitions/batch", "partitions/catalog", "partitions/groups", "partitions/queues", "partitions/transactions", "gateway/access", "gateway/protocol", "gateway/exchange", "gateway/internal/degraded", "gateway/internal/quota"},
-		libraries: []string{"github.com/twmb/franz-go/pkg/kmsg"}, tests: []string{"gateway/internal/activity", "gateway/troupetest", "github.com/go-jose/go-jose/v4"},
+		libraries: []string{"github.com/twmb/franz-go/pkg/kmsg"}, tests: []string{"gateway/internal/activity", "gateway/troupetest", "partitions/keyindex", "github.com/go-jose/go-jose/v4"},
 		banned: []string{"os", "net"}, clockless: true, sequential: true},
 	{folder: "gateway/kafka/answers", tests: []string{"gateway/exchange", "gateway/protocol", "gateway/troupetest", "partitions/id", "partitions/batch", "github.com/twmb/franz-go"}},
 	// It reads no file and opens no connection. Only the loader of $ref uses net/url.
@@ -262,7 +262,7 @@ var layers = []layer{
 			"gateway/tools/recordjson", "gateway/tools/schemaclient", "gateway", "gateway/access", "gateway/charset",
 			"gateway/client", "gateway/exchange", "gateway/protocol", "gateway/schema", "partitions", "partitions/batch", "partitions/catalog",
 			"partitions/id", "partitions/queues", "gateway/tools/origin"},
-		tests: []string{"gateway/tools/oidc", "gateway/tools/oidctest", "gateway/troupetest", "partitions/groups"}},
+		tests: []string{"partitions/keyindex", "gateway/tools/oidc", "gateway/tools/oidctest", "gateway/troupetest", "partitions/groups"}},
 	{folder: "gateway/console",
 		imports: []string{"gateway/tools/task", "gateway/tools/hostcheck", "gateway/tools/inprocess", "gateway/tools/health", "gateway/tools/hint", "gateway/tools/mirror", "gateway/tools/position", "gateway/tools/recordjson", "gateway/tools/rules", "gateway", "gateway/access", "gateway/client", "gateway/exchange", "gateway/protocol", "partitions", "partitions/batch",
 			"partitions/catalog", "partitions/groups", "partitions/id", "partitions/schemas", "partitions/transactions",
