@@ -48,7 +48,7 @@ func (s *shared) connectServices() {
 		CountRead: s.meter.Read,
 	}}
 	s.keyIndexes = keys.NewServices(keys.Config{
-		Broker: brokerHost{s}, Limits: l.Keys, MemoryBytes: l.CacheBytes / 2, Requests: l.Requests,
+		Broker: brokerHost{s}, Limits: l.Keys, MemoryBytes: l.CacheBytes, Requests: l.Requests,
 		Room: s.compactions.Room, Spent: spaceHost{s}.Spent, Pause: s.compactions.Pause, Delay: l.delay,
 	})
 }

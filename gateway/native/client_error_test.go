@@ -13,6 +13,7 @@ import (
 	"troupe/gateway/exchange"
 	"troupe/gateway/protocol"
 	"troupe/partitions"
+	"troupe/partitions/batch"
 	"troupe/partitions/catalog"
 	"troupe/partitions/id"
 )
@@ -26,13 +27,14 @@ func TestEverySentinelHasACode(t *testing.T) {
 			want[name] = true
 		}
 	}
-	for _, file := range []string{"../../partitions/transaction.go", "../../partitions/transactions/request.go", "../../partitions/batch/placement.go"} {
+	for _, file := range []string{"../../partitions/transaction.go", "../../partitions/transactions/request.go"} {
 		for _, name := range sentinels(t, file) {
 			want[name] = true
 		}
 	}
 	want[access.ErrNotAuthorized.Error()] = true
 	want[partitions.ErrNotCompacted.Error()] = true
+	want[batch.ErrMisplacedKey.Error()] = true
 	want[exchange.ErrNotIndexed.Error()] = true
 	seen := map[string]bool{}
 	for _, r := range exchange.Codes {

@@ -101,8 +101,7 @@ func (s *State) Snapshot() []byte { return s.encode() }
 // format returns the oldest snapshot format that can represent the state.
 func (s *State) format() byte {
 	switch {
-	case s.Level >= SafeDefaults && (s.Security.hasCopies() || s.hasRetentionFloor() || s.hasKeyIndexChanges() ||
-		len(s.queueIndex.awaited) > 0):
+	case s.Level >= SafeDefaults && (s.Security.hasCopies() || s.hasRetentionFloor() || s.hasKeyIndexChanges() || len(s.queueIndex.awaited) > 0):
 		return snapshotFormatCopies
 	case s.Level >= Undo && (s.keepsDeleted || s.Undeletions > 0 || s.Deleted.Len() > 0):
 		if s.Level >= SafeDeletion {

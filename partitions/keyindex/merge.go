@@ -34,7 +34,7 @@ type Merge struct {
 func (c *Config) NextSave(x Index, busy []partitions.Span, growing bool) *Merge {
 	for i, p := range x.parts {
 		r := p.run
-		tiny := len(r.memory) <= tinyPairs && r.scanned <= tinyBytes
+		tiny := cap(r.memory) <= tinyPairs && r.scanned <= tinyBytes
 		stays := i == len(x.parts)-1 && !c.full(r) && (growing || tiny)
 		if r.Number == 0 && !stays && !overlaps(busy, p.Span) {
 			return c.newMerge(x.parts[i : i+1])

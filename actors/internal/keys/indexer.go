@@ -24,8 +24,6 @@ const (
 	maxUnsaved = 3
 )
 
-var errNoMemory = errors.New("too many entries are waiting in memory to be written to disk")
-
 // indexer keeps the index of one instance of a partition up to date.
 //
 // Invariants: at most one scan is on the pool. The spans of the merges in progress are in busy, and do not overlap.
@@ -162,8 +160,8 @@ func (x *indexer) startScan(urgent bool) {
 	case s.First >= s.Next || !urgent && x.now() < x.restsUntil:
 		x.releasePermit()
 		return
-	case !small && x.runner.services.outOfMemory():
-		x.pause(&x.scanPaused, errNoMemory)
+	case !small && x.runner.services.Room() <= 0 && x.runner.services.shortOfMemory(): // its run could not be saved
+		x.pause(&x.scanPaused, errDiskFull)
 		return
 	case !small && !x.awaitPermit(urgent):
 		return

@@ -15,7 +15,7 @@ import (
 type Config struct {
 	Broker env.Broker
 	Limits keyindex.Limits
-	// MemoryBytes is the size above which runs in memory are saved early. At twice that, large scans wait.
+	// MemoryBytes is the size above which runs in memory are saved early.
 	MemoryBytes int64
 	// Requests is how many may be in progress in one partition.
 	Requests int
@@ -64,9 +64,6 @@ func (s *Services) lend(f func(*batch.Decompressor)) {
 }
 
 func (s *Services) shortOfMemory() bool { return s.memory.Load() > s.MemoryBytes }
-
-// outOfMemory reports whether saving has not helped, as on a full disk.
-func (s *Services) outOfMemory() bool { return s.memory.Load() > 2*s.MemoryBytes }
 
 // permit allows a large scan. It lasts until the resulting run is saved, or counted as memory.
 type permit struct {
