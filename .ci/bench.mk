@@ -84,6 +84,10 @@ bench-http: bin/troupe peers ## measure writes and event streams over HTTP, and 
 	@test '$(ROWS)' = kills || command -v hey >/dev/null || GOBIN=$(CURDIR)/bin/tools go install $(HEY)
 	bin/peers http --rows $(or $(ROWS),all) --out $(RESULTS)/http $(ARGS)
 
+bench-keys: bin/troupe peers ## measure and check reads and appends by key (6 minutes); select with ROWS=a,b, compare with BEFORE=path, flags in ARGS=
+	$(install-nats)
+	bin/peers keys --rows $(or $(ROWS),all) --before '$(BEFORE)' --out $(RESULTS)/keys $(ARGS)
+
 bench-memory: bin/troupe peers ## check that a broker of 256 or 512 MiB stays within its memory under every load (15 minutes); select with ROWS=a,b, another broker with BROKER=path, flags in ARGS=
 	bin/peers memory --troupe $(or $(BROKER),bin/troupe) --rows $(or $(ROWS),all) --out $(RESULTS)/memory $(ARGS)
 

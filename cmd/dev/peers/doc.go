@@ -17,6 +17,7 @@
 //	peers scheduled      scheduled queues against the message schedules of NATS JetStream
 //	peers streams        the pauses of Kafka Streams at a join and at a broker's kill, against Kafka
 //	peers http           writes and event streams over HTTP, and HTTP clients while brokers are killed
+//	peers keys           reads and appends by key against their required figures, and NATS JetStream
 //	peers memory         a broker's peak memory against its limit, with every entry point overloaded
 //	peers migrate        `troupe migrate run` against MirrorMaker 2, and its lag
 //	peers tiered         tiered storage under faults, its cold reads, and its effect on latency
@@ -31,7 +32,7 @@
 // import each other. Package suite documents `peers kafka`, `peers report` and `peers queues`.
 //
 // docs/internals/BENCHMARKS.md describes -tls, `peers volume`, `peers idle`, `peers scheduled`,
-// `peers streams`, `peers http` and `peers memory`.
+// `peers streams`, `peers http`, `peers keys` and `peers memory`.
 //
 // Brokers inherit the environment, so GOMEMLIMIT and TROUPE_ variables apply to them. CPU time and
 // memory are read from /proc, so they are reported only on Linux.

@@ -14,6 +14,7 @@ import (
 	"troupe/cmd/dev/peers/internal/figures"
 	"troupe/cmd/dev/peers/internal/httpapi"
 	"troupe/cmd/dev/peers/internal/idle"
+	"troupe/cmd/dev/peers/internal/keys"
 	"troupe/cmd/dev/peers/internal/logins"
 	"troupe/cmd/dev/peers/internal/memory"
 	"troupe/cmd/dev/peers/internal/migrate"
@@ -38,6 +39,7 @@ var commands = map[string]func(ctx context.Context, arguments []string, out io.W
 	"http":         httpapi.Run,
 	"idle":         idle.Run,
 	"kafka":        suite.Versus,
+	"keys":         keys.Run,
 	"logins":       logins.Run,
 	"memory":       memory.Run,
 	"migrate":      migrate.Run,
