@@ -16,6 +16,10 @@ torture-briefly: build bin/volume
 	bin/troupe-sim --real 1
 	printf '%s\n' xfs ext4 | xargs -n 1 -P 2 bin/troupe-sim --power-cuts 3 --file-system
 
+torture-counters: ## raise 100 counters with conditional appends by key, through KILLS=20 kills of leaders; another broker with BROKER=path
+	go test -C simulation/real -count=1 -vet=off -timeout 30m -v -run '^TestCountersSurviveKills$$' \
+	  -kills $(or $(KILLS),20) -broker '$(abspath $(BROKER))'
+
 growth: build ## grow a real cluster from 3 to 5 brokers and back under load; check for loss, duplicates and balance
 	bin/troupe-sim --growth
 

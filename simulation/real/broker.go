@@ -25,6 +25,7 @@ type broker struct {
 	log                   string // the log file of all its starts
 	gateway, peer, gossip string
 	kafka                 string  // its Kafka listener, or ""
+	rest                  string  // its REST listener, or ""
 	http                  string  // its metrics listener, or ""
 	moves                 int     // how often it has moved to other ports
 	program               program // of its next start

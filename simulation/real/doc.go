@@ -40,9 +40,10 @@
 // store.go runs the object store and injects its faults, and tiering.go has the final checks.
 //
 // If it lasts two minutes or more, it also has two topics with a short retention (retention.go), and
-// brokers join and leave during the faults (resize.go). It then also runs three scenarios
-// (scenarios.go): idle spells (idle.go), scheduled records (scheduled.go) and undeletions
-// (undeletion.go). ledger.go has the history of the last two.
+// brokers join and leave during the faults (resize.go). It then also runs four scenarios
+// (scenarios.go): idle spells (idle.go), counters with conditional appends by key (counters.go),
+// scheduled records (scheduled.go) and undeletions (undeletion.go). ledger.go has the history of the
+// last two.
 //
 // Start reading at run.go (the phases of a run), then faults.go (the faults), growth.go (adding and
 // removing brokers), workload.go (the clients) and ending.go (the final checks).

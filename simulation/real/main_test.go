@@ -1,6 +1,7 @@
 package real
 
 import (
+	"flag"
 	"os"
 	"os/exec"
 	"path/filepath"
@@ -9,6 +10,8 @@ import (
 
 // buildDirectory holds the broker's binary, or is "" until a test needs it.
 var buildDirectory string
+
+var givenBroker = flag.String("broker", "", "the troupe binary to test, instead of building one")
 
 func TestMain(m *testing.M) {
 	code := m.Run()
@@ -21,6 +24,9 @@ func TestMain(m *testing.M) {
 // brokerBinary returns the path of the troupe command, which it builds once for all tests.
 func brokerBinary(t *testing.T) string {
 	t.Helper()
+	if *givenBroker != "" {
+		return *givenBroker
+	}
 	if buildDirectory == "" {
 		var err error
 		if buildDirectory, err = os.MkdirTemp("", "troupe-build-"); err != nil {

@@ -47,6 +47,7 @@ type Report struct {
 	Resizes      *Resizes          `json:",omitempty"` // nil unless the run is long
 	Idling       *Idling           `json:",omitempty"` // likewise
 	Scheduling   *Scheduling       `json:",omitempty"` // likewise
+	Counting     *Counting         `json:",omitempty"` // likewise
 	Undeletions  *Undeletions      `json:",omitempty"` // likewise
 }
 
@@ -159,6 +160,9 @@ func (r *Report) printLong(line func(name, format string, arguments ...any)) {
 	}
 	if r.Scheduling != nil {
 		r.Scheduling.print(line)
+	}
+	if r.Counting != nil {
+		r.Counting.print(line)
 	}
 	if r.Undeletions != nil {
 		r.Undeletions.print(line)

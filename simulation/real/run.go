@@ -75,6 +75,7 @@ type shape struct {
 	tiered        bool     // there is also a tiered topic with its own clients, and an object store
 	long          bool     // there are also scenarios and topics with a short retention; brokers join and leave
 	kafka         bool     // brokers serve Kafka's clients
+	rest          bool     // brokers serve the REST API
 	secret        bool     // brokers have a secret even on loopback
 	hostDisk      bool     // brokers use the host's disk instead of a small tmpfs
 	gateways      []string // of an existing cluster; empty if the run starts its own
@@ -133,7 +134,7 @@ func Run(ctx context.Context, c Config) (*Report, error) {
 		s = c.withKafkaClients(s)
 		s.tiered = true
 		if c.Length >= longRun {
-			s.long, s.places = true, grown
+			s.long, s.rest, s.places = true, true, grown
 		}
 	}
 	action := (*run).injectFaults
@@ -274,6 +275,12 @@ func (r *run) broker(place int, name string) (*broker, error) {
 			return nil, err
 		}
 		b.arguments = append(slices.Clone(b.arguments), "--kafka", b.kafka, "--kafka-advertise", b.kafka)
+	}
+	if r.shape.rest {
+		if b.rest, _, _, err = b.site.addresses(farMoves + 2); err != nil {
+			return nil, err
+		}
+		b.arguments = append(slices.Clone(b.arguments), "--rest", b.rest)
 	}
 	if err := os.MkdirAll(b.directory, 0o755); err != nil {
 		return nil, err

@@ -45,7 +45,7 @@ type scenario interface {
 // createScenarios creates the scenarios and their topics.
 func (r *run) createScenarios(ctx context.Context, c *client.Client) error {
 	// The topic that is often deleted is the last, because a search of the topics ends at an error.
-	for _, s := range []scenario{newIdleTopic(r), newScheduledQueue(r), newUndeletedTopic(r)} {
+	for _, s := range []scenario{newIdleTopic(r), newScheduledQueue(r), newCounters(r, counterPace), newUndeletedTopic(r)} {
 		if err := s.create(ctx, c); err != nil {
 			return fmt.Errorf("topic %s: %w", s.name(), err)
 		}

@@ -128,6 +128,7 @@ func TestOnlyFullDiskExcusesPurge(t *testing.T) {
 func TestLongRunMustCoverScenarios(t *testing.T) {
 	for _, report := range []interface{ checkCoverage() error }{
 		&Idling{Spells: 9, Acknowledged: 200}, &Scheduling{Acknowledged: 9, Delivered: 9}, &Undeletions{Purged: 1},
+		&Counting{Acknowledged: 9, Repeated: 1},
 	} {
 		if err := report.checkCoverage(); !errors.Is(err, errNotCovered) {
 			t.Errorf("error %v for %+v", err, report)
