@@ -42,6 +42,10 @@ interop-briefly: build
 	bin/interop/interop -scenarios undelete-as,undelete-replace -clients java4,librdkafka
 	bin/interop/interop -scenarios share-franz-single,share-kills,streams-group
 
+interop-keys: build ## run the tests of Python's eventsourcing over HTTP, and Kafka's producers on topics with an index by key
+	@$(MAKE) --no-print-directory -C cmd/dev/interop programs ../../../bin/interop/python/installed
+	bin/interop/interop -scenarios keys-eventsourcing,keys-producers
+
 PYTHON_BIN = $(CURDIR)/bin/interop/python/bin
 PYTHON_CONFIG = $(CURDIR)/cmd/dev/interop/clients/python/pyproject.toml
 

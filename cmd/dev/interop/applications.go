@@ -25,6 +25,8 @@ type application struct {
 	single bool
 	// racks is set if each broker has its own rack. The scenario then runs in its own network namespace.
 	racks bool
+	// isolated is set if the scenario runs an outside test suite. It then also has its own network namespace.
+	isolated bool
 	// troupeOnly is set if the scenario needs features that Kafka lacks.
 	troupeOnly bool
 	// prepare, if set, returns the brokers to run in place of the default ones. If the result is an
@@ -66,6 +68,8 @@ var applications = []application{
 	{name: "oidc", run: runOIDC, prepare: prepareOIDC, troupeOnly: true},
 	{name: "tiered", run: readTiered, prepare: prepareTiered, troupeOnly: true},
 	{name: "queue-held", run: holdOneRecord, troupeOnly: true},
+	{name: "keys-eventsourcing", run: runEventSourcing, prepare: prepareREST, isolated: true, troupeOnly: true},
+	{name: "keys-producers", run: runKeyedProducers, prepare: prepareREST, troupeOnly: true},
 }
 
 // check runs the scenario on a new cluster and prints its verdict.
@@ -74,7 +78,7 @@ func (a application) check(ctx context.Context, o options, sys system) error {
 		fmt.Fprintf(o.out, "%-35s %-14s %s\n", a.name, "not run", "it needs features that only Troupe has")
 		return nil
 	}
-	if a.racks {
+	if a.racks || a.isolated {
 		if done, err := rerunInOwnNetwork(ctx, o, a.name); done {
 			return err
 		}
