@@ -25,7 +25,7 @@ var needNoRunner = regexp.MustCompile(`^(` + strings.Join([]string{
 	`run|demo|optimized|uninstall|packages`,                      // tests run their commands
 	`sim|torture|fuzz-briefly`,                                   // other sizes of checks that have a runner
 	`check|rest|check-(processes|code|modules)|released|upgrade`, // combine checks that have a runner
-	`interop-(racks|connect|quotas|tiered|schemas|oidc)`,         // single scenarios
+	`interop-(racks|connect|quotas|tiered|schemas|oidc|keys)`,    // single scenarios
 }, "|") + `)$`)
 
 // TestEveryCheckHasARunner compares the checks in the repository with a dry run of CI and all parts.

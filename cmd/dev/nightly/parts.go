@@ -49,6 +49,7 @@ var parts = []part{
 		{"devices", "make torture-devices CUTS=50 SEED=$SEED"},
 		{"growth", "make growth"},
 		{"verifiable-producer", "make verify-kafka"},
+		{"counters", "make torture-counters"},
 		{"http-kills", "make bench-http ROWS=kills"},
 	}},
 	{"loss", []check{
@@ -65,7 +66,12 @@ var parts = []part{
 	{"released", []check{{"released", "make released-programs"}}},
 	{"scheduled", []check{{"scheduled", "make bench-scheduled ARGS=-systems=troupe"}}},
 	{"degraded", []check{{"degraded", "make bench-degraded LENGTH=45s"}}},
-	{"capacity", []check{{"capacity", "make bench-capacity"}, {"costs", "make bench-costs"}, {"crowd", "make bench-crowd"}}},
+	{"capacity", []check{
+		{"capacity", "make bench-capacity"},
+		{"costs", "make bench-costs"},
+		{"crowd", "make bench-crowd"},
+		{"keys", "make bench-keys"},
+	}},
 	{"memory", []check{{"memory", "make bench-memory"}}},
 	{"clients", interop(`kill restart overload recreate grow retention compacted transactions moves
 		idle-compacted idle-aborted idle-restored idle-repaired undelete undelete-as undelete-replace
@@ -75,7 +81,7 @@ var parts = []part{
 	{"streams-groups", interop(`streams-group streams-group-old streams-smoke-group streams-standby
 		streams-static streams-rights streams-convert streams-tools`)},
 	{"features", interop(`share-franz share-java share-java-single share-python share-python-single
-		queue-kills queue-kills-ordered queue-held quotas schemas racks oidc tiered`)},
+		queue-kills queue-kills-ordered queue-held quotas schemas racks oidc tiered keys-eventsourcing keys-producers`)},
 	{"platform", []check{
 		{"migration", "make verify-migration"},
 		{"drill", "make verify-migration STAGES=drill"},
