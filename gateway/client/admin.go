@@ -4,6 +4,7 @@ import (
 	"context"
 	"errors"
 	"fmt"
+	"slices"
 	"time"
 
 	"troupe/gateway/protocol"
@@ -36,6 +37,9 @@ func (c *Client) AlterTopic(ctx context.Context, topic string, set map[string]st
 	request := &protocol.AlterTopicRequest{Topic: topic, Settings: set, Unset: unset}
 	if err := c.cluster.callWithRetry(ctx, "alter topic "+topic, request, resp, retryIdempotent); err != nil {
 		return nil, err
+	}
+	if _, changed := set[keyIndexSetting]; changed || slices.Contains(unset, keyIndexSetting) {
+		c.topics.relearnPlacement(ctx, topic)
 	}
 	return resp.Settings, nil
 }

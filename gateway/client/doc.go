@@ -50,6 +50,12 @@
 // key. [Client.Table] keeps an up-to-date map of such a topic in memory, and [Client.Lookup] finds
 // one key. Brokers compact by themselves; [Client.Compact] starts compaction at once.
 //
+// # Reading and appending by key
+//
+// A topic with the setting key.index has an index by key. [Client.ReadKey] returns the records of one key
+// with its [Version], and [Client.ReadNewest] only the last one. [Client.AppendKey] appends to a key
+// atomically, optionally only if it still has that version, and with an ID that makes a retry safe.
+//
 // # Errors
 //
 // An error returned by a broker is an [*Error] with a stable [Code]. Test for a code with

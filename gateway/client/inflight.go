@@ -330,6 +330,9 @@ func (f *inflight) settle() {
 			f.splitAll()
 		case failed:
 			err := b.result.err
+			if c := f.producer.client; mayBeMisplaced(err) { // before the callbacks, which may produce again
+				c.topics.relearnPlacement(c.closing, f.producer.topic)
+			}
 			f.isolateRejected(err)
 			f.abandon(err)
 		}

@@ -40,6 +40,13 @@ func (t *topic) leader(partition int32) string {
 	return ""
 }
 
+// metadataAge returns the time since the topic's metadata was last received or requested.
+func (t *topic) metadataAge() time.Duration {
+	t.mu.Lock()
+	defer t.mu.Unlock()
+	return time.Since(t.lastLookup)
+}
+
 // ledSince returns the partitions whose requests have gone to address at any time since then.
 func (t *topic) ledSince(address string, then time.Time) (numbers []int32) {
 	t.mu.Lock()

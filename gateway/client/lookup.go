@@ -3,6 +3,7 @@ package client
 import (
 	"context"
 	"errors"
+	"slices"
 	"time"
 )
 
@@ -10,9 +11,10 @@ import (
 // record is the key's current state: if its Value is nil, the key was deleted. The result is empty
 // if the key was never written, or if compaction has removed its tombstone.
 //
-// Brokers have no index by key, so Lookup reads the given partitions to their current end. If none
-// are given it reads all of them, because clients map keys to partitions in different ways and
-// adding partitions changes the mapping. For repeated lookups, use [Client.Table].
+// Lookup uses the topic's index by key if it has one that is ready, and no misplaced keys. Otherwise it
+// reads the given partitions to their current end. If none are given it reads all of them, because
+// clients map keys to partitions in different ways and adding partitions changes the mapping. For
+// repeated lookups without an index, use [Client.Table].
 //
 // Records from different partitions are ordered by timestamp, and then by the higher partition
 // number. Compaction works within a partition: a tombstone never removes a value from another one,
@@ -41,6 +43,12 @@ func (c *Client) LookupStale(ctx context.Context, topic string, key []byte, maxW
 
 func (c *Client) lookup(ctx context.Context, topic string, key []byte, partitions []int32, maxWait time.Duration,
 	allowStale bool) (records []Record, blocked []BlockedPartition, err error) {
+	if _, err := c.topics.get(ctx, topic); err != nil {
+		return nil, nil, err
+	}
+	if records, ok := c.lookupInIndex(ctx, topic, key, partitions); ok {
+		return records, nil, nil
+	}
 	known, err := c.awaitTransactions(ctx, topic, maxWait, partitions)
 	if e := (*BlockedError)(nil); allowStale && errors.As(err, &e) && e.cause == nil {
 		blocked = e.Partitions
@@ -57,4 +65,26 @@ func (c *Client) lookup(ctx context.Context, topic string, key []byte, partition
 		records = append(records, row.record(topic, t.rows.only))
 	}
 	return records, blocked, t.changelog.gapAfter(records)
+}
+
+// lookupInIndex makes one attempt to get the result of lookup from the topic's index. It leaves all special cases
+// to the scan, which reports them: errors, open transactions, misplaced keys and gaps.
+func (c *Client) lookupInIndex(ctx context.Context, topic string, key []byte, partitions []int32) (records []Record, ok bool) {
+	t := (*c.topics.known.Load())[topic]
+	if t == nil || !t.placement().Enforced() || len(key) == 0 {
+		return nil, false
+	}
+	page, origin, err := c.readKeyOnce(ctx, topic, key, KeyQuery{NewestFirst: true, Limit: 1})
+	if err != nil || page.Misplaced > 0 || len(partitions) > 0 && !slices.Equal(partitions, []int32{page.Partition}) {
+		return nil, false
+	}
+	if !page.Complete { // usually because of compaction or retention
+		described, err := c.DescribePartitions(ctx, topic, page.Partition)
+		if err != nil || len(described.Partitions) != 1 || !described.Partitions[0].Ready || len(described.Partitions[0].Gaps) > 0 {
+			return nil, false
+		}
+	}
+	var h KeyHistory
+	h.add(topic, page, origin)
+	return h.Records, true
 }

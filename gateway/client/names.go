@@ -30,6 +30,12 @@ type (
 	// An Outcome reports whether a failed request took effect.
 	Outcome = protocol.Outcome
 
+	// A Placement says in which partition each key of an indexed topic belongs.
+	Placement = batch.Placement
+	// The result of [Client.DescribeKeyIndex], and its part for one partition.
+	DescribeKeyIndexResponse = protocol.DescribeKeyIndexResponse
+	KeyIndexPartition        = protocol.KeyIndexPartition
+
 	// Argument and result types of the methods for deleted topics.
 	DeletedTopic              = protocol.DeletedTopic
 	ListDeletedTopicsResponse = protocol.ListDeletedTopicsResponse
@@ -116,6 +122,7 @@ func ParseCodec(name string) (Codec, error) { return batch.ParseCodec(name) }
 
 // PartitionOf returns the partition that [Client.Produce] chooses for key in a topic with the given
 // number of partitions, which must be positive. The result matches Kafka's default partitioner.
+// An indexed topic may have another: see [Client.KeyPlacement].
 func PartitionOf(key []byte, partitions int32) int32 { return batch.PartitionFor(key, partitions) }
 
 // Error codes. They are documented in docs/reference/PROTOCOL.md, and Code.Kind returns a code's
@@ -207,4 +214,8 @@ const (
 	CodeQueueLimit     = protocol.CodeQueueLimit
 	CodeLockLost       = protocol.CodeLockLost
 	CodeRecordFinished = protocol.CodeRecordFinished
+
+	CodeNotIndexed      = protocol.CodeNotIndexed
+	CodeVersionMismatch = protocol.CodeVersionMismatch
+	CodeMisplacedKeys   = protocol.CodeMisplacedKeys
 )

@@ -33,7 +33,7 @@ type settings struct {
 	bufferBytes        int
 	maxRecordBytes     int // has no effect below bufferBytes
 	codec              batch.Codec
-	partitioner        func(key []byte, partitions int32) int32
+	partitioner        func(key []byte, partitions int32) int32 // nil: the topic's
 	deliveryTimeout    time.Duration
 	onRetry            func(topic string, partition int32, err error) // may be nil
 	onStoreWait        func(StoreWait)                                // may be nil
@@ -61,7 +61,6 @@ func defaults() settings {
 		linger:          5 * time.Millisecond,
 		batchBytes:      256 << 10,
 		bufferBytes:     64 << 20,
-		partitioner:     batch.PartitionFor,
 		deliveryTimeout: 2 * time.Minute,
 		mechanism:       ScramSHA256,
 		fetchBytes:      1 << 20,
@@ -119,11 +118,12 @@ func WithMaxRecordBytes(n int) Option { return func(s *settings) { s.maxRecordBy
 func WithCompression(codec batch.Codec) Option { return func(s *settings) { s.codec = codec } }
 
 // WithPartitioner sets the function that chooses the partition of a record with a key, from 0 to
-// partitions-1. It may be called concurrently. The default, and the meaning of nil, is [PartitionOf].
+// partitions-1. It may be called concurrently. The default, and the meaning of nil, is the partitioner
+// in the topic's setting key.index, or else [PartitionOf].
+//
+// An indexed topic rejects a batch with a key in another partition (INVALID_BATCH). With the default, that
+// happens only to records that were buffered before the client noticed a change of the setting.
 func WithPartitioner(f func(key []byte, partitions int32) int32) Option {
-	if f == nil {
-		f = batch.PartitionFor
-	}
 	return func(s *settings) { s.partitioner = f }
 }
 

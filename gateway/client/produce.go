@@ -79,13 +79,15 @@ func (c *Client) place(ctx context.Context, tx *Tx, r *Record, callback func(*Re
 	}
 }
 
-// route chooses a record's partition.
+// route chooses a record's partition. partitioner is the user's, or nil.
 func (t *topic) route(r *Record, partitioner func([]byte, int32) int32) (int32, error) {
 	n, number := int32(len(t.producers)), r.Partition
 	switch {
 	case r.pinned, n == 0:
-	case r.Key != nil:
+	case r.Key != nil && partitioner != nil:
 		number = partitioner(r.Key, n)
+	case r.Key != nil:
+		number = t.placement().Partitioner.Partition(r.Key, n) // as in Java, unless the topic is indexed
 	default:
 		number = t.sticky.Load() % n
 	}

@@ -34,6 +34,8 @@ type topic struct {
 	sticky     atomic.Int32
 	refreshing atomic.Bool // a refresh is in progress
 	size       *batchSize  // learned batch size limit
+	// keyIndex is the batch.Partitioner of an indexed topic, or 0.
+	keyIndex atomic.Uint32
 
 	mu         sync.Mutex
 	leaders    []leaderHint // by partition
@@ -179,6 +181,7 @@ func (t *topics) merge(meta *protocol.MetadataTopic, at map[id.Node]string, cata
 		old.size.forget(time.Now())
 	}
 	if same && len(old.producers) == n {
+		old.setKeyIndex(meta.KeyIndex)
 		old.updateLeaders(meta.Partitions, at)
 		return old
 	}
@@ -192,6 +195,7 @@ func (t *topics) merge(meta *protocol.MetadataTopic, at map[id.Node]string, cata
 		copy(merged.leaders, old.leaders)
 		old.mu.Unlock()
 	}
+	merged.setKeyIndex(meta.KeyIndex)
 	merged.updateLeaders(meta.Partitions, at)
 	for i := range merged.producers {
 		if same && i < len(old.producers) {
