@@ -23,6 +23,7 @@ const produceRoute = "POST /topics/{topic}/produce"
 type producePage struct {
 	Topic, Path string
 	TopicID     id.TopicID
+	KeyIndex    string // the partitioner of an indexed topic
 	Partitions  []string
 	Formats     []string
 	Form        produceForm
@@ -77,7 +78,7 @@ func (v *visit) showProduce(form produceForm) error {
 		return err
 	}
 	p := &producePage{
-		Topic: t.Topic, TopicID: t.TopicID, Path: topicPath(t.Topic), Formats: formats, Form: form,
+		Topic: t.Topic, TopicID: t.TopicID, Path: topicPath(t.Topic), Formats: formats, Form: form, KeyIndex: t.KeyIndex,
 		MayRead: v.rightsOn(catalog.ResourceTopic, t.Topic).Read,
 		Encodes: v.checkRegistry() == nil || form.KeyFormat == schemaFormat || form.ValueFormat == schemaFormat,
 	}
@@ -88,7 +89,7 @@ func (v *visit) showProduce(form produceForm) error {
 	if form.ValueFormat == schemaFormat {
 		command += form.ValueSchema.flags("--", subjectOf(t.Topic, schemaclient.Value))
 	}
-	if form.Partitioner != "" && form.Partition == "" {
+	if form.Partitioner != "" && form.Partition == "" && t.KeyIndex == "" {
 		command += " --partitioner " + shell(form.Partitioner)
 	}
 	for i := range t.Partitions {
@@ -170,7 +171,7 @@ func (v *visit) appendForm(t *protocol.MetadataTopic, form produceForm) (*protoc
 	if err != nil {
 		return nil, err
 	}
-	partition, err := form.partition(record.Key, int32(len(t.Partitions)))
+	partition, err := form.partition(record.Key, t)
 	if err != nil {
 		return nil, err
 	}
@@ -266,19 +267,24 @@ func decodeField(name, text, format string) ([]byte, error) {
 	return append([]byte{}, decoded...), nil
 }
 
-// partition returns the selected partition, or the one that the form's partitioner uses for the key.
-func (f produceForm) partition(key []byte, partitions int32) (int32, error) {
+// partition returns the selected partition, or the automatic one for the key.
+func (f produceForm) partition(key []byte, t *protocol.MetadataTopic) (int32, error) {
 	if f.Partition != "" {
-		return parsePartition(f.Partition, int(partitions))
+		return parsePartition(f.Partition, len(t.Partitions))
 	}
-	if f.CopiedKey == f.keyFingerprint() {
-		return parsePartition(f.CopiedPartition, int(partitions))
+	if f.CopiedKey == f.keyFingerprint() && !placesKey(t, key) {
+		return parsePartition(f.CopiedPartition, len(t.Partitions))
 	}
-	return automaticPartition(f.Partitioner, key, partitions)
+	return automaticPartition(f.Partitioner, key, t)
 }
 
-func automaticPartition(partitionerName string, key []byte, partitions int32) (int32, error) {
-	partitioner, err := batch.ParsePartitioner(cmp.Or(partitionerName, batch.Java.String()))
+// placesKey reports whether a topic accepts a key only in one partition.
+func placesKey(t *protocol.MetadataTopic, key []byte) bool { return t.KeyIndex != "" && len(key) > 0 }
+
+// automaticPartition uses the partitioner of an indexed topic, and otherwise the named one.
+func automaticPartition(partitionerName string, key []byte, t *protocol.MetadataTopic) (int32, error) {
+	partitions := int32(len(t.Partitions))
+	partitioner, err := batch.ParsePartitioner(cmp.Or(t.KeyIndex, partitionerName, batch.Java.String()))
 	switch {
 	case err != nil:
 		return 0, &formError{"invalid partitioner: " + err.Error()}

@@ -19,7 +19,7 @@ import (
 // This file produces a stored record again: unchanged, or by way of the produce form.
 
 // produceAgain appends a record's key, value and headers, byte for byte, to the topic in the form.
-// In its own topic, the record stays in its partition.
+// In its own topic, the record stays in its partition, unless an index needs it in another.
 func (v *visit) produceAgain() error {
 	source := v.topicName()
 	number, r, err := v.fetchRecord(source, v.r.PathValue("at"))
@@ -34,8 +34,8 @@ func (v *visit) produceAgain() error {
 	if err != nil {
 		return v.redisplay(err, v.record)
 	}
-	if t.Topic != source {
-		if number, err = automaticPartition(v.form("partitioner"), r.Key, int32(len(t.Partitions))); err != nil {
+	if t.Topic != source || placesKey(t, r.Key) {
+		if number, err = automaticPartition(v.form("partitioner"), r.Key, t); err != nil {
 			return v.redisplay(err, v.record)
 		}
 	}

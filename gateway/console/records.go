@@ -45,6 +45,7 @@ type searchFooter struct {
 	Found      int
 	Read, Left int64
 	Searched   bool
+	ByIndex    bool   // the records were read through the index by key
 	Why        string // why the search stopped early
 	Further    string // the URL that continues the search; "" if nothing is left
 	Newest     bool
@@ -248,7 +249,9 @@ func (v *visit) find(s *search, failures []string) error {
 			end.Found, err = len(rows), v.sendFragment("rows", rows)
 		}
 	} else {
+		v.useIndex(ctx, s)
 		err = v.filter(ctx, s, end)
+		end.ByIndex = s.key != nil
 	}
 	if v.r.Context().Err() != nil {
 		return nil // the browser has disconnected

@@ -26,6 +26,7 @@ type search struct {
 	topicID   id.TopicID           // the topic that is expected, or 0 for any
 	exact     bool                 // records that are lost, deleted or hidden are reported, as an export needs
 	filter    *recordfilter.Filter // nil matches every record
+	key       []byte               // if not nil, the records are read through the index by key; see useIndex
 	newest    bool                 // read from the end, newest records first
 	compacted bool                 // the topic is compacted, so a null value is a tombstone
 	sparse    bool                 // some offsets may have no record, because of compaction or transactions
@@ -85,6 +86,12 @@ func (s *search) window(ctx context.Context, c *conversation, at, want int) ([]*
 	one := &s.left[at]
 	before, bytes := *one, s.bytes
 	s.edge = noEdge
+	if s.key != nil {
+		if found, ok, err := s.keyWindow(ctx, c, one, want); ok {
+			return found, err
+		}
+		s.key = nil // a scan can skip damage, read large records, and stop at an open transaction
+	}
 	from, until := one.From, one.Until
 	if s.newest {
 		if one.width == 0 {

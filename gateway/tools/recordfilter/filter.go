@@ -13,7 +13,8 @@ type Filter struct {
 
 	text    string
 	root    predicate
-	work    int // steps since the last pause
+	key     []byte // see Key
+	work    int    // steps since the last pause
 	warning string
 
 	// The state of one call of Match.
@@ -38,6 +39,15 @@ const pauseSteps = 64 << 10
 
 // String returns the text that was parsed.
 func (f *Filter) String() string { return f.text }
+
+// Key returns the text that the key of every matching record has, or nil if the filter requires none. The text is
+// not empty. A key with a schema has that text once it is decoded. The result is nil for a nil Filter.
+func (f *Filter) Key() []byte {
+	if f == nil {
+		return nil
+	}
+	return f.key
+}
 
 // Warning says why the filter may have misjudged a record so far, or is empty. It is empty for nil.
 func (f *Filter) Warning() string {

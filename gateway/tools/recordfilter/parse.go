@@ -48,7 +48,7 @@ func Parse(text string) (*Filter, error) {
 	if p.err != nil {
 		return nil, p.err
 	}
-	return &Filter{text: text, root: root}, nil
+	return &Filter{text: text, root: root, key: p.key}, nil
 }
 
 // parser keeps its first error, and from then on is at the end of the text.
@@ -61,6 +61,8 @@ type parser struct {
 
 	comparisons int
 	patterns    patternBudget
+	// key is required by the comparisons so far. A disjunction or negation restores the value from before it.
+	key []byte
 }
 
 func (p *parser) advance() {
@@ -97,9 +99,11 @@ func (p *parser) expected(what string) {
 }
 
 func (p *parser) filter(depth int) predicate {
+	outer := p.key
 	result := p.conjunction(depth)
 	for p.accept("or") {
 		result = or(result, p.conjunction(depth))
+		p.key = outer
 	}
 	return result
 }
@@ -118,7 +122,10 @@ func (p *parser) term(depth int) predicate {
 		p.failf("the filter is nested too deeply: the limit is %d levels", maxNesting)
 		return nil
 	case p.accept("not"):
-		return not(p.term(depth + 1))
+		outer := p.key
+		negated := not(p.term(depth + 1))
+		p.key = outer
+		return negated
 	case p.accept("("):
 		inner := p.filter(depth + 1)
 		if !p.accept(")") {
@@ -156,6 +163,9 @@ func (p *parser) comparison() predicate {
 	c.prepare()
 	if operators[at] == "!=" {
 		return not(c.holds)
+	}
+	if c.operator == "=" && c.field == (field{part: schemaclient.Key}) && c.literal.kind != kindNull && len(c.literal.text) > 0 {
+		p.key = c.literal.text
 	}
 	return c.holds
 }
