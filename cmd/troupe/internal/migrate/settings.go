@@ -188,6 +188,15 @@ func (m *Migration) syncSettings(ctx context.Context, want topicExport, have cli
 	if current[catalog.RemoteStorageEnable] == "true" && !want.tiered() {
 		maps.DeleteFunc(changed, isTieringSetting)
 	}
+	// Troupe lists key.index only if it is set. A mirror of Kafka keeps the value that its operator has chosen.
+	_, listed := want.effective[catalog.KeyIndex]
+	if mirror := (catalog.Topic{Settings: have.Settings}); mirror.Indexed() && !listed && want.Err == nil {
+		if l, err := m.link(ctx); err != nil {
+			return err
+		} else if l.client != nil {
+			changed[catalog.KeyIndex] = "none"
+		}
+	}
 	if len(changed) == 0 {
 		return want.Err
 	}
