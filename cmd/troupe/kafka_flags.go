@@ -28,7 +28,7 @@ var kafkaFlags = []kafkaFlag{
 		`use --format, such as --format '%k %v\n' for key and value`},
 	{"group-id g G", "consume", "use --group NAME"},
 
-	{"key k", "produce", "use --key-delimiter TEXT or --key-regex PATTERN to take the key from each line"},
+	{"k", "produce", "use --key-delimiter TEXT or --key-regex PATTERN to take the key from each line, or --key in an indexed topic"},
 	{"property reader-property line-reader K", "produce",
 		"use --key-delimiter TEXT instead of parse.key and key.separator, and --null-value TEXT instead of " +
 			"null.marker"},

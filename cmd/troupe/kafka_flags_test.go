@@ -23,7 +23,7 @@ func TestKafkaFlags(t *testing.T) {
 			"use --broker HOST:PORT",
 		"produce --topic pets": "pass the topic as an argument: " +
 			"troupe produce TOPIC [FILE...]",
-		"produce pets --key dog": "--key-delimiter TEXT",
+		"produce pets -k dog": "--key-delimiter TEXT",
 		"produce pets --property parse.key=true": "--key-delimiter TEXT instead of parse.key and " +
 			"key.separator",
 		"topic --create --topic pets": "unknown flag: --create; use the subcommand: " +

@@ -198,6 +198,7 @@ func exitCodesTopic() *cobra.Command {
   2   Invalid command line or configuration. Nothing was attempted.
   3   The topic has no record with the requested key (topic get).
   4   The key was deleted: its newest record is a tombstone (topic get).
+  5   The condition on the key does not hold, and nothing was written (produce --key).
   10  The cluster is reachable but unhealthy, or did not become healthy in time (cluster status).
       Replicas differ or could not be compared (cluster verify). A log on disk is damaged (log verify).
       A file of a backup is missing or corrupt (backup verify, backup list, backup prune, restore).

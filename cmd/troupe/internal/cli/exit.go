@@ -14,6 +14,7 @@ const (
 	ExitUsage      = 2
 	ExitKeyMissing = 3
 	ExitKeyDeleted = 4
+	ExitConflict   = 5
 	ExitUnhealthy  = 10
 	ExitIncomplete = 11
 )

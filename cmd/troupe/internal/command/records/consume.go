@@ -16,14 +16,13 @@ import (
 
 // consumeFlags holds the flags of consume.
 type consumeFlags struct {
-	from, until, format string
-	mapEntries, filter  string
-	group, rack         string
-	null                string // printed for a missing value
-	partition           int32
-	maxRecords          int64
-	uncommitted, decode bool
-	noWait, acceptGaps  bool
+	view.PrintFlags
+	from, until        string
+	group, rack        string
+	partition          int32
+	maxRecords         int64
+	uncommitted        bool
+	noWait, acceptGaps bool
 }
 
 func (f consumeFlags) clientOptions() []client.Option {
@@ -91,11 +90,11 @@ func ConsumeCommand(s *cli.Session) *cobra.Command {
 		},
 		ValidArgsFunction: cli.TopicNames(s),
 		RunE: func(c *cobra.Command, arguments []string) error {
-			if c.Flags().Changed("filter") && flags.filter == "" { // probably an unset variable
+			if c.Flags().Changed("filter") && flags.Filter == "" { // probably an unset variable
 				return terminal.Usagef("--filter is empty; omit it to print all records")
 			}
 			if s.Output == "json" && !c.Flags().Changed("format") {
-				flags.format = "json"
+				flags.Format = "json"
 			}
 			return s.WhileRead(c.Context(), func(ctx context.Context) error {
 				if flags.group != "" {
@@ -112,24 +111,20 @@ func ConsumeCommand(s *cli.Session) *cobra.Command {
 		"stop position: end (the current end of each partition), or an offset or time (exclusive)")
 	f.BoolVar(&flags.noWait, "no-wait", false, "stop at the current end of each partition, even before --until")
 	f.BoolVar(&flags.acceptGaps, "accept-gaps", false, "continue after records that were deleted or lost before they were read")
-	f.StringVar(&flags.filter, "filter", "", "print only the records that match this expression")
+	f.StringVar(&flags.Filter, "filter", "", "print only the records that match this expression")
 	f.StringVar(&flags.group, "group", "", "consumer group to join")
 	f.StringVar(&flags.rack, "rack", "", "rack or availability zone to read from, where a partition has a replica in it")
 	f.Int32VarP(&flags.partition, "partition", "p", -1, "partition to consume; -1 consumes all partitions")
 	f.Int64VarP(&flags.maxRecords, "count", "n", 0, "stop after this many records")
-	f.StringVar(&flags.format, "format", `%v\n`, view.FormatHelp+"; --output json also selects the json format")
-	f.StringVar(&flags.null, "null-value", "",
-		"text to print in place of a null value, for the %v field of --format (default: an empty string)")
-	f.BoolVar(&flags.decode, "decode", false, "print Avro, Protobuf and JSON Schema keys and values as JSON")
-	f.StringVar(&flags.mapEntries, "map-entries", "",
-		"for --decode, the Protobuf map entries that the writer counted: all or none (default: those in the schema's text)")
+	f.StringVar(&flags.Format, "format", `%v\n`, view.FormatHelp+"; --output json also selects the json format")
+	flags.Register(command)
 	f.BoolVar(&flags.uncommitted, "uncommitted", false, "also print the records of open and aborted transactions")
 	return command
 }
 
 // consume prints records until it reaches a limit or is interrupted.
 func consume(ctx context.Context, s *cli.Session, topic string, flags consumeFlags) error {
-	printer, err := newRecordPrinter(s, flags)
+	printer, err := view.NewRecordPrinter(s, flags.PrintFlags, s.Out)
 	if err != nil {
 		return err
 	}
@@ -151,13 +146,13 @@ func consume(ctx context.Context, s *cli.Session, topic string, flags consumeFla
 		}
 		out := bufio.NewWriterSize(s.Out, 64<<10)
 		var line []byte
-		printer.connect(ctx, broker, flags)
+		printer.Connect(ctx, broker, flags.PrintFlags)
 		scan := NewTopicScan(func(r *client.Record) {
-			line = printer.append(line[:0], r)
+			line = printer.Append(line[:0], r)
 			_, _ = out.Write(line) // the error comes back from Flush
 		})
-		flush := func() error { return cmp.Or(out.Flush(), printer.failure) }
-		scan.maxRecords, scan.onIdle, scan.selects = flags.maxRecords, flush, printer.selects
+		flush := func() error { return cmp.Or(out.Flush(), printer.Failure) }
+		scan.maxRecords, scan.onIdle, scan.selects = flags.maxRecords, flush, printer.Selects
 		scan.onGap = s.OnGap(flags.acceptGaps)
 		scan.awaitTransactions = func(partitions []int32) ([]client.BlockedPartition, error) {
 			return s.AwaitTransactions(ctx, broker, topic, flags.noWait, partitions)
@@ -169,8 +164,8 @@ func consume(ctx context.Context, s *cli.Session, topic string, flags consumeFla
 			return err
 		}
 		if flags.maxRecords == 0 || scan.records < flags.maxRecords {
-			return cmp.Or(cli.BlockedExit(topic, scan.blocked), printer.result())
+			return cmp.Or(cli.BlockedExit(topic, scan.blocked), printer.Result())
 		}
-		return printer.result()
+		return printer.Result()
 	}, append(flags.clientOptions(), s.WithStoreNotice())...)
 }

@@ -21,7 +21,7 @@ func consumeGroup(ctx context.Context, s *cli.Session, topics []string, flags co
 	if flags.until != "" || flags.noWait || flags.partition >= 0 {
 		return terminal.Usagef("--group cannot be combined with --until, --no-wait or --partition")
 	}
-	printer, err := newRecordPrinter(s, flags)
+	printer, err := view.NewRecordPrinter(s, flags.PrintFlags, s.Out)
 	if err != nil {
 		return err
 	}
@@ -37,22 +37,22 @@ func consumeGroup(ctx context.Context, s *cli.Session, topics []string, flags co
 		if err != nil {
 			return err
 		}
-		defer func() { err = errors.Join(err, member.Close(), printer.result()) }()
-		printer.connect(ctx, broker, flags)
+		defer func() { err = errors.Join(err, member.Close(), printer.Result()) }()
+		printer.Connect(ctx, broker, flags.PrintFlags)
 		warnOfMissingTopics(ctx, s, broker, topics)
 		for left := flags.maxRecords; ; {
 			fetches := member.Poll(ctx)
 			var processed []*client.Record
 			done := false
 			for r := range fetches.Records() {
-				if printer.selects(r) {
-					line = printer.append(line[:0], r)
+				if printer.Selects(r) {
+					line = printer.Append(line[:0], r)
 					_, _ = out.Write(line) // the error comes back from Flush
 					left--
 					done = left == 0
 				}
-				if printer.failure != nil {
-					return errors.Join(printer.failure, out.Flush()) // the records of this poll stay uncommitted
+				if printer.Failure != nil {
+					return errors.Join(printer.Failure, out.Flush()) // the records of this poll stay uncommitted
 				}
 				if processed = append(processed, r); done {
 					break

@@ -39,6 +39,7 @@ type input struct {
 	topic                    string
 	headers                  []client.Header
 	partition                *int32
+	key                      []byte // nil if each line has its own
 	keyEncoder, valueEncoder partEncoder
 	due                      dueTime
 
@@ -146,9 +147,13 @@ func (i *input) passLine(at linePosition, line []byte, f func(*client.Record) er
 	var parsed recordjson.Parsed
 	if i.json {
 		parsed, err = i.parseJSONRecord(line, r)
+		if err == nil {
+			err = i.adoptKey(r)
+		}
 		i.check.observeJSON(at, r.Key, r.Value)
 	} else {
 		r.Key, r.Value = i.keys.split(line)
+		err = i.adoptKey(r)
 		i.check.observe(at, r.Key, r.Value, i.null)
 		if i.null != nil && bytes.Equal(r.Value, i.null) {
 			r.Value = nil

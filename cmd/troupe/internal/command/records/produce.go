@@ -34,11 +34,13 @@ type produceFlags struct {
 	compression, acks      string
 	partition              int32
 	partitioner            string
+	partitionerGiven       bool
 	expectEnd              int64
 	transaction            string
 	transactionTimeout     time.Duration
 	key, value             partEncoder
 	due                    dueTime
+	toKey                  keyAppend
 }
 
 const produceHelp = `Produce one record for each line of the given files, or of standard input.
@@ -46,7 +48,12 @@ Records with the same key go to the same partition and stay in order. A summary 
 The exit code is 0 only if every record was acknowledged.
 
 Clients map keys to partitions in different ways. If another client writes the same keys, name its library with
---partitioner. To delete a key wherever it is, use "troupe topic delete-key".
+--partitioner. An indexed topic's partitioner is the default. To delete a key wherever it is, use
+"troupe topic delete-key".
+
+With --key, all lines are appended to that key of an indexed topic, together or not at all, and the command prints the
+key's new version. If --if-version or --if-new does not hold, it writes nothing and exits with 5. With --id, it is safe
+to run the command again.
 
 Lines end with LF or CRLF. UTF-16 input is converted to UTF-8, and byte-order marks are removed. Text in any other
 encoding is sent unchanged. For binary data, use --raw: it converts nothing and splits records only at LF.
@@ -81,6 +88,7 @@ const produceExamples = `  echo "a first record" | troupe produce hello
   troupe consume hello --until end --format json | troupe produce copy --format json
   echo '{"id": 1, "item": "lamp"}' | troupe produce orders --schema orders-value
   echo "conditional write" | troupe produce hello --partition 0 --expect-end 7
+  echo withdrawn | troupe produce accounts --key ann --if-version 7 --id payment-42
   echo "call Ann" | troupe produce later --in 2h
   troupe produce orders --transaction nightly-import orders.txt`
 
@@ -101,7 +109,7 @@ func ProduceCommand(s *cli.Session) *cobra.Command {
 			if c.Flags().Changed("null-value") { // the empty string is a valid choice
 				flags.null = []byte(nullValue)
 			}
-			flags.formatGiven = c.Flags().Changed("format")
+			flags.formatGiven, flags.partitionerGiven = c.Flags().Changed("format"), c.Flags().Changed("partitioner")
 			if c.Flags().Changed("expect-end") && flags.expectEnd < 0 {
 				return terminal.Usagef("invalid value %d for --expect-end: must be 0 or more; omit it to write without "+
 					"a condition", flags.expectEnd)
@@ -112,15 +120,21 @@ func ProduceCommand(s *cli.Session) *cobra.Command {
 			if c.Flags().Changed("transaction-timeout") && flags.transaction == "" {
 				return terminal.Usagef("--transaction-timeout requires --transaction")
 			}
-			if c.Flags().Changed("partitioner") && (flags.partition >= 0 || flags.keepPartition) {
+			if flags.partitionerGiven && (flags.partition >= 0 || flags.keepPartition) {
 				return terminal.Usagef("--partitioner cannot be combined with --partition or --keep-partition")
 			}
-			if err := cmp.Or(flags.key.check(c), flags.value.check(c), flags.due.parse(c, time.Now())); err != nil {
+			if err := cmp.Or(flags.key.check(c), flags.value.check(c), flags.due.parse(c, time.Now()),
+				flags.toKey.parse(c, flags.acks)); err != nil {
 				return err
 			}
 			return produce(c.Context(), s, arguments[0], arguments[1:], flags)
 		},
 	}
+	flags.register(s, command, &nullValue)
+	return command
+}
+
+func (flags *produceFlags) register(s *cli.Session, command *cobra.Command, nullValue *string) {
 	f := command.Flags()
 	f.StringVar(&flags.keyDelimiter, "key-delimiter", "",
 		"split each line into key and value at the first occurrence of this text (use \\t for a tab); quotes in the "+
@@ -134,12 +148,13 @@ func ProduceCommand(s *cli.Session) *cobra.Command {
 	f.BoolVar(&flags.keepPartition, "keep-partition", false,
 		"with --format json, produce each record to the partition that it names")
 	f.BoolVar(&flags.raw, "raw", false, "split records only at LF and keep all other bytes unchanged")
-	f.StringVar(&nullValue, "null-value", "", "send a null value (tombstone) when the value equals this text")
+	f.StringVar(nullValue, "null-value", "", "send a null value (tombstone) when the value equals this text")
 	f.StringVar(&flags.compression, "compression", "none", "compression codec: none, gzip, snappy, lz4 or zstd")
 	f.StringVar(&flags.acks, "acks", "quorum", cli.AcksUsage)
 	f.Int32VarP(&flags.partition, "partition", "p", -1, "partition to produce to, regardless of the key")
 	f.StringVar(&flags.partitioner, "partitioner", batch.Java.String(),
-		"map keys to partitions as this client does: java (murmur2), librdkafka (CRC32) or sarama (FNV-1a)")
+		"map keys to partitions as this client does: java (murmur2), librdkafka (CRC32) or sarama (FNV-1a); "+
+			"without this flag, an indexed topic gets its own")
 	cli.CompleteWords(command, "partitioner", batch.PartitionerNames()...)
 	f.Int64Var(&flags.expectEnd, "expect-end", -1,
 		"produce only if the partition's end offset equals this number; all lines are sent as one batch (requires "+
@@ -151,7 +166,7 @@ func ProduceCommand(s *cli.Session) *cobra.Command {
 	flags.due.register(command)
 	flags.key.register(s, command, schemaclient.Key)
 	flags.value.register(s, command, schemaclient.Value)
-	return command
+	flags.toKey.register(command)
 }
 
 // newInput checks the flags that describe the input.
@@ -162,7 +177,7 @@ func newInput(s *cli.Session, topic string, files []string, flags produceFlags) 
 	i = &input{
 		files: files, in: s.In, raw: flags.raw, null: flags.null, topic: topic,
 		json: strings.EqualFold(flags.format, "json"), keepPartition: flags.keepPartition,
-		keyEncoder: flags.key, valueEncoder: flags.value, due: flags.due,
+		keyEncoder: flags.key, valueEncoder: flags.value, due: flags.due, key: flags.toKey.key,
 		parser: recordjson.Parser{Advice: "omit --format json"}, guessesLines: !flags.formatGiven && !flags.raw,
 	}
 	if flags.partition >= 0 {
@@ -216,6 +231,9 @@ func produce(ctx context.Context, s *cli.Session, topic string, files []string, 
 			p.chosen = []int32{flags.partition}
 		}
 		defer p.printWarnings(s)
+		if flags.toKey.key != nil {
+			return p.sendToKey(ctx, s, broker, topic, lines, &flags.toKey)
+		}
 		if flags.expectEnd >= 0 {
 			return p.sendExpected(ctx, s, broker, topic, lines, flags)
 		}
@@ -250,12 +268,14 @@ func producerOptions(flags produceFlags) ([]client.Option, error) {
 	if !ok {
 		return nil, terminal.Usagef("invalid value %q for --acks: must be %s", flags.acks, cli.AcksValues)
 	}
-	partitioner, err := batch.ParsePartitioner(flags.partitioner)
-	if err != nil {
-		return nil, terminal.Usagef("invalid value %q for --partitioner: %v", flags.partitioner, err)
-	}
 	options, err := transactionOptions(flags)
-	options = append(options, client.WithPartitioner(partitioner.Partition))
+	if flags.partitionerGiven {
+		partitioner, err := batch.ParsePartitioner(flags.partitioner)
+		if err != nil {
+			return nil, terminal.Usagef("invalid value %q for --partitioner: %v", flags.partitioner, err)
+		}
+		options = append(options, client.WithPartitioner(partitioner.Partition))
+	}
 	return append(options, client.WithCompression(codec), client.WithAcks(chosen), client.WithDeliveryTimeout(deliveryTimeout),
 		client.WithBufferBytes(bufferBytes), client.WithMaxRecordBytes(batch.MaxBytes)), err
 }
@@ -337,25 +357,29 @@ func (p *production) note(number int64, err error) {
 	p.first = cmp.Or(p.first, err)
 }
 
-// maxExpectBytes limits the input of --expect-end. No topic accepts a larger batch.
+// maxExpectBytes limits the input of --expect-end and --key. No topic accepts a larger batch.
 const maxExpectBytes = batch.MaxBytes
 
-// sendExpected sends all lines as one batch, on condition that the partition ends at the expected
-// offset.
-func (p *production) sendExpected(ctx context.Context, s *cli.Session, broker *client.Client, topic string, lines *input, flags produceFlags) error {
-	var records []*client.Record
-	size := 0
-	err := lines.each(func(r *client.Record) error {
+// readBatch reads all lines, for a flag that sends them as one batch.
+func (p *production) readBatch(ctx context.Context, lines *input, flag string) (records []*client.Record, size int, err error) {
+	err = lines.each(func(r *client.Record) error {
 		size += len(r.Key) + len(r.Value)
 		if size > maxExpectBytes {
-			return fmt.Errorf("input exceeds the batch limit of %d bytes, and --expect-end must send all lines as "+
-				"one batch; send fewer lines at a time", maxExpectBytes)
+			return fmt.Errorf("input exceeds the batch limit of %d bytes, and %s must send all lines as "+
+				"one batch; send fewer lines at a time", maxExpectBytes, flag)
 		}
 		r.Key, r.Value = bytes.Clone(r.Key), bytes.Clone(r.Value)
 		records = append(records, r)
 		return ctx.Err()
 	})
 	p.input = lines
+	return records, size, err
+}
+
+// sendExpected sends all lines as one batch, on condition that the partition ends at the expected
+// offset.
+func (p *production) sendExpected(ctx context.Context, s *cli.Session, broker *client.Client, topic string, lines *input, flags produceFlags) error {
+	records, size, err := p.readBatch(ctx, lines, "--expect-end")
 	if err != nil {
 		return err
 	}

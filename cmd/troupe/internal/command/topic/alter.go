@@ -35,7 +35,7 @@ trims and its deletion.
 The partition count can only increase. Adding partitions changes which partition a key maps to.
 Existing records are not moved, so a key's old and new records may be in different partitions, with
 no ordering between them. Running producers and consumers discover the new partitions within about a
-minute.
+minute. A topic with key.index keeps its partition count.
 
 Settings:
 ` + settingsHelp(),
@@ -104,6 +104,7 @@ func alterTopic(ctx context.Context, s *cli.Session, broker *client.Client, name
 				return err
 			}
 		}
+		defer noteKeyIndexChange(s, described, after, dryRun)
 		return printAltered(s, described, changedSettings(described, after, command), preview)
 	})
 }
@@ -167,7 +168,7 @@ func addPartitions(ctx context.Context, s *cli.Session, broker *client.Client, n
 		return err
 	}
 	before := len(described.Partitions)
-	known := catalog.Topic{Name: id.Topic(name), Partitions: make([]catalog.Assignment, before)}
+	known := catalog.Topic{Name: id.Topic(name), Settings: described.Settings, Partitions: make([]catalog.Assignment, before)}
 	if _, err := known.Missing(wanted); err != nil {
 		return cli.AsUsageError(err)
 	}

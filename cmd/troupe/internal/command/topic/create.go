@@ -35,7 +35,8 @@ func topicCreateCommand(s *cli.Session) *cobra.Command {
 		Long:  "Create a topic.\n\nSettings:\n" + settingsHelp(),
 		Example: `  troupe topic create hello --partitions 3
   troupe topic create orders --partitions 6 --replicas 3
-  troupe topic create events --partitions 12 --set max.message.bytes=4MiB --if-not-exists`,
+  troupe topic create events --partitions 12 --set max.message.bytes=4MiB --if-not-exists
+  troupe topic create accounts --partitions 6 --set key.index=java    # can be read and appended by key`,
 		Args: cli.OneTopic,
 		RunE: func(c *cobra.Command, arguments []string) error {
 			chosen, err := cli.ParseSettings(settings)

@@ -31,8 +31,9 @@ func topicDeleteKeyCommand(s *cli.Session) *cobra.Command {
 those values. The broker records the deletion in its audit log.
 
 Clients map keys to partitions in different ways, and adding partitions changes the mapping. So the command reads
-the whole topic to find the key, and needs both the read and the write permission. It waits for open transactions
-that may hide a value, and fails without writing if they do not end in time.
+the whole topic to find the key, unless the topic has an index by key and no misplaced keys. It needs both the read
+and the write permission. It waits for open transactions that may hide a value, and fails without writing if they do
+not end in time.
 
 Starting the compaction needs the alter permission. Without it, the command writes the tombstones and says that
 consumers can still read the old values. To wait for the compaction, run "troupe topic compact".
@@ -45,7 +46,7 @@ failure, it is safe to run the command again.`,
 		Args:              topicAndKey,
 		ValidArgsFunction: cli.TopicNames(s),
 		RunE: func(c *cobra.Command, arguments []string) error {
-			key, err := decodeKey(arguments[1], flags.keyEncoding)
+			key, err := cli.DecodeKey(arguments[1], flags.keyEncoding)
 			if err != nil {
 				return err
 			}

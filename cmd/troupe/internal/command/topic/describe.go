@@ -37,6 +37,9 @@ For a compacted topic, another table shows the state of compaction on each parti
   LAST PASS          end time and duration of the last compaction pass since the replica was opened
   COMPACTION         idle, pending, running, waiting or off; followers in a different state are also listed
 
+For an indexed topic, the command shows the index by key: its partitioner, its size on the leaders, its progress while
+it is being built, and the number of older records whose keys belong in other partitions.
+
 For a tiered topic, SIZE is the size on the leader's disk, and another table shows both tiers:
 
   TIER END     offset below which records are read from the object store
@@ -65,9 +68,10 @@ The number of records includes transaction markers and aborted records.`,
 					JSONTopic
 					topicMonitoring
 					topicClients
+					KeyIndex *keyIndex `json:"key_index"` // null without an index
 				}{
 					jsonTopicOf(topic), monitorTopic(c.Context(), s, broker, topic),
-					jsonClientsOf(c.Context(), broker, topic.Topic),
+					jsonClientsOf(c.Context(), broker, topic.Topic), keyIndexOf(c.Context(), broker, topic),
 				})
 			}
 			cluster, err := describeClusterIfAllowed(c.Context(), broker)
@@ -77,6 +81,7 @@ The number of records includes transaction markers and aborted records.`,
 			if err := describeTopic(s, topic, view.DownIn(cluster)); err != nil {
 				return err
 			}
+			fmt.Fprint(s.Out, keyIndexOf(c.Context(), broker, topic).text())
 			if err := printTopicMonitoring(s, monitorTopic(c.Context(), s, broker, topic)); err != nil {
 				return err
 			}

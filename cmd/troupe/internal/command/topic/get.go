@@ -3,11 +3,10 @@ package topic
 import (
 	"cmp"
 	"context"
-	"encoding/base64"
-	"encoding/hex"
 	"encoding/json"
 	"errors"
 	"fmt"
+	"io"
 	"slices"
 	"strconv"
 	"strings"
@@ -24,20 +23,26 @@ import (
 
 // getFlags holds the flags of topic get.
 type getFlags struct {
-	partition           int32
-	keyEncoding, format string
-	acceptGaps          bool
+	view.PrintFlags
+	partition        int32
+	keyEncoding      string
+	acceptGaps       bool
+	history, reverse bool
 }
 
 func topicGetCommand(s *cli.Session) *cobra.Command {
 	var flags getFlags
 	command := &cobra.Command{
 		Use:   "get TOPIC KEY",
-		Short: "Print the current value of a key",
-		Long: `Print the value of the newest record with the given key. Brokers have no index by key, so the command reads
-the topic to its current end. It works on any topic, and is fastest on a compacted one.
+		Short: "Print the current value of a key, or its history",
+		Long: `Print the value of the newest record with the given key. In a topic with the setting key.index, the command
+uses the index, and prints the key's version to standard error. Otherwise, and while that index is being built or has
+misplaced keys, it reads the topic to its current end.
 
-Clients map keys to partitions in different ways, so the command reads all partitions unless you give --partition.
+With --history, it prints all records of the key, oldest first. That needs the index. A warning says if the topic may
+have lost some of them.
+
+Clients map keys to partitions in different ways, so a scan reads all partitions unless you give --partition.
 If the key is in several partitions, the command takes the key's last record from each, and prints the one with the
 latest timestamp. A tie goes to the higher partition number. A warning on standard error lists the other partitions.
 
@@ -49,13 +54,14 @@ The exit code is 3 if the topic has no record with the key, and 4 if the newest 
 removes a tombstone after delete.retention.ms, and the exit code then changes from 4 to 3.`,
 		Example: `  troupe topic get accounts ann
   troupe topic get accounts ann --output json
+  troupe topic get events ann --history --format '%o %v\n'
   troupe topic get images 00ff10 --key-encoding hex --format %v > image.png    # binary key and value
   troupe topic get readings -- -40                                             # a key that starts with a hyphen`,
 		Args:              topicAndKey,
 		ValidArgsFunction: cli.TopicNames(s),
 		RunE: func(c *cobra.Command, arguments []string) error {
-			if s.Output == "json" && c.Flags().Changed("format") {
-				return terminal.Usagef("--format cannot be combined with --output json")
+			if err := flags.check(s, c); err != nil {
+				return err
 			}
 			return getKey(c.Context(), s, arguments[0], arguments[1], flags)
 		},
@@ -63,7 +69,10 @@ removes a tombstone after delete.retention.ms, and the exit code then changes fr
 	f := command.Flags()
 	f.Int32VarP(&flags.partition, "partition", "p", -1, "partition to read; -1 reads all partitions")
 	f.StringVar(&flags.keyEncoding, "key-encoding", "text", "encoding of KEY: text, hex or base64")
-	f.StringVar(&flags.format, "format", `%v\n`, view.FormatHelp)
+	f.StringVar(&flags.Format, "format", `%v\n`, view.FormatHelp)
+	flags.Register(command)
+	f.BoolVar(&flags.history, "history", false, "print all records of the key; needs an indexed topic")
+	f.BoolVar(&flags.reverse, "reverse", false, "with --history, print the newest record first")
 	f.BoolVar(&flags.acceptGaps, "accept-gaps", false, "print the last remaining value even if a newer one may have been lost")
 	return command
 }
@@ -74,24 +83,6 @@ func topicAndKey(c *cobra.Command, arguments []string) error {
 			display.Plural(int64(len(arguments)), "argument"), c.UseLine())
 	}
 	return nil
-}
-
-// decodeKey returns the bytes of a key on the command line.
-func decodeKey(text, encoding string) (key []byte, err error) {
-	switch encoding {
-	case "text":
-		return []byte(text), nil
-	case "hex":
-		key, err = hex.DecodeString(text)
-	case "base64":
-		key, err = base64.StdEncoding.DecodeString(text)
-	default:
-		return nil, terminal.Usagef("invalid value %q for --key-encoding: must be text, hex or base64", encoding)
-	}
-	if err != nil {
-		return nil, terminal.Usagef("invalid %s key %q: %v", encoding, text, err)
-	}
-	return key, nil
 }
 
 // chosenPartition converts a --partition flag to a list of partitions, which is empty for all.
@@ -105,12 +96,28 @@ func chosenPartition(flag int32) ([]int32, error) {
 	return []int32{flag}, nil
 }
 
+func (f *getFlags) check(s *cli.Session, c *cobra.Command) error {
+	switch given := c.Flags().Changed; {
+	case s.Output == "json" && given("format"):
+		return terminal.Usagef("--format cannot be combined with --output json")
+	case f.reverse && !f.history:
+		return terminal.Usagef("--reverse requires --history")
+	case f.history && (given("partition") || f.acceptGaps):
+		return terminal.Usagef("--history cannot be combined with --partition or --accept-gaps")
+	}
+	return nil
+}
+
 func getKey(ctx context.Context, s *cli.Session, topic, keyText string, flags getFlags) error {
-	key, err := decodeKey(keyText, flags.keyEncoding)
+	key, err := cli.DecodeKey(keyText, flags.keyEncoding)
 	if err != nil {
 		return err
 	}
-	print, err := view.ParseFormat(flags.format, "", s.Out)
+	out := s.Out
+	if s.Output == "json" { // the records become part of a document
+		flags.Format, out = "json", io.Discard
+	}
+	printer, err := view.NewRecordPrinter(s, flags.PrintFlags, out)
 	if err != nil {
 		return err
 	}
@@ -118,36 +125,73 @@ func getKey(ctx context.Context, s *cli.Session, topic, keyText string, flags ge
 	if err != nil {
 		return err
 	}
-	var found []client.Record
-	var blocked []client.BlockedPartition
-	err = s.WithClient(ctx, func(broker *client.Client) error {
-		if blocked, err = s.AwaitTransactions(ctx, broker, topic, false, chosen); err != nil {
+	return s.WithClient(ctx, func(broker *client.Client) error {
+		printer.Connect(ctx, broker, flags.PrintFlags)
+		if flags.history {
+			return getHistory(ctx, s, broker, topic, keyText, key, flags.reverse, printer)
+		}
+		l := &keyLookup{topic: topic, keyText: keyText, chosen: chosen}
+		if err := l.find(ctx, s, broker, key, flags.acceptGaps); err != nil {
 			return err
 		}
-		found, _, err = broker.LookupStale(ctx, topic, key, 0, chosen...) // later transactions do not count
-		if lost, ok := errors.AsType[*client.GapError](err); ok {
-			return s.OnGap(flags.acceptGaps)(cli.Gap{Topic: topic, Partition: lost.Partition, Gap: lost.Gap})
-		}
-		return err
+		return l.print(s, printer)
 	})
+}
+
+// keyLookup is one run of topic get without --history.
+type keyLookup struct {
+	topic, keyText string
+	chosen         []int32
+
+	found   []client.Record // the last record in each partition, newest first
+	blocked []client.BlockedPartition
+	version *client.Offset // nil unless the topic is indexed, and the key has a record in its partition
+}
+
+func (l *keyLookup) find(ctx context.Context, s *cli.Session, broker *client.Client, key []byte, acceptGaps bool) error {
+	placement, err := broker.KeyPlacement(ctx, l.topic)
 	if err != nil {
 		return err
 	}
-	status, absent := keyStatus(topic, keyText, chosen, found)
-	outcome := cmp.Or(cli.BlockedExit(topic, blocked), absent)
-	if len(found) > 1 {
-		fmt.Fprintln(s.Problems, severalPartitionsWarning(keyText, found))
+	awaited, home := l.chosen, int32(-1)
+	if placement.Enforced() && len(key) > 0 {
+		if home = placement.Partition(key); awaited == nil {
+			awaited = []int32{home} // no producer can write the key elsewhere
+		}
 	}
-	switch {
-	case s.Output == "json":
-		err = s.JSON(jsonLookupOf(topic, status, found, blocked))
-	case outcome == nil:
-		_, err = s.Out.Write(print(nil, &found[0]))
-	}
-	if err != nil {
+	if l.blocked, err = s.AwaitTransactions(ctx, broker, l.topic, false, awaited); err != nil {
 		return err
 	}
-	return outcome
+	l.found, _, err = broker.LookupStale(ctx, l.topic, key, 0, l.chosen...) // later transactions do not count
+	for _, r := range l.found {
+		if r.Partition == home && len(l.blocked) == 0 {
+			l.version = new(r.Offset)
+		}
+	}
+	if lost, ok := errors.AsType[*client.GapError](err); ok {
+		return s.OnGap(acceptGaps)(cli.Gap{Topic: l.topic, Partition: lost.Partition, Gap: lost.Gap})
+	}
+	return err
+}
+
+func (l *keyLookup) print(s *cli.Session, printer *view.RecordPrinter) (err error) {
+	status, absent := keyStatus(l.topic, l.keyText, l.chosen, l.found)
+	outcome := cmp.Or(cli.BlockedExit(l.topic, l.blocked), absent)
+	if len(l.found) > 1 {
+		fmt.Fprintln(s.Problems, severalPartitionsWarning(l.keyText, l.found))
+	}
+	if s.Output == "json" {
+		j := l.json(status, printer)
+		if printer.Failure != nil {
+			return printer.Failure
+		}
+		return cmp.Or(s.JSON(j), outcome, printer.Result())
+	}
+	if outcome == nil && printer.Selects(&l.found[0]) {
+		_, err = s.Out.Write(printer.Append(nil, &l.found[0]))
+	}
+	printVersion(s, l.version)
+	return cmp.Or(err, printer.Failure, outcome, printer.Result())
 }
 
 // keyStatus returns "found", "deleted" or "missing", and an error for the last two.
@@ -187,6 +231,8 @@ type jsonLookup struct {
 	Status string            `json:"status"`
 	Record json.RawMessage   `json:"record"` // null if the key is missing
 	Others []json.RawMessage `json:"others"` // the last record in each other partition, newest first
+	// Version is null unless the topic is indexed and the key has a record.
+	Version *client.Offset `json:"version"`
 	// Blocked lists the partitions in which an open transaction may hide a newer record.
 	Blocked []jsonBlocked `json:"blocked"`
 }
@@ -197,13 +243,16 @@ type jsonBlocked struct {
 	ID           string `json:"transactional_id"` // empty without permission to describe it
 }
 
-func jsonLookupOf(topic, status string, found []client.Record, blocked []client.BlockedPartition) jsonLookup {
-	j := jsonLookup{Topic: topic, Status: status, Others: []json.RawMessage{}, Blocked: []jsonBlocked{}}
-	for _, b := range blocked {
+func (l *keyLookup) json(status string, printer *view.RecordPrinter) jsonLookup {
+	j := jsonLookup{Topic: l.topic, Status: status, Version: l.version, Others: []json.RawMessage{}, Blocked: []jsonBlocked{}}
+	for _, b := range l.blocked {
 		j.Blocked = append(j.Blocked, jsonBlocked{b.Partition, int64(b.StableOffset), b.Transaction.ID})
 	}
-	for i := range found {
-		if text := recordjson.Append(nil, &found[i]); i == 0 {
+	for i := range l.found {
+		if !printer.Selects(&l.found[i]) {
+			break
+		}
+		if text := printer.Append(nil, &l.found[i]); i == 0 {
 			j.Record = text
 		} else {
 			j.Others = append(j.Others, text)

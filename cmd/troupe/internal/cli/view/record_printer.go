@@ -1,4 +1,4 @@
-package records
+package view
 
 import (
 	"context"
@@ -7,8 +7,9 @@ import (
 	"io"
 	"strings"
 
+	"github.com/spf13/cobra"
+
 	"troupe/cmd/troupe/internal/cli"
-	"troupe/cmd/troupe/internal/cli/view"
 	"troupe/cmd/troupe/terminal"
 	"troupe/gateway/client"
 	"troupe/gateway/schema"
@@ -18,7 +19,7 @@ import (
 	"troupe/gateway/tools/schemaclient"
 )
 
-// maxDecodeWarnings is how many undecodable records consume names.
+// maxDecodeWarnings is how many undecodable records a command names.
 const maxDecodeWarnings = 10
 
 // mapEntries has the values of --map-entries.
@@ -26,10 +27,26 @@ var mapEntries = map[string]schema.MapEntries{
 	"": schema.WrittenMapEntries, "all": schema.AllMapEntries, "none": schema.NoMapEntries,
 }
 
-// recordPrinter filters and formats the records of consume, and decodes them as far as either needs.
-type recordPrinter struct {
+// PrintFlags are the flags that say which records a command prints, and how.
+type PrintFlags struct {
+	Format, Filter, MapEntries string
+	Null                       string // printed for a missing value
+	Decode                     bool
+}
+
+// Register adds the flags that go with --format.
+func (f *PrintFlags) Register(command *cobra.Command) {
+	command.Flags().StringVar(&f.Null, "null-value", "",
+		"text to print in place of a null value, for the %v field of --format (default: an empty string)")
+	command.Flags().BoolVar(&f.Decode, "decode", false, "print Avro, Protobuf and JSON Schema keys and values as JSON")
+	command.Flags().StringVar(&f.MapEntries, "map-entries", "",
+		"for --decode, the Protobuf map entries that the writer counted: all or none (default: those in the schema's text)")
+}
+
+// RecordPrinter filters and formats the records that a command prints, and decodes them as far as either needs.
+type RecordPrinter struct {
 	filter   *recordfilter.Filter // nil without --filter
-	format   view.Format
+	format   Format
 	json     bool
 	decodes  bool // for the output
 	problems io.Writer
@@ -38,7 +55,7 @@ type recordPrinter struct {
 	decoder  *schemaclient.Decoder
 	warnings int
 	failed   int64 // values that were printed or compared undecoded
-	failure  error // the registry did not respond; no record is selected after it
+	Failure  error // the registry did not respond; no record is selected after it
 
 	current decodedRecord
 }
@@ -50,38 +67,39 @@ type decodedRecord struct {
 	done  [2]bool
 }
 
-func newRecordPrinter(s *cli.Session, flags consumeFlags) (*recordPrinter, error) {
-	if _, ok := mapEntries[flags.mapEntries]; !ok {
-		return nil, terminal.Usagef("invalid value %q for --map-entries: must be all or none", flags.mapEntries)
+// NewRecordPrinter checks the flags. out is where the records will be written.
+func NewRecordPrinter(s *cli.Session, flags PrintFlags, out io.Writer) (*RecordPrinter, error) {
+	if _, ok := mapEntries[flags.MapEntries]; !ok {
+		return nil, terminal.Usagef("invalid value %q for --map-entries: must be all or none", flags.MapEntries)
 	}
-	if flags.mapEntries != "" && !flags.decode && flags.filter == "" {
+	if flags.MapEntries != "" && !flags.Decode && flags.Filter == "" {
 		return nil, terminal.Usagef("--map-entries needs --decode or --filter")
 	}
-	p := &recordPrinter{json: strings.EqualFold(flags.format, "json"), decodes: flags.decode, problems: s.Problems}
+	p := &RecordPrinter{json: strings.EqualFold(flags.Format, "json"), decodes: flags.Decode, problems: s.Problems}
 	var err error
-	if flags.filter != "" {
-		if p.filter, err = recordfilter.Parse(flags.filter); err != nil {
+	if flags.Filter != "" {
+		if p.filter, err = recordfilter.Parse(flags.Filter); err != nil {
 			return nil, terminal.Usagef("invalid --filter: %v", err)
 		}
 	}
-	p.format, err = view.ParseFormat(flags.format, flags.null, s.Out)
+	p.format, err = ParseFormat(flags.Format, flags.Null, out)
 	if p.json && p.decodes {
-		p.format = view.EscapedFor(s.Out, func(dst []byte, r *client.Record) []byte {
+		p.format = EscapedFor(out, func(dst []byte, r *client.Record) []byte {
 			return recordjson.AppendDecoded(dst, r, p.current.parts[schemaclient.Key], p.current.parts[schemaclient.Value])
 		})
 	}
 	return p, err
 }
 
-// connect prepares for decoding.
-func (p *recordPrinter) connect(ctx context.Context, broker *client.Client, flags consumeFlags) {
+// Connect prepares for decoding.
+func (p *RecordPrinter) Connect(ctx context.Context, broker *client.Client, flags PrintFlags) {
 	p.ctx = context.WithoutCancel(ctx) // records that are already fetched are printed after an interrupt too
 	p.decoder = schemaclient.NewDecoder(schemaclient.New(broker.CallRegistry))
-	p.decoder.MapEntries = mapEntries[flags.mapEntries]
+	p.decoder.MapEntries = mapEntries[flags.MapEntries]
 }
 
-// selects reports whether a record is to be printed, and if so prepares it for append.
-func (p *recordPrinter) selects(r *client.Record) bool {
+// Selects reports whether a record is to be printed, and if so prepares it for Append.
+func (p *RecordPrinter) Selects(r *client.Record) bool {
 	p.current = decodedRecord{Record: r}
 	if p.filter != nil {
 		warned := p.filter.Warning() != ""
@@ -97,18 +115,18 @@ func (p *recordPrinter) selects(r *client.Record) bool {
 		p.JSON(schemaclient.Key)
 		p.JSON(schemaclient.Value)
 	}
-	return p.failure == nil
+	return p.Failure == nil
 }
 
 // JSON decodes a part of the current record. It implements recordfilter.Decoder.
-func (p *recordPrinter) JSON(part schemaclient.Part) []byte {
+func (p *RecordPrinter) JSON(part schemaclient.Part) []byte {
 	r := &p.current
-	if !r.done[part] && p.failure == nil {
+	if !r.done[part] && p.Failure == nil {
 		data := r.Value
 		if part == schemaclient.Key {
 			data = r.Key
 		}
-		r.parts[part], p.failure = p.decode(p.ctx, r.Record, part, data)
+		r.parts[part], p.Failure = p.decode(p.ctx, r.Record, part, data)
 		r.done[part] = true
 	}
 	if r.parts[part] == nil {
@@ -117,8 +135,8 @@ func (p *recordPrinter) JSON(part schemaclient.Part) []byte {
 	return r.parts[part].JSON
 }
 
-// append appends the record that was last selected.
-func (p *recordPrinter) append(dst []byte, r *client.Record) []byte {
+// Append appends the record that was last selected.
+func (p *RecordPrinter) Append(dst []byte, r *client.Record) []byte {
 	if !p.decodes || p.json {
 		return p.format(dst, r)
 	}
@@ -134,7 +152,7 @@ func (p *recordPrinter) append(dst []byte, r *client.Record) []byte {
 }
 
 // decode returns nil for data that must be printed as it is.
-func (p *recordPrinter) decode(ctx context.Context, r *client.Record, part schemaclient.Part,
+func (p *RecordPrinter) decode(ctx context.Context, r *client.Record, part schemaclient.Part,
 	data []byte) (*recordjson.Decoded, error) {
 	decoded, err := p.decoder.Decode(ctx, part, data, r.Headers)
 	switch {
@@ -159,8 +177,8 @@ func (p *recordPrinter) decode(ctx context.Context, r *client.Record, part schem
 	return nil, nil
 }
 
-// result returns an error if some values name a schema but were not decoded.
-func (p *recordPrinter) result() error {
+// Result returns an error if some values name a schema but were not decoded.
+func (p *RecordPrinter) Result() error {
 	if p.failed == 0 {
 		return nil
 	}
