@@ -11,27 +11,35 @@ import (
 	"testing"
 	"time"
 
-	"troupe/gateway/troupetest"
+	"troupe/simulation/testenv"
 )
 
-// TestEventSourcingPage runs the guide's program and commands. The program forces the conflict of its two
+// TestEventSourcingPage runs the guide's programs and commands. The Go program forces the conflict of its two
 // writers, so the output never varies. It is compared exactly, because the numbers show a lost update.
 func TestEventSourcingPage(t *testing.T) {
 	t.Parallel()
-	const page, heading = "../../docs/guides/EVENT-SOURCING.md", "## Two writers, one account"
+	testenv.Need(t, "python3")
+	const page = "../../docs/guides/EVENT-SOURCING.md"
 	directory, bin := t.TempDir(), t.TempDir()
 	self, selfErr := os.Executable()
 	checkout, checkoutErr := filepath.Abs("../..")
 	if err := errors.Join(selfErr, checkoutErr, os.Symlink(self, filepath.Join(bin, "troupe"))); err != nil {
 		t.Fatal(err)
 	}
-	saveFiles(t, page, heading, directory)
-	steps := sectionSteps(t, page, heading)
-	if len(steps) != 4 {
-		t.Fatalf("found %d commands; want one each to create the topic and the module, to run and to read", len(steps))
+	saveFiles(t, page, "## Load and append in Python", directory)
+	saveFiles(t, page, "## Two writers in Go", directory)
+	native, rest, script := freeAddress(t), freeAddress(t), filepath.Join(directory, "bank.py")
+	text, err := os.ReadFile(script)
+	if err := errors.Join(err, os.WriteFile(script, []byte(strings.ReplaceAll(string(text), "localhost:8082", rest)), 0o644)); err != nil {
+		t.Fatal(err)
 	}
-	environment := append(os.Environ(), "PATH="+bin+":"+os.Getenv("PATH"), "TROUPE_BROKER="+troupetest.Start(t).Addr(),
-		"GOPROXY=off", "GOSUMDB=off", "GOFLAGS=", "GOWORK=off")
+	steps := sectionSteps(t, page, "## ")
+	if len(steps) != 6 {
+		t.Fatalf("found %d commands; want one each to create the topic and the module, to run each program, to write and to read", len(steps))
+	}
+	environment := append(os.Environ(), "PATH="+bin+":"+os.Getenv("PATH"), "no_proxy=*", "TROUPE_BROKER="+native,
+		"TROUPE_GATEWAY_ADDRESS="+native, "TROUPE_REST_ADDRESS="+rest, "GOPROXY=off", "GOSUMDB=off", "GOFLAGS=", "GOWORK=off")
+	serveInBackground(t, t.TempDir(), environment, "troupe serve")
 	ctx, cancel := context.WithTimeout(t.Context(), 5*time.Minute) // for an empty build cache
 	defer cancel()
 	for _, s := range steps {
