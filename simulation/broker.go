@@ -175,6 +175,7 @@ func (b *Broker) nodeOptions() actors.Options {
 			ScrubBytes:   w.options.ScrubBytes, ScrubEvery: time.Second, CatchUpBytes: w.options.CatchUpBytes,
 			Transactions:    transactions.Limits{FirstEpoch: w.options.Transactions.FirstEpoch},
 			Schemas:         schemas.Limits{LogBytes: w.options.Schemas.LogBytes},
+			Keys:            w.options.Keys.Limits,
 			CompactionBytes: w.options.CompactionBytes, PullChunkBytes: 2 * int64(w.options.CompactionLimits.BlockBytes),
 			TierCacheBytes: w.options.Tiering.CacheBytes, TierChunkBytes: w.options.Tiering.ChunkBytes,
 			TierSweepAfter: w.options.Tiering.SweepAfter, TierClaimWait: w.options.Tiering.claimWait(),

@@ -181,6 +181,11 @@ func (c *Client) emitted(payload []byte) {
 		if body.Decode(&response) == nil {
 			c.produced(request.Acks, c.waiting[i].batches, &response)
 		}
+	case *protocol.AppendKeyRequest:
+		var response protocol.AppendKeyResponse
+		if body.Decode(&response) == nil {
+			c.appendedByKey(request, &response)
+		}
 	case *protocol.RestoreRecordsRequest:
 		c.copied(request)
 	case *protocol.FetchRequest:

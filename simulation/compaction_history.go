@@ -106,7 +106,7 @@ type committedPoint struct {
 // enabled reports whether any partition of the run has a history.
 func (c *compactionChecker) enabled() bool {
 	o := &c.world.options
-	return o.Compaction || o.Transactions.Producers > 0 || o.Queues.Workers > 0 || o.Tiering.enabled()
+	return o.Compaction || o.Transactions.Producers > 0 || o.Queues.Workers > 0 || o.Tiering.enabled() || o.Keys.Clients > 0
 }
 
 // history returns the history of a partition, or nil if it has no keys, transactions, queues or tiering.
@@ -131,7 +131,7 @@ func (c *compactionChecker) history(p id.Partition) *keyedHistory {
 	c.histories[p] = h
 	if w.isTransactionTopic(name) {
 		h.transactions = &transactionLog{stable: map[id.Index]id.Offset{}}
-	} else if !w.isQueueTopic(name) && !w.isMirrorTopic(name) {
+	} else if !w.isQueueTopic(name) && !w.isMirrorTopic(name) && !w.isKeyTopic(name) {
 		w.history.Logs[p] = &h.KeyedLog
 	}
 	return h

@@ -64,6 +64,8 @@ type requestedCompaction struct {
 	legacy bool
 	// replicas, unless it is 0, keeps the cluster from raising the topic's replication factor.
 	replicas int
+	// index is the key.index that the topic is created with, or "".
+	index string
 
 	deleteRetention, minLag, segmentAge time.Duration
 	maxLag                              time.Duration // 0: no limit
@@ -130,6 +132,9 @@ func (w *World) requestedSettings(topic string) map[string]string {
 	settings := w.requestedRetention(topic).settings()
 	if topic == deadLetterTopic {
 		settings[deadLettersEnable] = "true"
+	}
+	if index := w.requestedCompaction(topic).index; index != "" {
+		settings[catalog.KeyIndex] = index
 	}
 	switch a := w.requestedCompaction(topic); {
 	case a.legacy:

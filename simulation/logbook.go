@@ -28,6 +28,7 @@ type logbook struct {
 var loggedMarks = map[string]Mark{
 	"slow broker demoted": MarkDemotedSlow, "broker is no longer demoted for slowness": MarkPromoted,
 	"the link to a running broker is broken; transferring leadership where possible": MarkLinkBroken,
+	"rebuilding a damaged part of the index by key from the log":                     MarkKeyFileRebuilt,
 }
 
 // Enabled enables all levels.

@@ -193,6 +193,22 @@ const (
 
 	// The mark of runs whose jobs inherit their retention.
 	MarkQueueHeld // a leader kept expired records for a queue
+
+	// The marks of runs with requests by key.
+	MarkKeyAppended           // a conditional append was acknowledged
+	MarkKeyConflict           // one was refused, because its key had another version
+	MarkKeyDuplicate          // an append was recognized by its ID
+	MarkKeyAbsent             // a read found no record
+	MarkKeyPaged              // a history took another page
+	MarkKeyMisplacedRefused   // a batch with a misplaced key was refused
+	MarkKeyMisplacedCounted   // a response reported misplaced keys from before the index
+	MarkKeyIndexRemoved       // an index was turned off
+	MarkKeyInstalled          // a snapshot replaced a log of such a topic
+	MarkKeyTransactionAwaited // a request gave up its wait for an open transaction
+	MarkKeyCompactedRead      // a read returned a record from a compacted segment
+	MarkKeyFilesLoaded        // a log was opened with files of an index
+	MarkKeyFileDamaged        // such a file was corrupted, truncated or removed
+	MarkKeyFileRebuilt        // a lookup or a merge found that
 	markKinds
 
 	firstMarkOfSeveral = MarkInstalled
@@ -235,6 +251,9 @@ var markNames = [markKinds]string{
 	"queue-scheduled",
 	"streams-topic-created", "streams-promoted", "streams-fenced", "streams-committed", "streams-commit-fenced",
 	"queue-held",
+	"key-appended", "key-conflict", "key-duplicate", "key-absent", "key-paged", "key-misplaced-refused",
+	"key-misplaced-counted", "key-index-removed", "key-installed", "key-transaction-awaited", "key-compacted-read",
+	"key-files-loaded", "key-file-damaged", "key-file-rebuilt",
 }
 
 // String returns the mark's name.
@@ -242,7 +261,7 @@ func (m Mark) String() string { return markNames[m] }
 
 // transactional reports whether the mark needs transactional clients.
 func (m Mark) transactional() bool {
-	return m >= MarkTransactionCommitted && m <= MarkCopied || m == MarkQueueAbortedSkipped
+	return m >= MarkTransactionCommitted && m <= MarkCopied || m == MarkQueueAbortedSkipped || m == MarkKeyTransactionAwaited
 }
 
 // queued reports whether the mark needs queues.
@@ -256,6 +275,9 @@ func (m Mark) ofSchemas() bool { return strings.HasPrefix(m.String(), "schema-")
 
 // ofStreams reports whether the mark needs a streams group.
 func (m Mark) ofStreams() bool { return strings.HasPrefix(m.String(), "streams-") }
+
+// ofKeys reports whether the mark needs requests by key.
+func (m Mark) ofKeys() bool { return strings.HasPrefix(m.String(), "key-") }
 
 // tiered reports whether the mark needs tiered topics.
 func (m Mark) tiered() bool { return strings.HasPrefix(m.String(), "tier-") }

@@ -85,7 +85,7 @@ const (
 // mayBeTiered reports whether clients turn tiered storage on for topics of the given name. They do
 // for all that are never compacted, except the dead-letter topic, whose records have no history.
 func (w *World) mayBeTiered(topic string) bool {
-	if isContested(topic) {
+	if isContested(topic) || w.isKeyTopic(topic) {
 		return false
 	}
 	compaction := w.requestedCompaction(topic)

@@ -23,6 +23,7 @@ type transactionWorkload struct {
 	world  *World
 	random *rand.Rand
 	admin  *Admin
+	keys   *keyWorkload // nil in a run without it; otherwise one of its topics is among topics
 
 	topics        []*Topic
 	input, output *Topic
@@ -109,9 +110,11 @@ func (x *transactionWorkload) newBatch(t *Topic, number int32, n int) (*sentBatc
 	for range n {
 		v := w.newValue()
 		r := w.newRecord(t, v, x.random.IntN(64), x.random)
+		x.keys.placeKey(b.partition, v, &r)
 		builder.Append(w.scheduler.Time()-v.Lag(), r.Key, r.Value, r.Headers)
 		b.values, b.keys = append(b.values, v), append(b.keys, r.Key)
 	}
+	x.keys.sentBeside(b)
 	return b, builder
 }
 
@@ -119,6 +122,15 @@ func (x *transactionWorkload) register(b *sentBatch, built []byte, err error) {
 	panicOnError(err)
 	b.bytes = slices.Clone(built)
 	x.sent, x.batches[string(built[batch.HeaderSize:])] = append(x.sent, b), b
+}
+
+// unregister forgets a batch that was refused, if it is registered.
+func (x *transactionWorkload) unregister(built []byte) {
+	records := string(built[batch.HeaderSize:])
+	if b := x.batches[records]; b != nil {
+		x.sent = slices.DeleteFunc(x.sent, func(other *sentBatch) bool { return other == b })
+		delete(x.batches, records)
+	}
 }
 
 // produce sends a batch once.
@@ -137,6 +149,7 @@ func (x *transactionWorkload) produce(c *Client, transactionalID string, b *sent
 		}
 		if err == nil || outcomeOf(err) == protocol.Done {
 			b.acked, err = true, nil
+			x.keys.acknowledgedBeside(b)
 		} else {
 			x.world.checkPartitionError(b.partition, b.topic, err)
 		}

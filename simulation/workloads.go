@@ -23,6 +23,7 @@ var workloads = []*Workload{
 	undeleteEntry,
 	idleEntry,
 	streamsEntry,
+	keyEntry,
 }
 
 // Workloads returns the features that only some seeds use.
@@ -35,6 +36,8 @@ type Workload struct {
 	oneIn     int    // one seed in this many chooses it
 	stream    string // the random stream of that choice
 	realFiles bool   // it needs wal instead of the twin
+	// favors, if set, is a workload that half of its seeds have too. Both must have the same oneIn.
+	favors *Workload
 	// enable adapts the options of a run that has the workload.
 	enable func(*World, Config)
 	// attach creates its state and adds its hooks. It is called in every run, after all calls of enable.
@@ -95,7 +98,13 @@ func (x *Workload) selected(c Config) bool {
 	if mode := x.mode(c); mode != "" || c.calm {
 		return mode == "always"
 	}
-	return engine.Chance(engine.NewStreams(c.Seed).Named(x.stream), 100/x.oneIn)
+	percent := 100 / x.oneIn
+	if x.favors != nil {
+		if percent = 50; !x.favors.selected(c) {
+			percent = 50 / (x.oneIn - 1)
+		}
+	}
+	return engine.Chance(engine.NewStreams(c.Seed).Named(x.stream), percent)
 }
 
 // realFiles reports whether the run uses wal instead of its twin.

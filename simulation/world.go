@@ -164,6 +164,7 @@ type Options struct {
 	KeepDeleted time.Duration // how long deleted topics can be undeleted, or 0
 	IdleEvery   time.Duration // the mean time between two idle spells; 0: there are none
 	Streams     StreamsOptions
+	Keys        KeyOptions
 }
 
 // drawNodes draws the number of brokers.

@@ -97,6 +97,9 @@ func workloadOf(o simulation.Options) []string {
 	if o.Streams.Processes > 0 {
 		items = append(items, "a streams group")
 	}
+	if o.Keys.Clients > 0 {
+		items = append(items, "requests by key")
+	}
 	if o.Mirrors {
 		items = append(items, "mirrored topics")
 	}

@@ -58,12 +58,12 @@ func (d *Drive) Restore(name string, b []byte) {
 	f.synced, f.data = b, append([]byte(nil), b...)
 }
 
-// Files lists the durable files of some partitions.
+// Files lists the durable files of some partitions, except those of an index by key: see DamageKeyFile.
 func (d *Drive) Files(wanted func(id.Partition) bool) (all []File) {
 	for _, path := range sortedKeys(d.volume.durable) {
 		directory := directoryOf(path)
 		name := strings.TrimPrefix(path[len(directory):], "/")
-		if strings.HasSuffix(name, TempSuffix) || len(d.volume.durable[path].synced) == 0 {
+		if strings.HasSuffix(name, TempSuffix) || strings.HasPrefix(name, keysPrefix) || len(d.volume.durable[path].synced) == 0 {
 			continue
 		}
 		p, r, ok := ParseReplicaDirectory(strings.TrimPrefix(directory, "replicas/"))

@@ -45,6 +45,7 @@ type Twin struct {
 	terms     wal.KnownTerms     // Highest is not maintained
 	repairing *wal.SegmentRepair // of the segment that is being filled; nil when there is none
 	summaries map[id.Index]partitions.Summary
+	keys      twinKeyFiles
 }
 
 var _ partitions.Log = (*Twin)(nil)
