@@ -27,9 +27,14 @@ type Run struct {
 	misplaced int64 // pairs with misplacedHash
 
 	// These are set only for a run in memory.
-	memory  []pair // by offset; a longer run may continue in the same array
-	scanned int    // bytes of the log
+	memory   []pair // by offset; a longer run may continue in the same array
+	scanned  int    // bytes of the log
+	batchEnd id.Offset
 }
+
+// BatchEnd returns the last offset between two batches that the scan of a run in memory has reached. A full run may end
+// after it, within a batch.
+func (r *Run) BatchEnd() id.Offset { return r.batchEnd }
 
 // outdated reports whether compaction may have removed records of the run since it was built.
 func (r *Run) outdated(now Compacted) bool { return r.First < now.Through && r.compacted != now }

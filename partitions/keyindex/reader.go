@@ -32,10 +32,10 @@ type Reader struct {
 	spent, read int // by the current request: toward Limits.ReadBytes, and the bytes of batches
 }
 
-// NewReader returns a reader as of the end of the index. That must not be below the compacted end: compaction
-// removes records in favor of later ones, which the reader would miss.
+// NewReader returns a reader as of the end of the log, or of the index if that is lower. The position must not be below
+// the compacted end: compaction removes records in favor of later ones, which the reader would miss.
 func (c *Config) NewReader(x Index, log Log, source Source) *Reader {
-	log.Next = x.End(log.First)
+	log.Next = min(log.Next, x.End(log.First))
 	return &Reader{config: c, index: x, source: source, log: log}
 }
 

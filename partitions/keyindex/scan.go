@@ -110,13 +110,16 @@ func (c *Config) Scan(s Scan, source Source) (_ *Run, read int, err error) {
 	for r.Next < s.Next && !c.full(&r) {
 		batches, lease, err := source.Read(r.Next, min(scanBytes, c.RunBytes))
 		if err == nil && len(batches) == 0 {
-			r.Next = s.Next
+			r.Next, r.batchEnd = s.Next, s.Next
 		}
 		for i := 0; i < len(batches) && err == nil && r.Next < s.Next && !c.full(&r); i++ {
 			r.scanned += len(batches[i])
+			_, next, _ := batch.Offsets(batches[i])
 			if err = c.withRecords(batches[i], add, nil); len(r.memory) < c.RunPairs {
-				_, next, _ := batch.Offsets(batches[i])
 				r.Next = min(next, s.Next)
+			}
+			if r.Next == next {
+				r.batchEnd = next
 			}
 		}
 		if lease != nil {

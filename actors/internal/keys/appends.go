@@ -61,7 +61,7 @@ func (s *server) stepAppends() (worked bool) {
 		return worked
 	}
 	if len(s.passed) == 0 {
-		s.recent.Forget(min(s.indexer.end(), slices.Min(append(s.lookups, s.recent.Next()))))
+		s.recent.Forget(min(s.indexer.position(), slices.Min(append(s.lookups, s.recent.Next()))))
 	}
 	s.runner.services.memory.Add(s.recent.MemoryBytes() - s.memory)
 	s.memory = s.recent.MemoryBytes()

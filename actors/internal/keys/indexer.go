@@ -33,6 +33,8 @@ type indexer struct {
 	config *keyindex.Config
 	index  keyindex.Index
 	log    keyindex.Log // as of the last follow
+	// batchEnd is the highest Run.BatchEnd of any scan.
+	batchEnd id.Offset
 	// changed is set if the index or the log's start or compacted end have changed since merges were last planned.
 	changed bool
 	stopped bool
@@ -106,6 +108,18 @@ func (x *indexer) countMemory() {
 // end returns the offset up to which the index is complete.
 func (x *indexer) end() id.Offset { return x.index.End(x.log.First) }
 
+// position returns the offset as of which a lookup can answer, or 0. The index may end within a batch, and a request
+// must see all of a batch or none.
+func (x *indexer) position() id.Offset {
+	switch end := x.end(); {
+	case end >= x.log.Next:
+		return end
+	case x.log.First <= x.batchEnd && x.batchEnd <= end:
+		return x.batchEnd
+	}
+	return 0
+}
+
 func (x *indexer) count(writes []partitions.Write) {
 	for i := range writes {
 		for k := range writes[i].Entries {
@@ -129,7 +143,7 @@ func (x *indexer) advance(wanted id.Offset) {
 		x.startMerges()
 	}
 	if x.config.Placement.Enforced() && !x.scanning && !x.scanPaused {
-		x.startScan(wanted > x.end())
+		x.startScan(wanted > x.position())
 	}
 	if !x.scanning && x.permit != nil && (x.scanPaused || !x.config.Placement.Enforced()) {
 		x.releasePermit()
@@ -198,7 +212,7 @@ func (x *indexer) scanned(run *keyindex.Run, read int, stable id.Offset) {
 	if x.unscanned = max(x.unscanned-int64(read), 0); run.Next >= stable {
 		x.unscanned = 0
 	}
-	x.failures, x.problem = 0, nil
+	x.failures, x.problem, x.batchEnd = 0, nil, max(x.batchEnd, run.BatchEnd())
 	x.use(x.index.With(run))
 	if x.permit != nil {
 		x.permit.used = true

@@ -163,14 +163,14 @@ func (s *server) confirmed(a partitions.OffsetAnswer) {
 
 // startLookups starts jobs for the calls whose targets the index has reached.
 func (s *server) startLookups() {
-	end := s.indexer.end()
-	if len(s.waiting) == 0 || end < s.indexer.log.Compacted.Through {
+	position := s.indexer.position()
+	if len(s.waiting) == 0 || position < s.indexer.log.Compacted.Through {
 		return
 	}
 	var appends []*call
 	s.waiting = slices.DeleteFunc(s.waiting, func(c *call) bool {
 		switch {
-		case c.target > end:
+		case c.target > position:
 			return false
 		case c.Op == keyindex.OpAppend:
 			appends = append(appends, c)
@@ -186,7 +186,9 @@ func (s *server) startLookups() {
 
 func (s *server) lookUp(calls []*call) {
 	x, reads := s.indexer, s.runner.host.Replica().Reads()
-	reader, whole := s.config.NewReader(x.index, x.log, x.source()), reads.Whole(calls[0].From)
+	log := x.log
+	log.Next = x.position()
+	reader, whole := s.config.NewReader(x.index, log, x.source()), reads.Whole(calls[0].From)
 	s.lookups = append(s.lookups, reader.Position())
 	s.runner.host.RunJob(env.WorkRead, "look up keys", func(env.Job) error {
 		defer reader.Close()
@@ -293,9 +295,9 @@ func (s *server) expire(calls *[]*call, why func(*call) error) {
 func (s *server) whyUnindexed(c *call) error {
 	x, end := s.indexer, s.runner.host.Replica().Reads().Bounds().HighWatermark
 	switch {
-	case x.end() < min(c.target, x.log.Next) && x.problem != nil:
+	case x.position() < min(c.target, x.log.Next) && x.problem != nil:
 		return fmt.Errorf("the index by key cannot be updated (%v): %w", x.problem, partitions.ErrNotReady)
-	case x.end() < min(c.target, x.log.Next):
+	case x.position() < min(c.target, x.log.Next):
 		return fmt.Errorf("the index by key is being built, and has reached offset %d of %d: %w", x.end(), end, partitions.ErrNotReady)
 	case x.log.Next < min(c.target, end):
 		return fmt.Errorf("a transaction is open in the key's partition, from offset %d on; `troupe transaction list` "+
