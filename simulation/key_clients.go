@@ -4,7 +4,6 @@ import (
 	"errors"
 	"slices"
 	"strconv"
-	"strings"
 	"time"
 
 	"troupe/gateway/protocol"
@@ -174,6 +173,8 @@ func (c *keyClient) readAll(t *keyTopic, req *protocol.ReadKeyRequest, version i
 func (c *keyClient) read(t *keyTopic, req *protocol.ReadKeyRequest, done func(*protocol.ReadKeyResponse, error)) {
 	w, p := c.world, t.partition(t.placement.Partition(req.Key))
 	page := &oracle.KeyPage{Request: req, Invoked: w.scheduler.Now(), Before: c.bounds(p)}
+	h := w.transactions.history(p)
+	open := h != nil && len(h.transactions.open) > 0
 	c.client.Call(req, c.timeout, func(m protocol.Message, err error) {
 		if err != nil {
 			c.checkError(t, p, err)
@@ -191,6 +192,7 @@ func (c *keyClient) read(t *keyTopic, req *protocol.ReadKeyRequest, done func(*p
 		w.trace.Event(c.client.name, "read key", "%q of %v: %v", req.Key, p, page)
 		c.check(p, func(k *oracle.Keys) *oracle.Violation { return k.Read(page) })
 		c.checkMisplaced(t, resp.Misplaced)
+		c.countIf(MarkKeyTransactionAwaited, open)
 		c.countIf(MarkKeyAbsent, resp.Current && resp.Version == oracle.NoVersion)
 		c.countIf(MarkKeyCompactedRead, len(page.Records) > 0 && page.Records[0].Offset < page.Before.Settled)
 		if resp.Version != oracle.NoVersion {
@@ -226,7 +228,6 @@ func (c *keyClient) checkError(t *keyTopic, p id.Partition, err error) {
 	w := c.world
 	w.trace.Event(c.client.name, "failed", "%v: %v", p, err)
 	w.checkPartitionError(p, t.Topic, err)
-	c.countIf(MarkKeyTransactionAwaited, strings.Contains(err.Error(), "a transaction is open"))
 	switch rejection, ok := errors.AsType[*protocol.Error](err); {
 	case !ok || rejection.Retriable || rejection.Outcome() == protocol.Unknown || datedAhead(err):
 	case isAny(err, protocol.CodeUnknownTopic, protocol.CodeDamaged, protocol.CodeDiskFull):

@@ -23,7 +23,7 @@ func TestLongRunLevelsOff(t *testing.T) {
 	w := newWorld(Config{
 		Seed: 5, Nodes: 1, Compaction: CompactionNever, Transactions: TransactionsNever, Queues: QueuesNever,
 		Mirrors: MirrorsAlways, Schemas: SchemasNever, Tiering: TieringNever,
-		Modes: map[string]string{streamsEntry.name: "never"},
+		Modes: map[string]string{streamsEntry.name: "never", keyEntry.name: "never"},
 	})
 	o := &w.options // slow clients, few restarts and small segments make it cheap, and level early
 	o.Pace, o.CrashEvery, o.DiskCrash, o.DiskError, o.SegmentBytes = 150*time.Millisecond, 10*time.Second, 0, 0, 4<<10

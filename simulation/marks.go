@@ -204,7 +204,7 @@ const (
 	MarkKeyMisplacedCounted   // a response reported misplaced keys from before the index
 	MarkKeyIndexRemoved       // an index was turned off
 	MarkKeyInstalled          // a snapshot replaced a log of such a topic
-	MarkKeyTransactionAwaited // a request gave up its wait for an open transaction
+	MarkKeyTransactionAwaited // a read that began during a transaction succeeded
 	MarkKeyCompactedRead      // a read returned a record from a compacted segment
 	MarkKeyFilesLoaded        // a log was opened with files of an index
 	MarkKeyFileDamaged        // such a file was corrupted, truncated or removed

@@ -190,6 +190,7 @@ var families = []struct {
 	{plantedInRetention, "retention applies under compact alone"},
 	{plantedInGroups, "an omitted instance id means none"},
 	{plantedInStreams, "a task is free before its owner has given it up"},
+	{plantedInKeys, "an append by key overlooks uncommitted proposals"},
 	{plantedInKafka, "Metadata names a dead leader that is missing from its list of brokers"},
 	{plantedInRollbacks, "a follower does not compare its log with its leader's"},
 	{plantedInDisasters, "a quarantined replica hides its damage from a fetch"},

@@ -7,6 +7,9 @@ import (
 	"troupe/simulation/testenv"
 )
 
+// withoutKeys keeps seeds as they were before the simulator had that workload.
+var withoutKeys = map[string]string{keyEntry.name: "never"}
+
 // wantPass replays a seed that has failed.
 func wantPass(t *testing.T, seed uint64, nodes int) {
 	t.Helper()
@@ -14,7 +17,7 @@ func wantPass(t *testing.T, seed uint64, nodes int) {
 	if !apart(t) {
 		return
 	}
-	if r := Run(Config{Seed: seed, Nodes: nodes, Length: 20 * time.Second}); r.Violation != nil {
+	if r := Run(Config{Seed: seed, Nodes: nodes, Length: 20 * time.Second, Modes: withoutKeys}); r.Violation != nil {
 		t.Errorf("%v\nreplay: %s", r.Violation, r.Replay())
 	}
 }

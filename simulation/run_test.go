@@ -78,7 +78,7 @@ func TestLastReadersBackOff(t *testing.T) {
 	if !apart(t) {
 		return
 	}
-	if r := Run(Config{Seed: 61640030, Nodes: 1, Length: 20 * time.Second}); r.Violation != nil {
+	if r := Run(Config{Seed: 61640030, Nodes: 1, Length: 20 * time.Second, Modes: withoutKeys}); r.Violation != nil {
 		t.Errorf("%v\nreplay: %s", r.Violation, r.Replay())
 	}
 }

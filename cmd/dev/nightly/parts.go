@@ -20,7 +20,7 @@ type part struct {
 const background = "background"
 
 const everyWorkload = "--compaction always --transactions always --queues always --mirrors always " +
-	"--schemas always --tiering always --undelete always --idle always"
+	"--schemas always --tiering always --undelete always --idle always --keys always"
 
 var parts = []part{
 	{"seeds", []check{
