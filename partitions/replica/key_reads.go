@@ -30,6 +30,10 @@ func (r *Reads) Whole(from id.Offset) bool {
 	return from >= max(a.logStart, r.compactor.manifest.Through) && a.gaps.Skipped(from, a.next) == 0
 }
 
+// CommitIndex returns the last committed entry. A leader applies it only once its own disk has it, so followers may
+// apply and serve it first.
+func (r *Reads) CommitIndex() id.Index { return id.Index(r.node.BasicStatus().GetCommit()) }
+
 // ProposedEnd returns the offset that a ready leader gives the next record.
 func (r *Reads) ProposedEnd() id.Offset { return r.leading.next }
 

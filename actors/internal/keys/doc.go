@@ -8,8 +8,8 @@
 //
 // The leader takes each request through these steps (server.go):
 //
-//  1. The request waits until the index reaches the high watermark at its arrival. Open transactions stop the index,
-//     so it also waits for those.
+//  1. The request waits until the index has all that was committed at its arrival. Open transactions stop the
+//     index, so it also waits for those.
 //  2. A job looks it up as of the last whole batch in the index, its position.
 //  3. An append whose condition holds at that position is proposed, unless keyindex.Recent shows its key or ID at or
 //     after the position. Both happen in one turn, so nothing comes between. Otherwise it waits until the index has

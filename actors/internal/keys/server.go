@@ -29,6 +29,7 @@ type call struct {
 	respond  func(keyindex.Response)
 	deadline time.Duration
 	target   id.Offset // the index must reach it before the lookup
+	commit   id.Index  // if not 0, the leader must apply this entry, and then raise target to its high watermark
 	round    uint64    // the first round of confirmation that began after its arrival
 
 	// These are the result of the last lookup.
@@ -91,7 +92,11 @@ func (s *server) submit(c *call) {
 		s.propose(c)
 		return
 	}
-	end := s.runner.host.Replica().Reads().Bounds().HighWatermark
+	replica := s.runner.host.Replica()
+	end := replica.Reads().Bounds().HighWatermark
+	if commit := replica.Reads().CommitIndex(); commit > replica.RaftStatus().Applied && c.Op != keyindex.OpDescribe {
+		c.commit = commit // the client may have read those records from a follower
+	}
 	s.indexer.usedAt = max(s.indexer.now(), 1)
 	c.deadline, c.target, c.round = s.indexer.usedAt+MaxWait, end, s.begunRound+1
 	switch s.calls++; c.Op {
@@ -138,6 +143,7 @@ func (s *server) step() (worked bool) {
 		return false
 	}
 	worked = s.stepAppends()
+	s.raiseTargets()
 	s.startLookups()
 	if s.confirming == 0 && s.wantedRound > s.begunRound {
 		s.begunRound, s.confirming = s.begunRound+1, s.runner.host.NewRequest()
@@ -161,6 +167,16 @@ func (s *server) confirmed(a partitions.OffsetAnswer) {
 	})
 }
 
+// raiseTargets sets the targets of the calls that have waited for the leader to apply committed entries.
+func (s *server) raiseTargets() {
+	replica := s.runner.host.Replica()
+	for _, c := range s.waiting {
+		if c.commit != 0 && c.commit <= replica.RaftStatus().Applied {
+			c.commit, c.target = 0, replica.Reads().Bounds().HighWatermark
+		}
+	}
+}
+
 // startLookups starts jobs for the calls whose targets the index has reached.
 func (s *server) startLookups() {
 	position := s.indexer.position()
@@ -170,7 +186,7 @@ func (s *server) startLookups() {
 	var appends []*call
 	s.waiting = slices.DeleteFunc(s.waiting, func(c *call) bool {
 		switch {
-		case c.target > position:
+		case c.target > position || c.commit != 0:
 			return false
 		case c.Op == keyindex.OpAppend:
 			appends = append(appends, c)
@@ -295,6 +311,8 @@ func (s *server) expire(calls *[]*call, why func(*call) error) {
 func (s *server) whyUnindexed(c *call) error {
 	x, end := s.indexer, s.runner.host.Replica().Reads().Bounds().HighWatermark
 	switch {
+	case c.commit != 0:
+		return fmt.Errorf("the leader's disk is behind those of its followers: %w", partitions.ErrNotReady)
 	case x.position() < min(c.target, x.log.Next) && x.problem != nil:
 		return fmt.Errorf("the index by key cannot be updated (%v): %w", x.problem, partitions.ErrNotReady)
 	case x.position() < min(c.target, x.log.Next):
