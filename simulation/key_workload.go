@@ -306,7 +306,7 @@ func (x *keyWorkload) checker(p id.Partition) *oracle.Keys {
 	case h.Unknown:
 		return nil
 	default:
-		x.world.violate(k.Follow(&h.KeyedLog, h.next, x.bounds(p)))
+		x.world.violate(k.Follow(&h.KeyedLog, h.next, x.bounds(p), x.world.scheduler.Now()))
 	}
 	return k
 }

@@ -30,6 +30,11 @@ var plantedInKeys = []bug{
 		seed: 11,
 	},
 	{
+		name:    "a request by key misses what only followers have applied",
+		changes: []change{{"actors/internal/keys/server.go", "c.commit = commit //", "_ = commit //"}},
+		found:   []string{"key-not-linearizable"}, workloads: "keys", nodes: "3", length: "8s", faults: "slow-disk",
+	},
+	{
 		name:    "a read by key sees a part of a batch",
 		changes: []change{{"actors/internal/keys/indexer.go", "case end >= x.log.Next:", "case true:"}},
 		found:   []string{"key-history", "key-false-conflict"}, workloads: "keys", nodes: "1", length: "8s", faults: "slow-disk",

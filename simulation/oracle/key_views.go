@@ -230,7 +230,7 @@ func (k *Keys) checkLinear(key string, h *keyHistory) *Violation {
 		len(all), key, k.partition, h.staleView())
 }
 
-// staleView describes a response that misses a write that was acknowledged before its request, or returns "".
+// staleView describes a response that misses a write that took effect before its request, or returns "".
 func (h *keyHistory) staleView() string {
 	for _, v := range h.views {
 		newest := v.below - 1
@@ -239,7 +239,7 @@ func (h *keyHistory) staleView() string {
 		}
 		for _, r := range h.records {
 			if r.Offset > newest && r.write.returned < v.invoked {
-				return fmt.Sprintf("; offset %d was acknowledged at %s, but a request from %s to %s was %s",
+				return fmt.Sprintf("; offset %d was acknowledged or readable at %s, but a request from %s to %s was %s",
 					r.Offset, Moment(r.write.returned), Moment(v.invoked), Moment(v.completed), v.what)
 			}
 		}

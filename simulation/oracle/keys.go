@@ -28,7 +28,7 @@ type KeyWrite struct {
 	IfNew     bool
 	IfVersion id.Offset
 
-	returned      time.Duration // when a client learned that it had taken effect, or Never
+	returned      time.Duration // when it was first acknowledged or readable, or Never
 	refused       bool
 	acked, logged id.Offset // of its last record, in the response and in the log; or NoVersion
 }
@@ -112,7 +112,7 @@ func (k *Keys) checkOutcome(w *KeyWrite) *Violation {
 
 // Follow takes the new records of a log whose offsets below next are decided, and checks that each append was
 // allowed where it took place. Call it before each check of a response.
-func (k *Keys) Follow(log *KeyedLog, next id.Offset, bounds KeyBounds) *Violation {
+func (k *Keys) Follow(log *KeyedLog, next id.Offset, bounds KeyBounds, now time.Duration) *Violation {
 	fresh := log.Range(k.next, next)
 	k.next, k.bounds = max(k.next, next), bounds
 	for _, r := range fresh {
@@ -129,7 +129,7 @@ func (k *Keys) Follow(log *KeyedLog, next id.Offset, bounds KeyBounds) *Violatio
 		}
 		h.records = append(h.records, keyRecord{r, w})
 		if r.Value == w.Values[len(w.Values)-1] {
-			w.logged = r.Offset
+			w.logged, w.returned = r.Offset, min(w.returned, now) // a consumer can read it, perhaps from a follower
 			if v := k.checkOutcome(w); v != nil {
 				return v
 			}
@@ -184,7 +184,6 @@ func (h *keyHistory) retainedID(name string, last int, b KeyBounds) id.Offset {
 func (k *Keys) Duplicate(key string, w *KeyWrite, version id.Offset, at time.Duration) *Violation {
 	for _, r := range k.history(key, at).records {
 		if r.Offset == version && r.write.logged == version && r.write.ID == w.ID && w.ID != "" {
-			r.write.returned = min(r.write.returned, at)
 			return k.Refused(w)
 		}
 	}

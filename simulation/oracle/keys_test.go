@@ -22,7 +22,9 @@ func (s *keyScript) note(v *Violation) {
 	s.first, s.now = cmp.Or(s.first, v), s.now+time.Second
 }
 
-func (s *keyScript) follow() { s.note(s.keys.Follow(&s.log, id.Offset(len(s.log.Records)), s.bounds)) }
+func (s *keyScript) follow() {
+	s.note(s.keys.Follow(&s.log, id.Offset(len(s.log.Records)), s.bounds, s.now))
+}
 
 // write commits and acknowledges a batch.
 func (s *keyScript) write(records int, w KeyWrite) {
