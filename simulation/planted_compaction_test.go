@@ -20,7 +20,7 @@ var plantedInCompaction = []bug{
 	},
 	{
 		name:    "a compacted segment is not fsynced",
-		changes: []change{{"wal/compacted_temp.go", "t.sync()\n\tif t.failed != nil {", "if t.failed != nil {"}},
+		changes: []change{{"wal/compacted_temp.go", "if t.sync(); t.failed == nil {", "if t.failed == nil {"}},
 		found:   []string{"manifest-not-durable"}, workloads: "compaction", nodes: "1", length: "2s", faults: "none",
 	},
 	{
