@@ -9,8 +9,9 @@ import (
 )
 
 // pointBytes is the min distance between two points of a sparse index. A lookup reads and discards
-// up to about this much.
-const pointBytes = 16 << 10
+// up to about this much. It is below the 16 KiB of a full batch from Kafka's Java producer, so that each of those
+// has a point.
+const pointBytes = 14 << 10
 
 // sparse locates an entry, an offset or a time within a segment, approximately. It is built while appending or
 // by a scan of the segment, and only its bounds are stored. A lookup returns the last point at or before its
@@ -119,19 +120,25 @@ func (x *sparse) atOffset(first id.Index, offset id.Offset) (at int64, from id.I
 
 // readSize returns how many bytes to read at a position of a segment, to get batches of up to
 // maxBytes. It stops shortly after the last point in range, because the rest of the range may be
-// the start of a large batch that does not fit.
+// the start of a large batch that does not fit. It extends to a point that is near, so that a batch a
+// little above pointBytes takes one read.
 func (x *sparse) readSize(at, segmentSize int64, maxBytes int) int {
 	end := at + min(int64(max(maxBytes, 0)), segmentSize) + pointBytes
 	if end >= segmentSize && len(x.marks) == 0 {
 		return int(segmentSize - at)
 	}
+	limit := segmentSize
 	if i := sort.Search(len(x.marks), func(i int) bool { return x.marks[i].at > at }); i < len(x.marks) {
-		end = min(end, x.marks[i].at) // a run of queue entries is skipped from there
+		limit = x.marks[i].at // a run of queue entries is skipped from there
 	}
+	end = min(end, limit)
 	if i := sort.Search(len(x.points), func(i int) bool { return x.points[i].at > end }); i > 0 {
 		end = min(end, max(x.points[i-1].at, at)+pointBytes)
+		if i < len(x.points) && x.points[i].at <= end+pointBytes/4 {
+			end = x.points[i].at
+		}
 	}
-	return int(min(end, segmentSize) - at)
+	return int(min(end, limit) - at)
 }
 
 // atTime returns the first point with a batch whose largest timestamp is at or after t.

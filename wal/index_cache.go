@@ -5,7 +5,7 @@ import (
 	"unsafe"
 )
 
-// indexCacheBytes holds the sparse indexes of about 6 GiB of closed segments.
+// indexCacheBytes holds the sparse indexes of about 5 GiB of closed segments.
 const indexCacheBytes = 16 << 20
 
 // indexCache limits the memory of the sparse indexes of closed segments, for all logs of a directory.

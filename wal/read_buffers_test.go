@@ -64,6 +64,20 @@ func TestLeaseBatches(t *testing.T) {
 	}
 }
 
+func TestLookupOfFullJavaBatchReadsOnlyThatBatch(t *testing.T) {
+	const batches, size = 20, 16<<10 - 200
+	l, s := newBench(t, Options{SegmentBytes: 1 << 20}).open(), newStory()
+	s.commit(t, l, s.batches(batches, size)...)
+	for i := range id.Offset(batches - 1) {
+		got, buffers, err := l.LeaseBatches(2*i, s.offset, 1)
+		must(t, err)
+		if b := buffers.(*lease).buffers; len(got) != 1 || b.next != nil || len(b.bytes) > 16<<10 {
+			t.Fatalf("batch %d: got %d batches, from a buffer of %d bytes and then %v", i, len(got), len(b.bytes), b.next != nil)
+		}
+		buffers.Release()
+	}
+}
+
 func TestLeasedSmallBatchesAdjoin(t *testing.T) {
 	l, s := newBench(t, Options{SegmentBytes: 1 << 20}).open(), newStory()
 	var all [][]byte
