@@ -56,15 +56,27 @@ func (r *run) withCluster(ctx context.Context, name, binary string, use func(*cl
 	if err := c.Start(ctx, c, brokers); err != nil {
 		return err
 	}
-	if c.kafka, err = kgo.NewClient(kgo.SeedBrokers(c.Seeds...), kgo.DisableClientMetrics(),
-		kgo.MetadataMinAge(10*time.Millisecond)); err != nil {
+	if err := c.dialKafka(); err != nil {
 		return err
 	}
-	defer c.kafka.Close()
+	defer func() { c.kafka.Close() }()
 	if err := c.awaitHealthy(ctx); err != nil {
 		return err
 	}
 	return use(c)
+}
+
+// dialKafka replaces the Kafka client, whose connections do not survive a broker's restart.
+func (c *cluster) dialKafka() error {
+	client, err := kgo.NewClient(kgo.SeedBrokers(c.Seeds...), kgo.DisableClientMetrics(), kgo.MetadataMinAge(10*time.Millisecond))
+	if err != nil {
+		return err
+	}
+	if c.kafka != nil {
+		c.kafka.Close()
+	}
+	c.kafka = client
+	return nil
 }
 
 func (c *cluster) awaitHealthy(ctx context.Context) error {

@@ -67,6 +67,9 @@ func (c *cluster) failOver(ctx context.Context, t topic) (time.Duration, error) 
 	if err := c.StartAgain(ctx, leader); err != nil {
 		return 0, err
 	}
+	if err := c.dialKafka(); err != nil {
+		return 0, err
+	}
 	return took, c.awaitHealthy(ctx)
 }
 

@@ -19,7 +19,7 @@ func (r *run) memoryRow(ctx context.Context) error {
 				if err == nil && indexed {
 					conns, closeAll := c.connect(brokers)
 					defer closeAll()
-					_, err = read{topic: t, keys: r.keys}.measure(ctx, conns, r.requests)
+					_, err = read{topic: t, keys: r.keys}.measure(ctx, conns, r.requests, 0)
 				}
 				r.record(names[indexed], float64(c.PeakRSS())/1e6)
 				return err
