@@ -27,6 +27,10 @@ func (r *Router) Keys(p id.Partition, req keyindex.Request, done func(keyindex.R
 		q.reject(err)
 		return
 	}
+	if r.shared.readmission.rejoining() { // its catalog may still show the era of versions that no longer hold
+		q.reject(errRejoining)
+		return
+	}
 	r.send(p, q)
 }
 

@@ -19,7 +19,7 @@ func keyFrames(p id.Partition) []namedFrame {
 	return []namedFrame{
 		{"request 66", request(keyindex.Request{Op: keyindex.OpRead, From: 1, Until: 2, NewestFirst: true, Limit: 3, MaxBytes: 4})},
 		{"answer 66", head(reqKeyRead).keyResponse(keyindex.Response{
-			Term: 4, Version: 5, Records: records, Current: true, More: true, Resume: 7, NextBytes: 8, Whole: true, ReadBytes: 9,
+			Term: 4, Version: 5, Records: records, Current: true, More: true, Resume: 7, NextBytes: 8, Whole: true, Dense: true, GapEnd: 3, ReadBytes: 9,
 		})},
 		{"request 67", request(keyindex.Request{
 			Op: keyindex.OpAppend, Batch: []byte("batch"), If: keyindex.IfVersion, Version: 5, ID: []byte("x"), Renamed: 6,

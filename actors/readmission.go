@@ -36,9 +36,9 @@ type readmissionState struct {
 
 // Rejoining reports whether the broker runs on an older copy of its data, and its catalog has not
 // skipped the forgotten IDs yet.
-func (n *Node) Rejoining() bool {
-	return n.shared.readmission.active.Load() && !n.shared.readmission.current.Load()
-}
+func (n *Node) Rejoining() bool { return n.shared.readmission.rejoining() }
+
+func (r *readmissionState) rejoining() bool { return r.active.Load() && !r.current.Load() }
 
 // restored returns replica.Options.Restored for a replica that opens now.
 func (s *shared) restored(p id.Partition) func(id.Node) bool {

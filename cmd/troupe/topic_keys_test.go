@@ -118,8 +118,9 @@ func TestIndexOfAnExistingTopic(t *testing.T) {
 		{line: "topic create accounts -p 12 --set cleanup.policy=compact"},
 		{in: "ben:1\nann:2\n", line: "produce accounts --key-delimiter : --partitioner sarama"},
 		{line: "topic describe accounts --output json", out: `"key_index": null`},
-		{line: "topic alter accounts --set key.index=java --dry-run", out: "key.index none (default) java", problems: "only keys that the java partitioner"},
-		{line: "topic alter accounts --set key.index=java"},
+		{line: "topic alter accounts --set key.index=sarama --dry-run", out: "key.index none (default) sarama", problems: "only keys that the sarama partitioner"},
+		{line: "topic alter accounts --set key.index=java", code: cli.ExitFailed, problems: "use --set key.index=sarama, which fits all"},
+		{line: "topic alter accounts --set key.index=java --allow-misplaced"},
 		{line: "topic alter accounts -p 13 --dry-run", code: cli.ExitUsage, problems: "cannot get more partitions"},
 	})
 	awaitMatch(t, describe, `partitioner java, ready, .*\nmisplaced keys: \d records? .*set key.index to the partitioner that wrote them`)
@@ -169,6 +170,9 @@ func startIndexedSource(t *testing.T) (*troupetest.Broker, client.Version) {
 	runKeySteps(t, b, []keyStep{
 		{line: "topic create ev -p 3 --set key.index=sarama"},
 		{in: "a\nb\n", line: "produce ev --key ben --if-new --id one"},
+		{line: "topic create kv --set key.index=java --set cleanup.policy=compact"},
+		{in: "old\nnew\n", line: "produce kv --key ben"},
+		{line: "topic compact kv"},
 	})
 	_, version, err := b.Client(t).ReadNewest(t.Context(), "ev", []byte("ben"))
 	if err != nil {
@@ -183,6 +187,17 @@ func checkIndexedCopy(t *testing.T, b *troupetest.Broker, original client.Versio
 	_, err := b.Client(t).AppendKey(t.Context(), "ev", []byte("ben"), client.AppendOptions{If: client.IfVersion(original)}, &client.Record{})
 	if !errors.As(err, new(*client.ConflictError)) {
 		t.Errorf("an append with a version from the source: %v", err)
+	}
+	repeat := client.AppendOptions{If: client.IfVersion(original), ID: "one"}
+	if got, err := b.Client(t).AppendKey(t.Context(), "ev", []byte("ben"), repeat, &client.Record{}); err != nil || !got.Duplicate {
+		t.Errorf("a repeat of an append that the copy has: %+v, %v", got, err)
+	}
+	repeat.ID = "two"
+	if _, err := b.Client(t).AppendKey(t.Context(), "ev", []byte("ben"), repeat, &client.Record{}); !errors.As(err, new(*client.ConflictError)) {
+		t.Errorf("a repeat of an append that the copy lacks: %v", err)
+	}
+	if h, err := b.Client(t).ReadKey(t.Context(), "kv", []byte("ben"), client.KeyQuery{}); err != nil || len(h.Records) != 1 || h.Complete {
+		t.Errorf("a history that was compacted in the source: %+v, %v", h, err)
 	}
 	runKeySteps(t, b, []keyStep{
 		{line: "topic get ev ben --history --output json", out: `"version": 1, "complete": true`},

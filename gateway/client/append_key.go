@@ -70,7 +70,7 @@ func (e *ConflictError) Unwrap() error { return e.err }
 // is retried only if the append has an ID. If the outcome stays open, the error is [ErrOutcomeUnknown].
 //
 // Error codes: UNKNOWN_TOPIC_OR_PARTITION, TOPIC_NOT_INDEXED, BATCH_TOO_LARGE, and MISPLACED_KEYS if it is
-// unknown whether the key is new.
+// unknown whether the key or the ID is new.
 func (c *Client) AppendKey(ctx context.Context, topic string, key []byte, options AppendOptions, records ...*Record) (Appended, error) {
 	call := keyAppend{client: c, action: "append to a key of topic " + topic, key: key, hasID: options.ID != ""}
 	data, err := c.buildKeyBatch(key, options, records)
@@ -145,13 +145,17 @@ func (a *keyAppend) sendWithRetry(ctx context.Context) (Appended, error) {
 	c := a.client
 	for attempt := 0; ; attempt++ {
 		req, resp := a.req, new(protocol.AppendKeyResponse)
-		req.TopicID = a.expected.topic
+		req.TopicID, req.Era = a.expected.topic, a.expected.era
 		origin, err := c.requestByKey(ctx, forProduce, req.Topic, a.key, a.expected, &req, resp)
 		if err == nil {
 			if origin.topic != resp.TopicID {
 				c.topics.refresh(req.Topic)
 			}
-			return Appended{resp.Partition, keyOrigin{origin.cluster, resp.TopicID}.at(resp.Version), resp.Duplicate}, nil
+			return Appended{resp.Partition, keyOrigin{origin.cluster, resp.TopicID, resp.Era}.at(resp.Version), resp.Duplicate}, nil
+		}
+		if a.isForeign(err) && a.hasID && !a.maybeAppended { // this topic may be a copy that has the append
+			a.expected, a.req.IfNew, a.req.IfVersion = keyOrigin{}, false, protocol.UnusedVersion
+			continue
 		}
 		mayRetry := retryIfNotDone(err)
 		if mayHaveHappened(err) {
@@ -171,17 +175,24 @@ func (a *keyAppend) sendWithRetry(ctx context.Context) (Appended, error) {
 	}
 }
 
+// isForeign reports whether err says that the condition's version is from another topic.
+func (a *keyAppend) isForeign(err error) bool {
+	return errors.Is(err, protocol.CodeTopicRecreated) && a.expected.topic != 0
+}
+
 // failure returns the error of a call whose last attempt has ended with err.
 func (a *keyAppend) failure(err error, origin keyOrigin) error {
 	brokerErr, _ := errors.AsType[*protocol.Error](err)
 	switch {
-	case errors.Is(err, protocol.CodeVersionMismatch): // the ID of an earlier attempt would have been found
+	case errors.Is(err, protocol.CodeVersionMismatch) && a.req.IfVersion != protocol.UnusedVersion:
+		// The ID of an earlier attempt would have been found.
+		origin.era = brokerErr.Details.Era
 		return &ConflictError{Current: origin.at(brokerErr.Details.Version), err: wrapError(a.action, err)}
-	case a.maybeAppended:
+	case a.maybeAppended && a.req.IfVersion != protocol.UnusedVersion:
 		return unknownOutcome(a.action, err)
-	case errors.Is(err, protocol.CodeTopicRecreated) && a.expected.topic != 0:
+	case a.isForeign(err) || errors.Is(err, protocol.CodeVersionMismatch):
 		mismatch := protocol.NewError(protocol.CodeVersionMismatch,
-			"nothing was written, because the version is from another topic of this name; read the key again")
+			"nothing was written, because the version is from another topic of this name, or from before a restore; read the key again")
 		mismatch.Details.Version = NoOffset
 		return &ConflictError{err: wrapError(a.action, mismatch)}
 	case brokerErr == nil && !permanent(err) && !errors.Is(err, ErrClosed):

@@ -100,7 +100,7 @@ func (c *Client) requestByKey(ctx context.Context, p purpose, name string, key [
 	}
 	err = c.cluster.requestOn(ctx, conn, req, resp)
 	if t == nil {
-		return keyOrigin{conn.hello.Cluster, expected.topic}, err
+		return keyOrigin{conn.hello.Cluster, expected.topic, expected.era}, err
 	}
 	// Any broker forwards these requests, so a response does not reveal that the leader's address is wrong.
 	if topicIsGone(err) || errors.Is(err, errLost) || address != conn.address && t.metadataAge() > leaderRefreshInterval {
@@ -109,7 +109,7 @@ func (c *Client) requestByKey(ctx context.Context, p purpose, name string, key [
 		c.topics.noteLeader(t, partition, 0, err)
 	}
 	if expected.topic == 0 {
-		expected = keyOrigin{conn.hello.Cluster, t.id}
+		expected = keyOrigin{cluster: conn.hello.Cluster, topic: t.id}
 	}
 	return expected, err
 }

@@ -8,7 +8,7 @@ import (
 
 // A Version is the state of a key in an indexed topic: the offset of the key's last record, or the fact
 // that it has none. It also identifies the topic and its cluster, so it matches nothing in a topic that
-// was deleted and recreated. Versions are comparable, and can be stored as text or JSON.
+// was recreated or restored. Versions are comparable, and can be stored as text or JSON.
 //
 // The zero Version is unknown. It differs from VersionAt(0).
 type Version struct {
@@ -21,6 +21,7 @@ type Version struct {
 type keyOrigin struct {
 	cluster id.Cluster
 	topic   id.TopicID
+	era     uint64
 }
 
 // VersionAt returns the version of a key whose last record has the given offset, or that has no record
@@ -56,7 +57,7 @@ func (v Version) MarshalText() ([]byte, error) {
 	if !v.known {
 		return []byte{}, nil
 	}
-	return fmt.Appendf(nil, "%d@%x.%x", int64(v.offset), uint64(v.origin.cluster), uint64(v.origin.topic)), nil
+	return fmt.Appendf(nil, "%d@%x.%x.%x", int64(v.offset), uint64(v.origin.cluster), uint64(v.origin.topic), v.origin.era), nil
 }
 
 // UnmarshalText decodes the result of [Version.MarshalText].
@@ -64,9 +65,9 @@ func (v *Version) UnmarshalText(text []byte) error {
 	var parsed Version
 	if len(text) > 0 {
 		var offset int64
-		var cluster, topic uint64
-		_, _ = fmt.Sscanf(string(text), "%d@%x.%x", &offset, &cluster, &topic) // the comparison below finds any error
-		parsed = keyOrigin{id.Cluster(cluster), id.TopicID(topic)}.at(Offset(offset))
+		var cluster, topic, era uint64
+		_, _ = fmt.Sscanf(string(text), "%d@%x.%x.%x", &offset, &cluster, &topic, &era) // the comparison below finds any error
+		parsed = keyOrigin{id.Cluster(cluster), id.TopicID(topic), era}.at(Offset(offset))
 	}
 	if canonical, _ := parsed.MarshalText(); string(canonical) != string(text) {
 		return fmt.Errorf("client: invalid version %.64q", text)

@@ -75,14 +75,8 @@ func (c *Client) lookupInIndex(ctx context.Context, topic string, key []byte, pa
 		return nil, false
 	}
 	page, origin, err := c.readKeyOnce(ctx, topic, key, KeyQuery{NewestFirst: true, Limit: 1})
-	if err != nil || page.Misplaced > 0 || len(partitions) > 0 && !slices.Equal(partitions, []int32{page.Partition}) {
+	if err != nil || page.Misplaced > 0 || page.Lost || len(partitions) > 0 && !slices.Equal(partitions, []int32{page.Partition}) {
 		return nil, false
-	}
-	if !page.Complete { // usually because of compaction or retention
-		described, err := c.DescribePartitions(ctx, topic, page.Partition)
-		if err != nil || len(described.Partitions) != 1 || !described.Partitions[0].Ready || len(described.Partitions[0].Gaps) > 0 {
-			return nil, false
-		}
 	}
 	var h KeyHistory
 	h.add(topic, page, origin)

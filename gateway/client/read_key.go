@@ -32,6 +32,9 @@ type KeyHistory struct {
 	// Complete is false if retention, a trim, compaction or a loss of data may have removed records of
 	// the key after the query's After, or if Misplaced is not 0.
 	Complete bool
+	// Lost reports that a recovery, a repair or a failover has left a gap after Version, so the key may have had
+	// newer records.
+	Lost bool
 	// Misplaced is the number of the topic's records that no read by key finds, because they were written
 	// before the topic was indexed, to other partitions than their keys belong in.
 	Misplaced int64
@@ -87,7 +90,8 @@ func (c *Client) ReadKey(ctx context.Context, topic string, key []byte, query Ke
 
 // ReadNewest returns the newest record of a key and the key's version. The record is nil if the key has
 // none, and its Value is nil if it is a tombstone. It is [Client.ReadKey] with NewestFirst and a Limit of 1,
-// except that a tombstone also fails with MISPLACED_KEYS if another partition may have a value.
+// except that a tombstone also fails with MISPLACED_KEYS if another partition may have a value. It does not
+// report [KeyHistory.Lost].
 func (c *Client) ReadNewest(ctx context.Context, topic string, key []byte) (*Record, Version, error) {
 	h, err := c.ReadKey(ctx, topic, key, KeyQuery{NewestFirst: true, Limit: 1})
 	switch {
@@ -124,7 +128,7 @@ func (h *KeyHistory) add(topic string, page *protocol.ReadKeyResponse, origin ke
 		h.Records = append(h.Records, record)
 	}
 	if page.Current {
-		h.Version = origin.at(page.Version)
+		h.Version, h.Lost = origin.at(page.Version), page.Lost
 	}
 	h.Complete, h.Misplaced = h.Complete && page.Complete, max(h.Misplaced, page.Misplaced)
 }
@@ -155,7 +159,8 @@ func (c *Client) readKeyWithRetry(ctx context.Context, action, topic string, key
 func (c *Client) readKeyOnce(ctx context.Context, topic string, key []byte, q KeyQuery) (*protocol.ReadKeyResponse, keyOrigin, error) {
 	expected, resp := cmp.Or(q.After.origin, q.Before.origin), new(protocol.ReadKeyResponse)
 	origin, err := c.requestByKey(ctx, forCalls, topic, key, expected, &protocol.ReadKeyRequest{
-		Topic: topic, TopicID: expected.topic, Key: append([]byte{}, key...), After: q.After.Offset(), Before: q.Before.Offset(),
+		Topic: topic, TopicID: expected.topic, Era: expected.era, Key: append([]byte{}, key...),
+		After: q.After.Offset(), Before: q.Before.Offset(),
 		NewestFirst: q.NewestFirst, Limit: int32(min(q.Limit, protocol.MaxKeyRecords)),
 	}, resp)
 	switch {
@@ -166,5 +171,5 @@ func (c *Client) readKeyOnce(ctx context.Context, topic string, key []byte, q Ke
 	case origin.topic != resp.TopicID:
 		c.topics.refresh(topic)
 	}
-	return resp, keyOrigin{origin.cluster, resp.TopicID}, nil
+	return resp, keyOrigin{origin.cluster, resp.TopicID, resp.Era}, nil
 }

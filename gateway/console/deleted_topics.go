@@ -90,7 +90,7 @@ func (v *visit) changeDeletedTopic() error {
 	}
 	from, to := v.broker.Catalog().Topic(id.Topic(resp.Replaced)), v.broker.Catalog().Topics.At(resp.TopicID)
 	copying := loss.Copy{
-		From: resp.Replaced, To: resp.Topic, Compacted: to == nil || to.Compacted(),
+		From: resp.Replaced, To: resp.Topic, Compacted: to == nil || to.Compacted(), Indexed: to != nil && to.Indexed(),
 		SameCount: from != nil && to != nil && len(from.Partitions) == len(to.Partitions),
 		Advice:    resp.Advice, Connection: v.brokerFlag(),
 	}

@@ -28,3 +28,6 @@ func (s CatalogView) ResolveIndexed(name string, topic id.TopicID) (*catalog.Top
 	return nil, fmt.Errorf("the topic has no index by key; to add one, run `troupe topic alter %s --set %s=java`, or "+
 		"with librdkafka or sarama if such producers write to it: %w", t.Name, catalog.KeyIndex, ErrNotIndexed)
 }
+
+// KeyEra returns the value of protocol.ReadKeyResponse.Era.
+func KeyEra(s *catalog.State) uint64 { return s.Era() + 1 }

@@ -19,7 +19,8 @@ var appendKeyAPI = api{
 	number: protocol.APIAppendKey, ordering: appending,
 	needs: access.Needs{Topic: catalog.OperationWrite}, run: by((*Session).appendKey),
 	knows: knowing(func(seen exchange.CatalogView, r *protocol.AppendKeyRequest) bool {
-		return seen.KnowsIndex(r.Topic, r.TopicID) && (!r.DeleteKey || seen.Topic(id.Topic(r.Topic)).Compacted())
+		return seen.KnowsIndex(r.Topic, r.TopicID) && r.Era <= exchange.KeyEra(seen.State) &&
+			(!r.DeleteKey || seen.Topic(id.Topic(r.Topic)).Compacted())
 	}),
 }
 
@@ -30,6 +31,7 @@ type keyAppend struct {
 	topic     *catalog.Topic
 	partition id.Partition
 	req       keyindex.Request
+	era       uint64
 }
 
 // appendKey checks a batch of one key, and hands it to the leader of the key's partition.
@@ -71,6 +73,9 @@ func (k *keyAppend) admit(seen exchange.CatalogView) (next *exchange.Append, err
 	}
 	if k.req.If != keyindex.Always || k.req.ID != nil { // the outcome tells about the key's records
 		if err := s.identity.Require(seen.Security, catalog.OperationRead, catalog.ResourceTopic, r.Topic); err != nil {
+			return nil, err
+		}
+		if err := k.quota.AdmitFetch(); err != nil {
 			return nil, err
 		}
 	}
@@ -140,20 +145,23 @@ func (k *keyAppend) inspect(admission *exchange.Admission) error {
 	return nil
 }
 
-// send sends the batch. A key counts as new only in a topic without misplaced keys.
+// send sends the batch. A key or an ID counts as new only in a topic without misplaced keys.
 func (k *keyAppend) send(checked []byte, err error) {
 	s := k.session
 	send := func(misplaced int64, err error) {
-		switch {
+		var refusal *protocol.Error
+		switch k.era, refusal = s.checkEra(k.message.Era); {
 		case err != nil:
 			k.fail(err)
+		case refusal != nil:
+			k.reject(refusal)
 		case misplaced > 0:
 			k.fail(protocol.MisplacedKeysError(k.message.Topic, misplaced))
 		default:
 			s.broker.Keys(k.partition, k.req, k.received)
 		}
 	}
-	if k.req.Batch = checked; err == nil && k.req.If == keyindex.IfNew {
+	if k.req.Batch = checked; err == nil && (k.req.If == keyindex.IfNew || k.req.ID != nil) {
 		s.shared.Placements.Count(s.broker, k.topic, send)
 	} else {
 		send(0, err)
@@ -172,18 +180,20 @@ func (k *keyAppend) received(a keyindex.Response) {
 		k.reject(s.clientError(subjectPartition(topic, k.partition.Number), a.Err))
 		return
 	case a.Conflict:
-		k.reject(versionMismatch(&k.req, a.Version))
+		k.reject(versionMismatch(&k.req, a.Version, k.era))
 		return
 	case appended:
 		tally := s.activity.Writes(s.broker.Now().Elapsed)
 		tally.AddBatches(k.topic.ID, k.req.Batch)
 		tally.Flush()
 	}
-	resp := &protocol.AppendKeyResponse{TopicID: k.topic.ID, Partition: k.partition.Number, Version: a.Version, Duplicate: a.Duplicate}
+	resp := &protocol.AppendKeyResponse{
+		TopicID: k.topic.ID, Era: k.era, Partition: k.partition.Number, Version: a.Version, Duplicate: a.Duplicate,
+	}
 	k.call.send(&response{call: k.call, message: resp, brief: true})
 }
 
-func versionMismatch(q *keyindex.Request, version id.Offset) *protocol.Error {
+func versionMismatch(q *keyindex.Request, version id.Offset, era uint64) *protocol.Error {
 	reason := fmt.Sprintf("the key has version %d and not %d", version, q.Version)
 	if q.If == keyindex.IfNew {
 		reason = fmt.Sprintf("the key already exists, with version %d", version)
@@ -191,6 +201,6 @@ func versionMismatch(q *keyindex.Request, version id.Offset) *protocol.Error {
 		reason = fmt.Sprintf("the key has no records, and not version %d", q.Version)
 	}
 	e := protocol.NewError(protocol.CodeVersionMismatch, "nothing was written, because %s", reason)
-	e.Details.Version = version
+	e.Details.Version, e.Details.Era = version, era
 	return e
 }

@@ -133,7 +133,7 @@ func (s *Session) batchError(topic string, number int32, err error) *protocol.Er
 // admit checks a batch, or builds it from single records, and returns it. Errors are sentinels of partitions and batch, or a *protocol.Error.
 func admit(admission *exchange.Admission, seen exchange.CatalogView, topic *catalog.Topic, r *protocol.ProduceRequest,
 	req *protocol.ProducePartition) ([]byte, error) {
-	if r.DeleteKey && topic.MayMisplaceKeys() { // only a tombstone in its partition can erase a misplaced value
+	if r.DeleteKey && topic.Compacted() && topic.MayMisplaceKeys() { // only a tombstone in its partition can erase a misplaced value
 		admission.Limits.Placement = batch.Placement{}
 	}
 	if err := seen.Serves(topic, req.Partition); err != nil {

@@ -23,7 +23,7 @@ var readKeyAPI = api{
 	number: protocol.APIReadKey, ordering: afterAppends,
 	needs: access.Needs{Topic: catalog.OperationRead}, run: by((*Session).readKey),
 	knows: knowing(func(seen exchange.CatalogView, r *protocol.ReadKeyRequest) bool {
-		return seen.KnowsIndex(r.Topic, r.TopicID)
+		return seen.KnowsIndex(r.Topic, r.TopicID) && r.Era <= exchange.KeyEra(seen.State)
 	}),
 	size: sized(func(*Session, *protocol.ReadKeyRequest, *catalog.State) int { return pageCopies * firstPageBytes }),
 }
@@ -46,6 +46,15 @@ var describeKeyIndexAPI = api{
 
 var errEmptyKey = protocol.NewError(protocol.CodeInvalidRequest, "the key is missing or empty, and such keys are not indexed")
 
+// checkEra returns the present era, or an error if a request names another one.
+func (s *Session) checkEra(named uint64) (uint64, *protocol.Error) {
+	era := exchange.KeyEra(s.broker.Catalog())
+	if named != 0 && named != era {
+		return 0, protocol.NewError(protocol.CodeTopicRecreated, "the version is from before a restore of the brokers' disks")
+	}
+	return era, nil
+}
+
 // keyRead is a ReadKey request in progress.
 type keyRead struct {
 	call
@@ -53,6 +62,7 @@ type keyRead struct {
 	partition id.Partition
 	req       keyindex.Request
 	misplaced int64
+	era       uint64
 }
 
 // readKey reads a page of a key's records.
@@ -80,6 +90,11 @@ func (s *Session) readKey(c call, r *protocol.ReadKeyRequest, seen exchange.Cata
 	s.shared.Placements.Count(s.broker, topic, func(misplaced int64, err error) {
 		if k.misplaced = misplaced; err != nil {
 			c.reject(s.readError(subject(r.Topic), err))
+			return
+		}
+		var refusal *protocol.Error
+		if k.era, refusal = s.checkEra(r.Era); refusal != nil {
+			c.reject(refusal)
 			return
 		}
 		s.broker.Keys(k.partition, k.req, k.received)
@@ -116,9 +131,11 @@ func (k *keyRead) received(a keyindex.Response) {
 }
 
 func (k *keyRead) page(a *keyindex.Response) (protocol.Message, *protocol.Error) {
+	whole := a.Whole && (a.Dense || k.topic.Restore.Phase == catalog.NotRestored)
 	resp := &protocol.ReadKeyResponse{
 		TopicID: k.topic.ID, Partition: k.partition.Number, Records: encodeRecords(a.Records), Next: protocol.NoOffset, More: a.More,
-		Current: a.Current, Version: a.Version, Complete: a.Whole && k.misplaced == 0, Misplaced: k.misplaced,
+		Current: a.Current, Version: a.Version, Complete: whole && k.misplaced == 0, Misplaced: k.misplaced,
+		Era: k.era, Lost: a.Current && a.GapEnd > a.Version+1,
 	}
 	if a.More && k.req.NewestFirst {
 		resp.Next = a.Resume

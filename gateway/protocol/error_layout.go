@@ -33,8 +33,9 @@ func (w *writer) error(e *Error) {
 		w.putStr("gateway", e.Details.Gateway)
 		w.putUint("term", uint64(e.Details.Term))
 	case detailsVersion:
-		w.fields(1)
+		w.fields(2)
 		w.putInt("version", int64(e.Details.Version))
+		w.putUint("era", e.Details.Era)
 	case detailsStore:
 		if !e.Details.ObjectStore {
 			w.fields(0)
@@ -96,6 +97,8 @@ func (r *reader) error() *Error {
 				e.Details.LatestTime = r.timestamp()
 			case "version":
 				e.Details.Version = r.offset()
+			case "era":
+				e.Details.Era = r.uint(math.MaxUint64)
 			case "object_store":
 				e.Details.ObjectStore = r.bool()
 			case "missing_key":

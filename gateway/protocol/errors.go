@@ -373,7 +373,7 @@ var kinds = []ErrorKind{
 		"The condition of an append by key does not hold. The details have the key's version, or -1 if it has no record.",
 		detailsVersion},
 	{CodeMisplacedKeys, "MISPLACED_KEYS", false, NotDone,
-		"It is unknown whether the key is new, because older records of the topic are not in the partitions of their keys.",
+		"It is unknown whether the key or the ID is new, because older records of the topic are not in the partitions of their keys.",
 		detailsNone},
 }
 
@@ -426,8 +426,9 @@ type Details struct {
 	MissingKey bool
 	// ObjectStore is set if tiered records cannot be read, because the object store is slow or failing.
 	ObjectStore bool
-	// Version is that of a key, or NoOffset if it has no record.
+	// Version is that of a key, or NoOffset if it has no record. Era is as in ReadKeyResponse.
 	Version id.Offset
+	Era     uint64
 }
 
 // maxMessageBytes bounds an error's message. A message may quote a client's input, which must not

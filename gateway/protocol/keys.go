@@ -23,6 +23,7 @@ const IDHeader = "troupe.id"
 type ReadKeyRequest struct {
 	Topic   string
 	TopicID id.TopicID // expected topic id, or 0 for any
+	Era     uint64     // of the response that the offsets are from, or 0 for any
 	Key     []byte
 	// The records lie between the offsets After and Before, without either. NoOffset sets no bound.
 	After, Before id.Offset
@@ -32,7 +33,9 @@ type ReadKeyRequest struct {
 
 // ReadKeyResponse is a page of a key's committed records.
 type ReadKeyResponse struct {
-	TopicID   id.TopicID
+	TopicID id.TopicID
+	// Era changes when a restore from disk snapshots lets offsets repeat. It is never 0.
+	Era       uint64
 	Partition int32
 	Records   Records
 	// Next is the After of the next page, or its Before if the newest come first. It is valid if More is set.
@@ -44,6 +47,8 @@ type ReadKeyResponse struct {
 	Version id.Offset
 	// Complete is set if the topic has lost no record after After to a trim, a gap or compaction, and none is misplaced.
 	Complete bool
+	// Lost is set with Current if the partition has a gap after Version, which may have had newer records of the key.
+	Lost bool
 	// Misplaced counts the topic's records that no read finds, because their keys belong in other partitions.
 	Misplaced int64
 }
@@ -53,6 +58,7 @@ type ReadKeyResponse struct {
 type AppendKeyRequest struct {
 	Topic   string
 	TopicID id.TopicID // expected topic id, or 0 for any
+	Era     uint64     // of the response that the offsets are from, or 0 for any
 	// Batch is a whole RecordBatch v2 without a producer id. All its records have the same key, which is not empty.
 	Batch []byte
 	// IfVersion, unless it is NoOffset, must be the offset of the key's last record.
@@ -66,6 +72,7 @@ type AppendKeyRequest struct {
 // AppendKeyResponse reports a successful append.
 type AppendKeyResponse struct {
 	TopicID   id.TopicID
+	Era       uint64 // as in ReadKeyResponse
 	Partition int32
 	Version   id.Offset // the offset of the batch's last record
 	Duplicate bool      // an earlier request with the same ID has appended its batch, which ends at Version
@@ -113,6 +120,7 @@ func (m *ReadKeyRequest) layout() []field {
 	return []field{
 		textField("topic", &m.Topic).required(),
 		topicIDField(&m.TopicID),
+		uintField("era", &m.Era),
 		valueField("key", &m.Key, (*writer).copied, (*reader).text).required(),
 		rangeField("after", &m.After, int64(NoOffset), math.MaxInt64-1),
 		rangeField("before", &m.Before, int64(NoOffset), math.MaxInt64-1),
@@ -128,6 +136,7 @@ func (m *ReadKeyRequest) decode(r *reader) { readStruct(r, m) }
 func (m *ReadKeyResponse) layout() []field {
 	return []field{
 		topicIDField(&m.TopicID),
+		uintField("era", &m.Era),
 		intField("partition", &m.Partition, 0),
 		valueField("records", &m.Records, (*writer).records, (*reader).records),
 		offsetField("next", &m.Next),
@@ -135,6 +144,7 @@ func (m *ReadKeyResponse) layout() []field {
 		boolField("current", &m.Current),
 		offsetField("version", &m.Version),
 		boolField("complete", &m.Complete),
+		boolField("lost", &m.Lost),
 		intField("misplaced", &m.Misplaced, 0),
 	}
 }
@@ -147,6 +157,7 @@ func (m *AppendKeyRequest) layout() []field {
 	return []field{
 		textField("topic", &m.Topic).required(),
 		topicIDField(&m.TopicID),
+		uintField("era", &m.Era),
 		valueField("batch", &m.Batch, (*writer).bin, (*reader).bin).required(),
 		offsetField("if_version", &m.IfVersion),
 		boolField("if_new", &m.IfNew),
@@ -160,8 +171,8 @@ func (m *AppendKeyRequest) decode(r *reader) { readStruct(r, m) }
 
 func (m *AppendKeyResponse) layout() []field {
 	return []field{
-		topicIDField(&m.TopicID), intField("partition", &m.Partition, 0), offsetField("version", &m.Version),
-		boolField("duplicate", &m.Duplicate),
+		topicIDField(&m.TopicID), uintField("era", &m.Era), intField("partition", &m.Partition, 0),
+		offsetField("version", &m.Version), boolField("duplicate", &m.Duplicate),
 	}
 }
 
@@ -189,6 +200,9 @@ func (m *KeyIndexPartition) layout() []field {
 		intField("misplaced", &m.Misplaced, 0),
 	}
 }
+
+// UnusedVersion is a version that no key has. An append with it only finds out whether its ID is a duplicate.
+const UnusedVersion id.Offset = math.MaxInt64
 
 // MisplacedKeysError returns the error that replaces "the key has no record" while a topic has misplaced keys.
 func MisplacedKeysError(topic string, misplaced int64) *Error {

@@ -26,6 +26,7 @@ type failure struct {
 
 	EndOffset *id.Offset `json:"end_offset,omitempty"` // after a failed condition
 	Version   *id.Offset `json:"version,omitempty"`    // of a key, after a failed condition
+	Complete  *bool      `json:"complete,omitempty"`   // false if a missing key may have been lost
 	Resume    string     `json:"resume,omitempty"`     // a value for from that accepts the loss of records
 	Offsets   any        `json:"offsets,omitempty"`    // the result of each record of a write
 	Acks      any        `json:"acks,omitempty"`       // the result of each acknowledgement

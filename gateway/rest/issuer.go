@@ -5,7 +5,6 @@ import (
 	"strings"
 
 	"troupe/gateway/protocol"
-	"troupe/partitions/catalog"
 	"troupe/partitions/id"
 )
 
@@ -18,19 +17,6 @@ import (
 type issuer struct {
 	cluster id.Cluster
 	era     uint64
-}
-
-// eraTopics is the number of topic IDs in an era. Once a broker has been readmitted, creating that many
-// topics also starts a new era. That rejects valid cursors, but accepts no invalid one.
-const eraTopics = 1 << 20
-
-// eraOf returns a number that changes with each readmission, which skips a random number of topic IDs. A
-// recovery of the catalog does that too.
-func eraOf(s *catalog.State) uint64 {
-	if next := uint64(s.NextTopic); next >= catalog.MinSkippedIDs {
-		return next / eraTopics
-	}
-	return 0
 }
 
 // awaitEra waits until this broker knows the era. After a readmission, its partitions without other replicas

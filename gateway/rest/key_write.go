@@ -42,6 +42,7 @@ type keyWrite struct {
 	key, id []byte
 	req     protocol.AppendKeyRequest
 	era     uint64
+	foreign bool // the ETag is, so the append can only turn out to be a duplicate
 }
 
 // appendKey serves POST /v1/topics/T/keys/K/records.
@@ -82,7 +83,7 @@ func (c *call) beginKeyWrite() (k *keyWrite, err error) {
 	if err := c.awaitEra(); err != nil {
 		return nil, err
 	}
-	k.req, k.era = protocol.AppendKeyRequest{Topic: c.name, TopicID: k.topic.ID, IfVersion: protocol.NoOffset}, eraOf(c.Broker.Catalog())
+	k.req, k.era = protocol.AppendKeyRequest{Topic: c.name, TopicID: k.topic.ID, IfVersion: protocol.NoOffset}, c.Broker.Catalog().Era()
 	return k, k.parseCondition()
 }
 
@@ -119,9 +120,13 @@ func (k *keyWrite) parseCondition() error {
 	return k.checkIssuer(&at)
 }
 
-// checkIssuer fails the condition of an ETag whose offset may stand for another record here.
+// checkIssuer fails the condition of an ETag whose offset may stand for another record here. An ID is still looked
+// up, because the topic may be a copy that has the append.
 func (k *keyWrite) checkIssuer(at *cursor) (err error) {
-	current := func() bool { return at.issuer == issuer{k.cluster(), k.era} && at.topic == k.topic.ID }
+	current := func() bool {
+		return at.issuer == issuer{k.cluster(), k.era} && at.topic == k.topic.ID &&
+			(!k.topic.Indexed() || at.partitions[0] == k.topic.KeyPlacement().Partition(k.key))
+	}
 	if current() {
 		return nil
 	}
@@ -131,11 +136,19 @@ func (k *keyWrite) checkIssuer(at *cursor) (err error) {
 	if k.topic, err = k.findTopic(catalog.OperationWrite, 0, 0); err != nil {
 		return err
 	}
-	if k.req.TopicID, k.era = k.topic.ID, eraOf(k.Broker.Catalog()); current() {
+	if k.req.TopicID, k.era = k.topic.ID, k.Broker.Catalog().Era(); current() {
 		return nil
 	}
+	if k.id == nil {
+		return errForeignETag()
+	}
+	k.foreign, k.req.IfVersion = true, protocol.UnusedVersion
+	return nil
+}
+
+func errForeignETag() *failure {
 	return failf(http.StatusPreconditionFailed, protocol.CodeVersionMismatch.Error(), "nothing was written, because the "+
-		"ETag is from another topic or cluster, or from before a restore; read the key again")
+		"ETag is from another topic, partition or cluster, or from before a restore; read the key again")
 }
 
 // complete gives every record the key, and the last one the ID.
@@ -205,6 +218,8 @@ func (k *keyWrite) attempt(resp *protocol.AppendKeyResponse) error {
 func (k *keyWrite) keyFailure(err error, unknown bool) *failure {
 	e, f := writeError(err), failureOf(err)
 	switch {
+	case e.Code == protocol.CodeVersionMismatch && k.foreign:
+		return errForeignETag()
 	case e.Code == protocol.CodeVersionMismatch: // the ID of an earlier attempt would have been found
 		if e.Details.Version != protocol.NoOffset {
 			f.Version = &e.Details.Version

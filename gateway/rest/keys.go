@@ -58,7 +58,7 @@ func (c *call) readKey(req protocol.ReadKeyRequest) (*protocol.ReadKeyResponse, 
 		if err := c.awaitQuota(); err != nil {
 			return err
 		}
-		era = eraOf(c.Broker.Catalog()) // before the read: an ETag with an earlier era is merely refused
+		era = c.Broker.Catalog().Era() // before the read: an ETag with an earlier era is merely refused
 		return c.session.RequestAndHold(c.r.Context(), &req, resp)
 	})
 	if err == nil {
@@ -95,7 +95,7 @@ func (c *call) getKey() error {
 			return nil
 		}
 		members := `"version":` + strconv.FormatInt(int64(r.Offset), 10) + ","
-		if resp.Misplaced > 0 {
+		if resp.Misplaced > 0 || resp.Lost {
 			members += `"complete":false,`
 		}
 		return c.appendRecord(members, r)
@@ -108,10 +108,15 @@ func (c *call) getKey() error {
 	case resp.Misplaced > 0:
 		delete(c.w.Header(), "ETag")
 		return protocol.MisplacedKeysError(c.name, resp.Misplaced)
-	case resp.Version != protocol.NoOffset:
-		return failf(http.StatusNotFound, "UNKNOWN_KEY", "the key was deleted from %s at offset %d", c.subject(), resp.Version)
 	}
-	return failf(http.StatusNotFound, "UNKNOWN_KEY", "%s has no record with this key", c.subject())
+	f := failf(http.StatusNotFound, "UNKNOWN_KEY", "%s has no record with this key", c.subject())
+	if resp.Version != protocol.NoOffset {
+		f = failf(http.StatusNotFound, "UNKNOWN_KEY", "the key was deleted from %s at offset %d", c.subject(), resp.Version)
+	}
+	if resp.Lost {
+		f.Complete, f.Message = new(false), f.Message+", but its partition has lost records in a recovery, a repair or a failover"
+	}
+	return f
 }
 
 // endBody writes the rest of a successful response.

@@ -74,8 +74,17 @@ func TestConditionsAndIDs(t *testing.T) {
 	current := p.etag(getKey+"a%2Fb", "")
 	check(t, native.DeleteTopic(t.Context(), "e"))
 	createIndexed(t, native, 3)
-	p.want(200, `"version":2`, postKey+"a%2Fb"+lineFormat, "1\n2\n3")
+	p.want(200, `"version":2`, postKey+"a%2Fb"+lineFormat, "1\n2\n3", "Idempotency-Key: copied")
 	p.want(412, "another topic", postKey+"a%2Fb/records", "x", "If-Match: "+current)
+	p.want(412, "another topic", postKey+"a%2Fb/records", "x", "If-Match: "+current, "Idempotency-Key: new")
+	p.want(200, `"version":2,"duplicate":true`, postKey+"a%2Fb/records", "x", "If-Match: "+current, "Idempotency-Key: copied")
+}
+
+func TestAnETagBelongsToItsPartition(t *testing.T) {
+	p, _ := startIndexed(t, 6)
+	other := p.etag(postKey+"ann/records", "x")
+	p.want(200, `"version":0`, postKey+"carl/records", "x")
+	p.want(412, "another topic", postKey+"carl/records", "x", "If-Match: "+other)
 }
 
 func TestRefusedRequestsByKey(t *testing.T) {
@@ -171,6 +180,7 @@ func TestAnIndexForExistingRecords(t *testing.T) {
 	set("java")
 	p.want(409, "MISPLACED_KEYS", "GET /v1/topics/t/keys/eve", "")
 	p.want(409, "MISPLACED_KEYS", "POST /v1/topics/t/keys/ann/records", "x", ifNew)
+	p.want(409, "MISPLACED_KEYS", "POST /v1/topics/t/keys/ann/records", "x", "Idempotency-Key: x")
 	p.want(200, `"complete":false`, "GET /v1/topics/t/keys/ann/records", "")
 	set("librdkafka")
 	p.want(404, "UNKNOWN_KEY", "GET /v1/topics/t/keys/eve", "")
@@ -179,6 +189,25 @@ func TestAnIndexForExistingRecords(t *testing.T) {
 	if page := decode[keyPage](t, p.want(200, "", "GET /v1/topics/t/keys/ann/records", "")); len(page.Records) != 2 || !page.Complete {
 		t.Errorf("got %+v", page)
 	}
+}
+
+// gapBroker reports a gap that ends at offset 2.
+type gapBroker struct{ exchange.Broker }
+
+func (b gapBroker) Keys(p id.Partition, q keyindex.Request, done func(keyindex.Response)) {
+	b.Broker.Keys(p, q, func(a keyindex.Response) { a.GapEnd = 2; done(a) })
+}
+
+func TestAGapMayHideTheNewestRecord(t *testing.T) {
+	t.Parallel()
+	b := troupetest.Start(t)
+	p := listen(t, gapBroker{b.Inside()})
+	createIndexed(t, b.Client(t), 1)
+	p.want(200, "", postKey+"before/records", "x")
+	p.want(200, "", postKey+"after"+lineFormat, "x\ny")
+	p.want(200, `"version":0,"complete":false`, getKey+"before", "")
+	p.want(200, `"version":2,"topic"`, getKey+"after", "")
+	p.want(404, `"complete":false`, getKey+"missing", "")
 }
 
 // forgetfulBroker loses the responses to some appends by key.
@@ -259,6 +288,11 @@ func TestRequestsByKeyWaitForTransactions(t *testing.T) {
 				if a := <-done; a.Err == nil || !strings.Contains(a.Err.Error(), "a transaction is open") {
 					t.Errorf("during a transaction: %+v", a)
 				}
+				q.Op, q.AwaitTransactions = keyindex.OpDescribe, true
+				b.Inside().Keys(id.Partition{Topic: topic.ID}, q, func(a keyindex.Response) { go func() { done <- a }() })
+				if a := <-done; a.Missing == 0 {
+					t.Errorf("a count during a transaction: %+v", a)
+				}
 			}
 			return result
 		})
@@ -280,4 +314,6 @@ func TestWholeBatchesCountTowardTheQuota(t *testing.T) {
 	}))
 	p.want(200, "", getKey+"k", "")
 	p.want(429, "quota", getKey+"k", "")
+	p.want(429, "quota", postKey+"k/records", "x", ifNew)
+	p.want(200, "", postKey+"k/records", "x")
 }

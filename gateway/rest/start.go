@@ -47,7 +47,7 @@ func (c *call) startCursor() (at cursor, err error) {
 	if err != nil {
 		return at, err
 	}
-	at.issuer, at.topic = issuer{c.cluster(), eraOf(c.Broker.Catalog())}, t.ID
+	at.issuer, at.topic = issuer{c.cluster(), c.Broker.Catalog().Era()}, t.ID
 	if err := cmp.Or(c.checkPartition(t, highest), at.cover(len(t.Partitions))); err != nil {
 		return at, err
 	}
@@ -72,7 +72,7 @@ func (c *call) startCursor() (at cursor, err error) {
 		}
 		at.offsets[i] = listed[i].Offset
 	}
-	at.issuer.era = eraOf(c.Broker.Catalog()) // a restored cluster changes it before it has leaders
+	at.issuer.era = c.Broker.Catalog().Era() // a restored cluster changes it before it has leaders
 	return at, err
 }
 
@@ -132,13 +132,13 @@ func (c *call) checkCursor(at *cursor) error {
 
 // checkEra returns an error if offsets may have been reused since a cursor was issued.
 func (c *call) checkEra(at *cursor) error {
-	if at.issuer.era == eraOf(c.Broker.Catalog()) {
+	if at.issuer.era == c.Broker.Catalog().Era() {
 		return nil
 	}
 	if err := c.refresh(); err != nil { // this broker may be the one that is behind
 		return err
 	}
-	if at.issuer.era == eraOf(c.Broker.Catalog()) {
+	if at.issuer.era == c.Broker.Catalog().Era() {
 		return nil
 	}
 	return failf(http.StatusGone, "CLUSTER_RESTORED", "the cursor is from before a broker was restored from a copy or the "+

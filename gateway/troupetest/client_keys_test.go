@@ -182,6 +182,14 @@ func TestClientVersionBelongsToItsTopic(t *testing.T) {
 		t.Errorf("a read after the old version: %v", err)
 	}
 	h, values := k.read("ann", client.KeyQuery{})
+	text, err = h.Version.MarshalText()
+	k.check(errors.Join(err, stored.UnmarshalText(append(text, '0')))) // of another era
+	if _, err := k.append("ann", ifVersion(stored), "no"); !errors.As(err, new(*client.ConflictError)) {
+		t.Errorf("an append with a version of another era: %v", err)
+	}
+	if _, err := k.ReadKey(t.Context(), "t", []byte("ann"), client.KeyQuery{After: stored}); !errors.Is(err, client.CodeTopicRecreated) {
+		t.Errorf("a read after a version of another era: %v", err)
+	}
 	if _, err := k.append("ann", ifVersion(h.Version), "yes"); err != nil || len(values) != 1 || h.Version.Offset() != stored.Offset() {
 		t.Errorf("in the new topic: %q, version %v, %v", values, h.Version, err)
 	}

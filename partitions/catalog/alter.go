@@ -48,7 +48,8 @@ func (c AlterTopic) result(s *State) (*Topic, error) {
 		}
 	}
 	return altered, cmp.Or(t.CheckProtection(altered), s.admitTiered(altered), s.checkScheduledReaders(t, altered), s.checkLettersCompacted(t, altered),
-		s.checkProtectedHolds(t, altered), s.checkHeldLetters(t, altered), t.checkIndexRemoval(altered))
+		s.checkProtectedHolds(t, altered), s.checkHeldLetters(t, altered), t.checkIndexRemoval(altered),
+		t.checkIndexAddition(altered))
 }
 
 // Altered returns a copy of the topic with changed settings. It returns ErrInvalidSetting like

@@ -99,6 +99,23 @@ func (t *Topic) checkIndexRemoval(after *Topic) error {
 	return nil
 }
 
+// checkIndexAddition rejects an index that would end an inherited compaction, and so let retention delete the current
+// value of a key.
+func (t *Topic) checkIndexAddition(after *Topic) error {
+	_, ownPolicy := after.Settings[CleanupPolicy]
+	if t.Indexed() || !after.Indexed() || ownPolicy || !t.Compacted() || t.Restore.Phase == RestoreLoading {
+		return nil
+	}
+	if _, hadPolicy := t.Settings[CleanupPolicy]; hadPolicy {
+		return nil
+	}
+	if r := t.Tightening(after).Retention; r.ByAge || r.BySize {
+		return fmt.Errorf("with %s, topic %q would no longer inherit %s=%s, and its own retention would delete records; "+
+			"set %[3]s on it too: %[5]w", KeyIndex, t.Name, CleanupPolicy, t.value(CleanupPolicy), ErrInvalidSetting)
+	}
+	return nil
+}
+
 // checkIndexedGrowth rejects more partitions for an indexed topic. A copy follows its source.
 func (t *Topic) checkIndexedGrowth() error {
 	if !t.Indexed() || t.Restore.Phase == RestoreLoading {

@@ -36,6 +36,14 @@ func TestAnIndexedTopicDeletesOnlyByItsOwnSettings(t *testing.T) {
 	}
 }
 
+func TestAnIndexWakesNoRetention(t *testing.T) {
+	s := withSafeDefaults(t)
+	s.want(setCluster("log.cleanup.policy=compact"), nil)
+	topic := s.want(kafkaTopic("t", "retention.ms=1d"), nil).Topic
+	s.refuse(AlterTopic{Topic: topic.ID, Set: pairs("key.index=java")}, "set cleanup.policy on it too")
+	s.want(AlterTopic{Topic: topic.ID, Set: pairs("key.index=java cleanup.policy=compact")}, nil)
+}
+
 func TestWhatAnIndexExcludes(t *testing.T) {
 	s := withBucket(t)
 	s.refuse(kafkaTopic("t", "key.index=java"), "feature level 31")

@@ -32,3 +32,16 @@ func (c SkipIDs) apply(next *State) (Result, error) {
 	next.LastQueue += queues.ID(c.Count)
 	return Result{}, nil
 }
+
+// eraTopics is the number of topic IDs in an era. Once a broker has been readmitted, creating that many
+// topics also starts a new era. That rejects valid cursors, but accepts no invalid one.
+const eraTopics = 1 << 20
+
+// Era returns a number that changes whenever offsets may repeat: with each readmission, which skips a random number
+// of topic IDs. A recovery of the catalog does that too.
+func (s *State) Era() uint64 {
+	if next := uint64(s.NextTopic); next >= MinSkippedIDs {
+		return next / eraTopics
+	}
+	return 0
+}

@@ -25,6 +25,8 @@ type Run struct {
 	compacted Compacted
 	pairs     int64
 	misplaced int64 // pairs with misplacedHash
+	// sparseEnd is the end of its last batch that has offsets without records, or 0.
+	sparseEnd id.Offset
 
 	// These are set only for a run in memory.
 	memory   []pair // by offset; a longer run may continue in the same array
@@ -102,6 +104,11 @@ func (x Index) End(start id.Offset) id.Offset {
 		start = max(start, p.Next)
 	}
 	return start
+}
+
+// denseFrom reports whether no batch that ends after an offset has offsets without records.
+func (x Index) denseFrom(at id.Offset) bool {
+	return !slices.ContainsFunc(x.parts, func(p part) bool { return p.run.sparseEnd > at })
 }
 
 // Uses reports whether a file belongs to the index.

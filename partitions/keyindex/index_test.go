@@ -312,6 +312,22 @@ func TestMisplacedKeysAreCounted(t *testing.T) {
 	}
 }
 
+func TestOffsetsWithoutRecordsAreRemembered(t *testing.T) {
+	r := newReplica(t, Limits{RunPairs: 300})
+	r.fill(1000, 10)
+	r.batches, r.log.Next = append(r.batches, batch.Hole(1000, 1005)), 1005
+	r.fill(3000, 10)
+	r.settle()
+	r.reopen()
+	r.catchUp()
+	for from, want := range map[id.Offset]bool{0: false, 1004: false, 1005: true} {
+		q := history("k1")
+		if q.From = from; r.answer(q).Dense != want {
+			t.Errorf("from offset %d on: Dense is not %t", from, want)
+		}
+	}
+}
+
 func TestRecent(t *testing.T) {
 	r := newReplica(t, Limits{RecentPairs: 8})
 	recent := r.NewRecent(10)

@@ -82,6 +82,7 @@ func (c *Config) newMerge(parts []part) *Merge {
 	for _, p := range parts {
 		to, from := &m.out.run.compacted, p.run.compacted
 		to.Through, to.Purged = max(to.Through, from.Through), max(to.Purged, from.Purged)
+		m.out.run.sparseEnd = max(m.out.run.sparseEnd, p.run.sparseEnd)
 	}
 	return m
 }

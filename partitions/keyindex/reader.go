@@ -56,6 +56,7 @@ func (r *Reader) Answer(q *Request) (a Response, err error) {
 	r.spent, r.read, a.Version = 0, 0, NoVersion
 	switch q.Op {
 	case OpRead:
+		a.Dense = r.index.denseFrom(q.From)
 		err = r.readPage(q, &a)
 	case OpAppend:
 		err = r.checkAppend(q, &a)

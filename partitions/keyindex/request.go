@@ -54,6 +54,9 @@ type Request struct {
 	Version id.Offset
 	ID      []byte       // the value of IDHeader in the batch's last record, or nil
 	Renamed id.Timestamp // as in partitions.Produce
+
+	// AwaitTransactions makes OpDescribe count the offsets from the first open transaction on as missing.
+	AwaitTransactions bool
 }
 
 // Response is the result of a Request.
@@ -79,6 +82,11 @@ type Response struct {
 	NextBytes int64
 	// Whole is set if no trim, gap or compaction can have removed records at or above From.
 	Whole bool
+	// Dense is set if no batch at or above From has offsets without records. In the copy of a topic, only those show
+	// that its source was compacted. Aborted records leave them too.
+	Dense bool
+	// GapEnd is the end of the log's last gap, or 0.
+	GapEnd id.Offset
 	// ReadBytes is the size of the batches that were read.
 	ReadBytes int64
 
@@ -108,6 +116,8 @@ func (q *Request) Code(c *codec.Coder) {
 		codec.Int(c, &q.Version)
 		c.Bytes(&q.ID)
 		codec.Int(c, &q.Renamed)
+	case OpDescribe:
+		c.Bool(&q.AwaitTransactions)
 	}
 	if c.Reading() && (q.Op < OpRead || q.Op > OpDescribe || q.If > IfNew || q.Op == OpRead && q.Limit < 1) {
 		c.Refuse()
@@ -117,11 +127,12 @@ func (q *Request) Code(c *codec.Coder) {
 // Code encodes or decodes the response.
 func (a *Response) Code(c *codec.Coder) {
 	codec.Uint(c, &a.Term)
-	for _, v := range []*bool{&a.Duplicate, &a.Conflict, &a.Current, &a.More, &a.Whole} {
+	for _, v := range []*bool{&a.Duplicate, &a.Conflict, &a.Current, &a.More, &a.Whole, &a.Dense} {
 		c.Bool(v)
 	}
 	for _, v := range []*int64{
-		(*int64)(&a.Version), (*int64)(&a.Resume), &a.NextBytes, &a.ReadBytes, &a.Missing, &a.FileBytes, &a.Misplaced,
+		(*int64)(&a.Version), (*int64)(&a.Resume), (*int64)(&a.GapEnd), &a.NextBytes, &a.ReadBytes,
+		&a.Missing, &a.FileBytes, &a.Misplaced,
 	} {
 		codec.Int(c, v)
 	}

@@ -22,9 +22,9 @@ import (
 //	         +------------------------------+------------+
 //	trailer  +---------+-------------+------------+-----------+----------+-------------+------------+
 //	         | magic 4 | replica u64 | number u64 | first i64 | next i64 | through i64 | purged i64 |
-//	         +---------+-+-----------+---+--------+-------+---+----------+-+-----------++-----------+
-//	         | pairs i64 | misplaced i64 | partitioner u8 | partitions i32 | crc32c u32 |
-//	         +-----------+---------------+----------------+----------------+------------+
+//	         +---------+-+-----------+---+--------+-------+---+----------+-+-----------+----+-------+----+
+//	         | pairs i64 | misplaced i64 | sparse end i64 | partitioner u8 | partitions i32 | crc32c u32 |
+//	         +-----------+---------------+----------------+----------------+----------------+------------+
 //
 // A block's CRC starts from blockSeed, so a block is valid only in its place. The last byte of the magic is the
 // version. A file of another version counts as damaged, and is rebuilt.
@@ -50,6 +50,7 @@ type trailer struct {
 	Span             partitions.Span
 	Compacted        Compacted
 	Pairs, Misplaced int64
+	SparseEnd        id.Offset
 	Placement        batch.Placement
 }
 
@@ -94,7 +95,10 @@ func readRun(files partitions.KeyFiles, file partitions.KeyFile, replica id.Repl
 	case t.Pairs < 0 || t.Pairs > blocks || pairsBytes(t.Pairs) != blocks || t.Span.First < 0 || t.Span.First >= t.Span.Next:
 		return nil, errors.New("its trailer does not match its size")
 	}
-	return &Run{Span: t.Span, Number: t.Number, placement: t.Placement, compacted: t.Compacted, pairs: t.Pairs, misplaced: t.Misplaced}, nil
+	return &Run{
+		Span: t.Span, Number: t.Number, placement: t.Placement, compacted: t.Compacted, pairs: t.Pairs, misplaced: t.Misplaced,
+		sparseEnd: t.SparseEnd,
+	}, nil
 }
 
 // runWriter writes sorted pairs to a new file.
@@ -133,7 +137,7 @@ func (w *runWriter) commit(replica id.Replica) (*Run, error) {
 		w.endBlock(n)
 	}
 	at := len(w.out)
-	w.out, _ = binary.Append(w.out, le, trailer{magic, replica, r.Number, r.Span, r.compacted, r.pairs, r.misplaced, r.placement})
+	w.out, _ = binary.Append(w.out, le, trailer{magic, replica, r.Number, r.Span, r.compacted, r.pairs, r.misplaced, r.sparseEnd, r.placement})
 	w.out = le.AppendUint32(w.out, crc32.Checksum(w.out[at:], castagnoli))
 	if err := w.flush(); err != nil {
 		return nil, err

@@ -114,7 +114,11 @@ func (c *Config) Scan(s Scan, source Source) (_ *Run, read int, err error) {
 		}
 		for i := 0; i < len(batches) && err == nil && r.Next < s.Next && !c.full(&r); i++ {
 			r.scanned += len(batches[i])
-			_, next, _ := batch.Offsets(batches[i])
+			h, _ := batch.ParseHeader(batches[i])
+			next := h.NextOffset()
+			if id.Offset(h.Records) < next-h.BaseOffset {
+				r.sparseEnd = next
+			}
 			if err = c.withRecords(batches[i], add, nil); len(r.memory) < c.RunPairs {
 				r.Next = min(next, s.Next)
 			}

@@ -44,6 +44,9 @@ func TestGapsSurviveARestart(t *testing.T) {
 		if got := g.replica().Status().Gaps; !slices.Equal(got, all) {
 			t.Fatalf("got gaps %v, want %v", got, all)
 		}
+		if got := g.replica().Reads().GapEnd(); got != all[2].Next {
+			t.Errorf("the last gap ends at %d, want %d", got, all[2].Next)
+		}
 		g.checkpointAll()
 		g.extended = false // a broker that starts does not know the level yet
 		g.restart()

@@ -30,6 +30,14 @@ func (r *Reads) Whole(from id.Offset) bool {
 	return from >= max(a.logStart, r.compactor.manifest.Through) && a.gaps.Skipped(from, a.next) == 0
 }
 
+// GapEnd returns the offset after the last gap in the log, or 0 if it has none.
+func (r *Reads) GapEnd() id.Offset {
+	if gaps := r.applied.gaps; len(gaps) > 0 && gaps[len(gaps)-1].Next > r.applied.logStart {
+		return gaps[len(gaps)-1].Next
+	}
+	return 0
+}
+
 // CommitIndex returns the last committed entry. A leader applies it only once its own disk has it, so followers may
 // apply and serve it first.
 func (r *Reads) CommitIndex() id.Index { return id.Index(r.node.BasicStatus().GetCommit()) }

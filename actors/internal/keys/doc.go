@@ -19,5 +19,6 @@
 //     duplicate, which is committed.
 //
 // So a conflict always names a record that was there, and hash collisions and elections cost only time. Other
-// writes never wait for these requests.
+// writes never wait for a lookup or a confirmation. While appends are in progress, the leader reads the keys of all
+// new batches in its turns, which for a compressed batch includes the wait for one of the broker's decompressors.
 package keys

@@ -105,7 +105,9 @@ func (s *server) submit(c *call) {
 	case keyindex.OpAppend:
 		s.beginAppend(end)
 	case keyindex.OpDescribe:
-		c.target = s.indexer.log.Next
+		if !c.AwaitTransactions {
+			c.target = s.indexer.log.Next
+		}
 	}
 	s.waiting = append(s.waiting, c)
 	s.watchDeadlines()
@@ -204,13 +206,13 @@ func (s *server) lookUp(calls []*call) {
 	x, reads := s.indexer, s.runner.host.Replica().Reads()
 	log := x.log
 	log.Next = x.position()
-	reader, whole := s.config.NewReader(x.index, log, x.source()), reads.Whole(calls[0].From)
+	reader, whole, gapEnd := s.config.NewReader(x.index, log, x.source()), reads.Whole(calls[0].From), reads.GapEnd()
 	s.lookups = append(s.lookups, reader.Position())
 	s.runner.host.RunJob(env.WorkRead, "look up keys", func(env.Job) error {
 		defer reader.Close()
 		for _, c := range calls {
 			c.resp, c.err = reader.Answer(c.Request)
-			c.position, c.resp.Whole = reader.Position(), whole
+			c.position, c.resp.Whole, c.resp.GapEnd = reader.Position(), whole, gapEnd
 		}
 		return nil
 	}, func(err error) {

@@ -22,9 +22,13 @@ type Broker interface {
 
 // Describe asks every partition of an indexed topic about its index.
 func Describe(b Broker, t *catalog.Topic, done func([]keyindex.Response)) {
+	describe(b, t, false, done)
+}
+
+func describe(b Broker, t *catalog.Topic, awaitTransactions bool, done func([]keyindex.Response)) {
 	var mu sync.Mutex
 	all, left := make([]keyindex.Response, len(t.Partitions)), len(t.Partitions)
-	q := keyindex.Request{Op: keyindex.OpDescribe, Placement: t.KeyPlacement()}
+	q := keyindex.Request{Op: keyindex.OpDescribe, Placement: t.KeyPlacement(), AwaitTransactions: awaitTransactions}
 	for i := range all {
 		b.Keys(id.Partition{Topic: t.ID, Number: int32(i)}, q, func(resp keyindex.Response) {
 			mu.Lock()
@@ -96,7 +100,8 @@ func (p *Placements) Count(b Broker, t *catalog.Topic, done func(misplaced int64
 	}
 	p.mu.Unlock()
 	if first {
-		Describe(b, t, func(all []keyindex.Response) { p.counted(c, now, all) })
+		// A transaction from before the setting may still commit misplaced keys.
+		describe(b, t, true, func(all []keyindex.Response) { p.counted(c, now, all) })
 	}
 	if clean {
 		done(0, nil)
@@ -142,7 +147,7 @@ func sum(all []keyindex.Response) (misplaced int64, err error) {
 		case resp.Err != nil:
 			err = cmp.Or(err, fmt.Errorf("%s %d cannot be checked (%v): %w", unknown, i, resp.Err, partitions.ErrNotReady))
 		case resp.Missing > 0:
-			err = cmp.Or(err, fmt.Errorf("%s %d is still being indexed: %w", unknown, i, partitions.ErrNotReady))
+			err = cmp.Or(err, fmt.Errorf("%s %d is still being indexed, or has an open transaction: %w", unknown, i, partitions.ErrNotReady))
 		}
 	}
 	if misplaced > 0 {

@@ -15,6 +15,7 @@ type Copy struct {
 	From, To  string
 	SameCount bool                     // of partitions
 	Compacted bool                     // To is, or may be
+	Indexed   bool                     // To is, and so places keys itself
 	Advice    *protocol.UndeleteAdvice // may be nil
 	// Connection is empty, or flags that start with a space.
 	Connection string
@@ -100,7 +101,7 @@ func (c Copy) pipeline(from []id.Offset) string {
 		}
 		source = "(" + strings.Join(each, " && ") + ")"
 	}
-	if c.SameCount { // a key's hash may not reproduce the producer's choice
+	if c.SameCount && !c.Indexed { // a key's hash may not reproduce the producer's choice
 		flags += " --keep-partition"
 	}
 	return source + " | " + c.command("produce", c.To, flags)
@@ -123,7 +124,10 @@ func (c Copy) Caveats() []string {
 		return []string{"Do this before you start the application.", keep, acl}
 	}
 	placement := "If the producers use librdkafka or Sarama, give troupe produce their --partitioner."
-	if c.SameCount {
+	switch {
+	case c.Indexed:
+		placement = "The copies go to the partitions that the topic's key.index names."
+	case c.SameCount:
 		placement = "If the producers chose partitions by key before some were added, leave out --keep-partition."
 	}
 	caveats := []string{

@@ -12,9 +12,10 @@ import (
 
 func TestCopyKeepsPartitionsWhereTheyHold(t *testing.T) {
 	for c, want := range map[Copy]bool{
-		{To: "orders"}:                  false,
-		{To: "orders", SameCount: true}: true,
-		{To: "users-changelog"}:         false,
+		{To: "orders"}:                                 false,
+		{To: "orders", SameCount: true}:                true,
+		{To: "orders", SameCount: true, Indexed: true}: false,
+		{To: "users-changelog"}:                        false,
 	} {
 		if command := c.Choices()[0].Commands[0]; strings.HasSuffix(command, " --keep-partition") != want {
 			t.Errorf("%+v: got %s", c, command)

@@ -21,7 +21,7 @@ import (
 func topicAlterCommand(s *cli.Session) *cobra.Command {
 	var settings, unset []string
 	var partitions int32
-	var dryRun bool
+	var dryRun, allowMisplaced bool
 	command := &cobra.Command{
 		Use:   "alter TOPIC",
 		Short: "Change a topic's settings or add partitions",
@@ -65,7 +65,7 @@ Settings:
 				return cli.AsUsageError(err)
 			}
 			return s.WithClient(c.Context(), func(broker *client.Client) error {
-				return alterTopic(c.Context(), s, broker, arguments[0], command, dryRun)
+				return alterTopic(c.Context(), s, broker, arguments[0], command, dryRun, allowMisplaced)
 			})
 		},
 	}
@@ -73,12 +73,14 @@ Settings:
 	command.Flags().StringArrayVar(&unset, "unset", nil, "name of a setting to reset to its default (repeatable)")
 	command.Flags().Int32VarP(&partitions, "partitions", "p", 0, "new total number of partitions (can only increase)")
 	command.Flags().BoolVar(&dryRun, "dry-run", false, "show the changes without applying them")
+	command.Flags().BoolVar(&allowMisplaced, "allow-misplaced", false, "set key.index although the newest keys do not follow its partitioner")
 	s.YesFlag(command)
 	return command
 }
 
 // alterTopic changes a topic's settings, or prints what would change.
-func alterTopic(ctx context.Context, s *cli.Session, broker *client.Client, name string, command catalog.AlterTopic, dryRun bool) error {
+func alterTopic(ctx context.Context, s *cli.Session, broker *client.Client, name string, command catalog.AlterTopic,
+	dryRun, allowMisplaced bool) error {
 	described, err := broker.DescribeTopic(ctx, name)
 	if err != nil {
 		return err
@@ -90,6 +92,11 @@ func alterTopic(ctx context.Context, s *cli.Session, broker *client.Client, name
 		after = settingsOf(described) // the change may be valid with the hidden values: the broker decides
 	case err != nil:
 		return cli.AsUsageError(err)
+	}
+	if p := after.KeyPartitioner(); p != 0 && p != before.KeyPartitioner() && !allowMisplaced {
+		if err := checkPartitioner(ctx, broker, described, p); err != nil {
+			return err
+		}
 	}
 	lost, err := view.LossCounter(ctx, broker).OfAlteration(described, command.Set, command.Unset)
 	if err != nil {

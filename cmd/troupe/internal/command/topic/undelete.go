@@ -119,6 +119,8 @@ func planCopy(ctx context.Context, broker *client.Client, done *client.UndeleteT
 	if to, err := broker.DescribeTopic(ctx, c.To); err == nil {
 		from, err := broker.DescribeTopic(ctx, c.From)
 		c.Compacted, c.SameCount = to.Compacted, err == nil && len(from.Partitions) == len(to.Partitions)
+		placement, _ := broker.KeyPlacement(ctx, c.To)
+		c.Indexed = placement.Enforced()
 	}
 	return c
 }
