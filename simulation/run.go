@@ -193,6 +193,13 @@ func (w *World) runPhases(length time.Duration) {
 	w.cluster.Start()
 	admin := w.setUp()
 	ready := func() bool { return len(w.topics) == w.options.Topics && allTrue(w.hooks.ready) }
+	if w.injecting {
+		// Faults that keep a majority down for all that time allow no progress, and so they pause.
+		if w.scheduler.Run(w.scheduler.Now()+settleTimeout, func() bool { return w.over() || ready() }); !w.over() && !ready() {
+			w.injecting = false
+			w.cluster.Heal()
+		}
+	}
 	if !w.reach("setup", ready) {
 		return
 	}
@@ -275,9 +282,7 @@ func (w *World) checkHistory(complete bool) *oracle.Violation {
 
 func (w *World) over() bool { return w.broken != nil }
 
-// reach runs until settled returns true, and reports a violation after settleTimeout. That applies
-// without faults, and also with those of RoughBirth, which leave enough time to bootstrap the
-// cluster.
+// reach runs until settled returns true, and reports a violation after settleTimeout.
 func (w *World) reach(phase string, settled func() bool) bool {
 	for rounds := 1; ; rounds++ {
 		polls := len(w.history.Polls)
