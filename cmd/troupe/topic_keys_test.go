@@ -93,7 +93,7 @@ func TestGetByKeyDecodes(t *testing.T) {
 func TestKeyFlagsThatConflict(t *testing.T) {
 	lines := []string{
 		"produce t --if-new", "produce t --if-version 0", "produce t --id x", "produce t --key-encoding hex", "produce t --key=",
-		"topic get t k --reverse", "topic get t k --history -p 0", "topic get t k --history --accept-gaps",
+		"topic get t k --reverse", "topic get t k --history -p 0",
 	}
 	for _, flags := range []string{
 		"--if-new --if-version 0", "--if-version -1", "--id=", "--key-encoding hex", "--key-delimiter :", "--key-regex .", "--key-schema s",

@@ -145,7 +145,8 @@ func (k *keyAppend) inspect(admission *exchange.Admission) error {
 	return nil
 }
 
-// send sends the batch. A key or an ID counts as new only in a topic without misplaced keys.
+// send sends the batch. Only in a topic without misplaced keys does a key or an ID count as new, and a tombstone
+// erase all values.
 func (k *keyAppend) send(checked []byte, err error) {
 	s := k.session
 	send := func(misplaced int64, err error) {
@@ -155,13 +156,16 @@ func (k *keyAppend) send(checked []byte, err error) {
 			k.fail(err)
 		case refusal != nil:
 			k.reject(refusal)
+		case misplaced > 0 && k.message.DeleteKey:
+			k.reject(protocol.NewError(protocol.CodeMisplacedKeys, "a tombstone might not erase the key, because %d older records "+
+				"of %s are not in the partitions of their keys; use `troupe topic delete-key`", misplaced, subject(k.message.Topic)))
 		case misplaced > 0:
 			k.fail(protocol.MisplacedKeysError(k.message.Topic, misplaced))
 		default:
 			s.broker.Keys(k.partition, k.req, k.received)
 		}
 	}
-	if k.req.Batch = checked; err == nil && (k.req.If == keyindex.IfNew || k.req.ID != nil) {
+	if k.req.Batch = checked; err == nil && (k.req.If == keyindex.IfNew || k.req.ID != nil || k.message.DeleteKey) {
 		s.shared.Placements.Count(s.broker, k.topic, send)
 	} else {
 		send(0, err)

@@ -182,6 +182,8 @@ func TestAnIndexForExistingRecords(t *testing.T) {
 	p.want(409, "MISPLACED_KEYS", "POST /v1/topics/t/keys/ann/records", "x", ifNew)
 	p.want(409, "MISPLACED_KEYS", "POST /v1/topics/t/keys/ann/records", "x", "Idempotency-Key: x")
 	p.want(200, `"complete":false`, "GET /v1/topics/t/keys/ann/records", "")
+	check(t, second(native.AlterTopic(t.Context(), "t", map[string]string{"cleanup.policy": "compact"}, nil)))
+	p.want(409, "troupe topic delete-key", "DELETE /v1/topics/t/keys/ann", "")
 	set("librdkafka")
 	p.want(404, "UNKNOWN_KEY", "GET /v1/topics/t/keys/eve", "")
 	p.want(412, "", "POST /v1/topics/t/keys/ann/records", "x", ifNew)

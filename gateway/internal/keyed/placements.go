@@ -45,6 +45,8 @@ func describe(b Broker, t *catalog.Topic, awaitTransactions bool, done func([]ke
 const (
 	// countFor is how long a count is used.
 	countFor = time.Second
+	// idleAfter is how long after the last attempt a request waits for the next one, even if the topic was clean.
+	idleAfter = 3 * time.Second
 	// settleAfter is how long a topic must have been without misplaced keys, to be counted no more. By then every
 	// broker that can still write knows of the setting.
 	settleAfter = time.Minute
@@ -64,6 +66,7 @@ type topicCount struct {
 	misplaced  int64
 	at         time.Duration // when the last count began
 	cleanSince time.Duration // likewise for the first of the counts that were all 0
+	tried      time.Duration // when the last attempt ended
 	waiting    []func(int64, error)
 }
 
@@ -91,9 +94,10 @@ func (p *Placements) Count(b Broker, t *catalog.Topic, done func(misplaced int64
 		done(n, nil)
 		return
 	}
-	// A recount of a clean topic holds up no request, so that an unavailable partition affects only its own keys.
-	clean, first := c.clean(), len(c.waiting) == 0
-	if !clean {
+	// A recount of a clean topic fails no request, so that an unavailable partition affects only its own keys. It
+	// holds them up only after a pause, in which the count may have become very old.
+	waits, first := !c.clean() || now-c.tried >= idleAfter, len(c.waiting) == 0
+	if waits {
 		c.waiting = append(c.waiting, done)
 	} else if first {
 		c.waiting = append(c.waiting, func(int64, error) {})
@@ -101,9 +105,9 @@ func (p *Placements) Count(b Broker, t *catalog.Topic, done func(misplaced int64
 	p.mu.Unlock()
 	if first {
 		// A transaction from before the setting may still commit misplaced keys.
-		describe(b, t, true, func(all []keyindex.Response) { p.counted(c, now, all) })
+		describe(b, t, true, func(all []keyindex.Response) { p.counted(c, now, b.Now().Elapsed, all) })
 	}
-	if clean {
+	if !waits {
 		done(0, nil)
 	}
 }
@@ -123,14 +127,17 @@ func (p *Placements) find(b Broker, t *catalog.Topic) *topicCount {
 	return p.topics[t.ID]
 }
 
-func (p *Placements) counted(c *topicCount, began time.Duration, all []keyindex.Response) {
+func (p *Placements) counted(c *topicCount, began, ended time.Duration, all []keyindex.Response) {
 	misplaced, err := sum(all)
 	p.mu.Lock()
-	if err == nil {
+	switch c.tried = ended; {
+	case err == nil:
 		if !c.clean() {
 			c.cleanSince = began
 		}
 		c.counted, c.misplaced, c.at = true, misplaced, began
+	case c.clean():
+		err = nil
 	}
 	waiting := c.waiting
 	c.waiting = nil
@@ -145,7 +152,7 @@ func sum(all []keyindex.Response) (misplaced int64, err error) {
 		const unknown = "the topic may have older records in other partitions than their keys belong in, and partition"
 		switch misplaced += resp.Misplaced; {
 		case resp.Err != nil:
-			err = cmp.Or(err, fmt.Errorf("%s %d cannot be checked (%v): %w", unknown, i, resp.Err, partitions.ErrNotReady))
+			err = cmp.Or(err, fmt.Errorf("%s %d is unavailable: %w", unknown, i, partitions.ErrNotReady))
 		case resp.Missing > 0:
 			err = cmp.Or(err, fmt.Errorf("%s %d is still being indexed, or has an open transaction: %w", unknown, i, partitions.ErrNotReady))
 		}

@@ -52,6 +52,9 @@ func TestCount(t *testing.T) {
 		{countFor, 1, down, 0, true},
 		{0, 1, keyindex.Response{Misplaced: 1}, 0, true}, // from a broker that did not know the setting yet
 		{0, 1, keyindex.Response{}, 1, false},
+		{countFor, 1, keyindex.Response{}, 0, true},
+		{idleAfter, 1, down, 0, true},
+		{idleAfter, 1, keyindex.Response{Misplaced: 4}, 4, true},
 		{settleAfter, 1, keyindex.Response{}, 0, true},
 		{settleAfter, 1, keyindex.Response{}, 0, true},
 		{settleAfter, 1, down, 0, false},

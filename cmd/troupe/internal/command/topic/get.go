@@ -102,8 +102,8 @@ func (f *getFlags) check(s *cli.Session, c *cobra.Command) error {
 		return terminal.Usagef("--format cannot be combined with --output json")
 	case f.reverse && !f.history:
 		return terminal.Usagef("--reverse requires --history")
-	case f.history && (given("partition") || f.acceptGaps):
-		return terminal.Usagef("--history cannot be combined with --partition or --accept-gaps")
+	case f.history && given("partition"):
+		return terminal.Usagef("--history cannot be combined with --partition")
 	}
 	return nil
 }
@@ -128,7 +128,7 @@ func getKey(ctx context.Context, s *cli.Session, topic, keyText string, flags ge
 	return s.WithClient(ctx, func(broker *client.Client) error {
 		printer.Connect(ctx, broker, flags.PrintFlags)
 		if flags.history {
-			return getHistory(ctx, s, broker, topic, keyText, key, flags.reverse, printer)
+			return getHistory(ctx, s, broker, topic, keyText, key, flags, printer)
 		}
 		l := &keyLookup{topic: topic, keyText: keyText, chosen: chosen}
 		if err := l.find(ctx, s, broker, key, flags.acceptGaps); err != nil {

@@ -29,14 +29,15 @@ type keyHistory struct {
 	jsonHistory
 	newest    []client.Record // at most one
 	misplaced int64
+	lost      bool // newer records may be
 }
 
 // getHistory prints all records of a key, a page at a time.
 func getHistory(ctx context.Context, s *cli.Session, broker *client.Client, topic, keyText string, key []byte,
-	reverse bool, printer *view.RecordPrinter) error {
+	flags getFlags, printer *view.RecordPrinter) error {
 	h := &keyHistory{jsonHistory: jsonHistory{Topic: topic, Complete: true, Records: []json.RawMessage{}}}
 	out := bufio.NewWriter(s.Out)
-	for query := (&client.KeyQuery{NewestFirst: reverse, Limit: protocol.MaxKeyRecords}); query != nil; {
+	for query := (&client.KeyQuery{NewestFirst: flags.reverse, Limit: protocol.MaxKeyRecords}); query != nil; {
 		page, err := broker.ReadKey(ctx, topic, key, *query)
 		if err != nil {
 			return err
@@ -56,6 +57,10 @@ func getHistory(ctx context.Context, s *cli.Session, broker *client.Client, topi
 	}
 	var absent error
 	h.Status, absent = keyStatus(topic, keyText, nil, h.newest)
+	if h.lost && !flags.acceptGaps {
+		absent = cli.Exitf(cli.ExitIncomplete, "newer records of the key may have been lost in a failover, a repair or a "+
+			"recovery; to accept that, pass --accept-gaps")
+	}
 	if !h.Complete {
 		fmt.Fprintln(s.Hints(s.Problems), h.incompleteWarning())
 	}
@@ -69,6 +74,7 @@ func getHistory(ctx context.Context, s *cli.Session, broker *client.Client, topi
 // note accounts for a page.
 func (h *keyHistory) note(page *client.KeyHistory) {
 	h.Complete, h.misplaced = h.Complete && page.Complete, max(h.misplaced, page.Misplaced)
+	h.lost = h.lost || page.Lost
 	for _, r := range page.Records {
 		if h.Version == nil || r.Offset > *h.Version {
 			h.newest, h.Version = append(h.newest[:0], r), new(r.Offset)
