@@ -36,14 +36,17 @@ func newTokenClient(t *testing.T) (*tokenBroker, *consumer) {
 	b.state.Security.Rules[0].Principal = "Group:dev"
 	b.state.Security.OIDC = catalog.OIDCSettings{Issuer: "i", Audience: "a", UserClaim: "sub", GroupsClaim: "groups"}
 	c := connect(t, b, newCache(8), "")
-	tokens := &access.Tokens{Keys: b, Now: func() time.Time { return time.Unix(0, 0).Add(b.elapsed) }}
+	tokens := &access.Tokens{Keys: tokenKeys{b}, Now: func() time.Time { return time.Unix(0, 0).Add(b.elapsed) }}
 	c.conn.cfg.Identity = (&access.Policy{Tokens: tokens}).Begin(access.Peer{Encrypted: true})
 	return b, c
 }
 
 func (b *tokenBroker) Now() partitions.Moment { return partitions.Moment{Elapsed: b.elapsed} }
 
-func (b *tokenBroker) Keys(string, string) (*access.KeySet, error) {
+// tokenKeys is the provider of a tokenBroker.
+type tokenKeys struct{ *tokenBroker }
+
+func (b tokenKeys) Keys(string, string) (*access.KeySet, error) {
 	document, _ := json.Marshal(jose.JSONWebKeySet{Keys: []jose.JSONWebKey{{Key: b.key.Public()}}})
 	keys, err := access.ParseKeySet(document)
 	return keys, errors.Join(err, b.keysErr)
