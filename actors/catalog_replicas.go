@@ -231,7 +231,8 @@ func (c *catalogActor) stopReplica(replica id.Replica) {
 	c.routes.unset(t.address)
 	_, doomed := slices.BinarySearchFunc(c.state.Doomed, replica, func(d catalog.Doomed, r id.Replica) int { return cmp.Compare(d.Replica, r) })
 	remove := (doomed || t.isGhost(c.state)) && !isAbandoned(c.state, t.address.partition, replica)
-	c.send(c.node, leaveRequest{address: t.address, leave: leave{remove: remove}})
+	moved := c.state.Topics.At(t.address.partition.Topic) != nil
+	c.send(c.node, leaveRequest{address: t.address, leave: leave{remove: remove, moved: moved}})
 	c.complete(t.address.partition.Topic)
 	if t.address == c.own {
 		c.own = nil

@@ -279,3 +279,11 @@ func TestClusterStopWaitsForNoSuccessor(t *testing.T) {
 		t.Errorf("it took %d ms", c.now-began)
 	}
 }
+
+func TestOnlyADeletedTopicIsReportedAsDeleted(t *testing.T) {
+	for _, moved := range []bool{false, true} {
+		if err := (&partition{removes: true, moved: moved}).leaveReason(); errors.Is(err, partitions.ErrUnknownTopic) == moved {
+			t.Errorf("moved=%t: %v", moved, err)
+		}
+	}
+}

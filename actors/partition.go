@@ -91,6 +91,7 @@ type partition struct {
 	pendingFailure  error // damage or a disk error that ends the instance once it no longer leads
 	exit            exit
 	removes         bool              // the log is to be deleted; set with exitLeaving
+	moved           bool              // as in leave
 	reportedVersion id.Offset         // version of the last assignment that was reported as reached
 	follows         led               // the leader on another broker, as last published
 	counted         partitions.Counts // of the current replica, as last reported to the meter
@@ -121,6 +122,7 @@ type (
 	leave struct {
 		unlogged
 		remove bool
+		moved  bool // the topic lives on in other replicas
 	}
 	// configure carries the topic's settings and the partition's assignment, for this instance and
 	// later ones.
@@ -382,7 +384,10 @@ func (p *partition) leaving() bool { return p.exit >= exitLeaving }
 
 // leaveReason returns the error for requests to a partition that is leaving.
 func (p *partition) leaveReason() error {
-	if p.removes {
+	switch {
+	case p.removes && p.moved:
+		return errMoved
+	case p.removes:
 		return errTopicDeleted
 	}
 	return errStopped
@@ -397,7 +402,7 @@ func (p *partition) leave(m leave) {
 		}
 		return
 	}
-	p.exit, p.removes = exitLeaving, m.remove
+	p.exit, p.removes, p.moved = exitLeaving, m.remove, m.moved
 	p.rejectEach(p.queue.close(p.leaveReason()), p.leaveReason())
 	p.publishBounds()
 	switch p.phase {

@@ -13,6 +13,9 @@ import (
 
 var errTopicDeleted = fmt.Errorf("%w: the topic was deleted", partitions.ErrUnknownTopic)
 
+// errMoved is for a removed replica of a topic that is not deleted.
+var errMoved = fmt.Errorf("%w: the replica has moved to another broker", partitions.ErrUnavailable)
+
 // deletionChanged signals that address.deleted has changed.
 type deletionChanged struct{ unlogged }
 
