@@ -1,21 +1,25 @@
 package actors
 
 import (
+	"encoding/binary"
 	"fmt"
 	"time"
 
 	"troupe/partitions"
+	"troupe/partitions/batch"
 	"troupe/partitions/catalog"
 	"troupe/partitions/id"
 )
 
-// A produce to a topic that was renamed, or whose name was reused. Both have the response of 1:
+// A produce to a topic that was renamed, whose name was reused, or that has an index by key. All have the response of 1:
 //
 //	14   renamed i64 | kind u8: 1, 12 or 32 | the body of that kind
 //	15   reused i64 | the body of 14, in which renamed may be 0
+//	68   partitioner u8 | partitions i32 | the body of 15, in which reused may be 0 too
 const (
 	reqRenamedProduce = 14
 	reqReusedProduce  = 15
+	reqIndexedProduce = 68
 )
 
 var renamedProduceKind = requestKind{
@@ -28,15 +32,24 @@ var reusedProduceKind = requestKind{
 	decode: decodeRenamedProduce, encodeError: produceKind.encodeError,
 }
 
-// renamedProduce is the form in which a produce with partitions.Produce.Renamed or Reused is sent to
+var indexedProduceKind = requestKind{
+	number: reqIndexedProduce, ordered: always, writes: always,
+	decode: decodeRenamedProduce, encodeError: produceKind.encodeError,
+}
+
+// renamedProduce is the form in which a produce with partitions.Produce.Renamed, Reused or Placement is sent to
 // another broker.
 type renamedProduce struct {
 	forwarded
 	renamed, reused id.Timestamp
+	placement       batch.Placement
 }
 
 func (q renamedProduce) kindNumber() byte {
-	if q.reused != 0 {
+	switch {
+	case q.placement.Enforced():
+		return reqIndexedProduce
+	case q.reused != 0:
 		return reqReusedProduce
 	}
 	return reqRenamedProduce
@@ -44,26 +57,37 @@ func (q renamedProduce) kindNumber() byte {
 
 func (q renamedProduce) size() int {
 	n := 8 + 1 + q.forwarded.size()
-	if q.reused != 0 {
+	switch q.kindNumber() {
+	case reqIndexedProduce:
+		n += 1 + 4 + 8
+	case reqReusedProduce:
 		n += 8
 	}
 	return n
 }
 
 func (q renamedProduce) appendTo(b []byte, now time.Duration) []byte {
-	if q.reused != 0 {
+	switch q.kindNumber() {
+	case reqIndexedProduce:
+		b = binary.LittleEndian.AppendUint32(append(b, byte(q.placement.Partitioner)), uint32(q.placement.Partitions))
+		fallthrough
+	case reqReusedProduce:
 		b = appendNumbers(b, int64(q.reused))
 	}
 	return q.forwarded.appendTo(append(appendNumbers(b, int64(q.renamed)), q.forwarded.kindNumber()), now)
 }
 
 func decodeRenamedProduce(in inbound, r frameReader) (q forwarded, err error) {
-	first := id.Timestamp(r.u64())
-	renamed, reused := first, id.Timestamp(0)
-	if in.kindNumber == reqReusedProduce {
-		renamed, reused = id.Timestamp(r.u64()), first
+	var head renamedProduce
+	if in.kindNumber == reqIndexedProduce {
+		head.placement = batch.Placement{Partitioner: batch.Partitioner(r.u8()), Partitions: int32(r.u32())}
 	}
-	switch valid, body := first > 0 && renamed >= 0, r.u8(); {
+	if in.kindNumber != reqRenamedProduce {
+		head.reused = id.Timestamp(r.u64())
+	}
+	head.renamed = id.Timestamp(r.u64())
+	valid := head.renamed >= 0 && head.reused >= 0 && head != renamedProduce{} && head.kindNumber() == in.kindNumber
+	switch body := r.u8(); {
 	case valid && body == reqTransactionalProduce:
 		q, err = decodeTransactionalProduce(in, r)
 	case valid && (body == reqProduce || body == reqLinkedProduce):
@@ -73,7 +97,7 @@ func decodeRenamedProduce(in inbound, r frameReader) (q forwarded, err error) {
 	}
 	if err == nil {
 		produce := q.(*produceRequest)
-		produce.Renamed, produce.Reused = renamed, reused
+		produce.Renamed, produce.Reused, produce.Placement = head.renamed, head.reused, head.placement
 	}
 	return q, err
 }

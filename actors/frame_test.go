@@ -324,7 +324,7 @@ func reencodeResponse(r frameReader) ([]byte, error) {
 		return nil, err
 	}
 	switch q.kindNumber {
-	case reqProduce, reqLinkedProduce, reqRestore, reqTransactionalProduce, reqRenamedProduce, reqReusedProduce:
+	case reqProduce, reqLinkedProduce, reqRestore, reqTransactionalProduce, reqRenamedProduce, reqReusedProduce, reqIndexedProduce:
 		a, err := r.produced()
 		return q.produced(a), err
 	case reqFetch:

@@ -49,8 +49,8 @@ func forPeer(q forwarded) forwarded {
 	if ok && produce.Transaction.ID != "" {
 		q = transactionalProduce{produce}
 	}
-	if ok && (produce.Renamed != 0 || produce.Reused != 0) {
-		q = renamedProduce{q, produce.Renamed, produce.Reused}
+	if ok && (produce.Renamed != 0 || produce.Reused != 0 || produce.Placement.Enforced()) {
+		q = renamedProduce{q, produce.Renamed, produce.Reused, produce.Placement}
 	}
 	return q
 }

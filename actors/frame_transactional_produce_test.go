@@ -10,7 +10,7 @@ import (
 	"troupe/partitions/transactions"
 )
 
-// transactionalProduceFrames returns samples of requests 14, 15, 32 and 33 and their responses.
+// transactionalProduceFrames returns samples of requests 14, 15, 32, 33 and 68 and their responses.
 func transactionalProduceFrames(p id.Partition) []namedFrame {
 	request := func(q forwarded) []byte {
 		frame := requestFrame(3, p, forPeer(q), 0)
@@ -33,6 +33,8 @@ func transactionalProduceFrames(p id.Partition) []namedFrame {
 	}
 	reused := linked
 	reused.Reused = 0x52
+	indexed := linked
+	indexed.Placement = batch.Placement{Partitioner: batch.Sarama, Partitions: 6}
 	return []namedFrame{
 		{"request 14", renamed(plain, "")},
 		{"request 14 with a link", renamed(linked, "")},
@@ -43,6 +45,10 @@ func transactionalProduceFrames(p id.Partition) []namedFrame {
 		{"request 15 after a rename", renamed(reused, "")},
 		{"answer 15", head(reqReusedProduce).produced(partitions.ProduceAnswer{Base: 1, Term: 4})},
 		{"answer 15 refused", head(reqReusedProduce).errorFrame(partitions.ErrNotReady)},
+		{"request 68", request(&produceRequest{Produce: indexed})},
+		{"request 68 after a rename", renamed(indexed, "t")},
+		{"answer 68", head(reqIndexedProduce).produced(partitions.ProduceAnswer{Base: 1, Term: 4})},
+		{"answer 68 refused", head(reqIndexedProduce).errorFrame(partitions.ErrNotReady)},
 		{"request 32", request(&produceRequest{Produce: plain})},
 		{"request 32 with a link", request(&produceRequest{Produce: linked})},
 		{"answer 32", head(reqTransactionalProduce).produced(partitions.ProduceAnswer{Base: 1, Term: 4})},

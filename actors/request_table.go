@@ -30,6 +30,7 @@ func init() {
 		&transactionalProduceKind,
 		&renamedProduceKind,
 		&reusedProduceKind,
+		&indexedProduceKind,
 		&compactKind,
 		&manifestKind,
 		&chunkKind,

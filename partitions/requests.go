@@ -52,6 +52,8 @@ type Produce struct {
 	// Reused rises whenever the topic takes a name that another one may have had. It is 0 for clients that
 	// count sequences by topic ID.
 	Reused id.Timestamp
+	// Placement is that of the topic in the catalog by which the batch's keys were checked.
+	Placement batch.Placement
 }
 
 // ProduceAnswer is the outcome of a Produce.

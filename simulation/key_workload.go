@@ -403,7 +403,10 @@ func (a *keyAudit) start() {
 		if resp.Misplaced == 0 {
 			a.checkNoneMisplaced()
 		}
-		w := oracle.KeyWrite{IfVersion: version, IfNew: version == oracle.NoVersion && resp.Misplaced == 0, ID: a.newID()}
+		w := oracle.KeyWrite{IfVersion: version}
+		if resp.Misplaced == 0 { // otherwise no key and no ID counts as new
+			w.IfNew, w.ID = version == oracle.NoVersion, a.newID()
+		}
 		a.append(a.topic, a.key, w, a.ended)
 	})
 }

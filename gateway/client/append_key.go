@@ -145,13 +145,13 @@ func (a *keyAppend) sendWithRetry(ctx context.Context) (Appended, error) {
 	c := a.client
 	for attempt := 0; ; attempt++ {
 		req, resp := a.req, new(protocol.AppendKeyResponse)
-		req.TopicID, req.Era = a.expected.topic, a.expected.era
+		req.TopicID, req.Partition, req.Era = a.expected.topic, a.expected.partition, a.expected.era
 		origin, err := c.requestByKey(ctx, forProduce, req.Topic, a.key, a.expected, &req, resp)
 		if err == nil {
 			if origin.topic != resp.TopicID {
 				c.topics.refresh(req.Topic)
 			}
-			return Appended{resp.Partition, keyOrigin{origin.cluster, resp.TopicID, resp.Era}.at(resp.Version), resp.Duplicate}, nil
+			return Appended{resp.Partition, keyOrigin{origin.cluster, resp.TopicID, resp.Partition, resp.Era}.at(resp.Version), resp.Duplicate}, nil
 		}
 		if a.isForeign(err) && a.hasID && !a.maybeAppended { // this topic may be a copy that has the append
 			a.expected, a.req.IfNew, a.req.IfVersion = keyOrigin{}, false, protocol.UnusedVersion
@@ -186,13 +186,13 @@ func (a *keyAppend) failure(err error, origin keyOrigin) error {
 	switch {
 	case errors.Is(err, protocol.CodeVersionMismatch) && a.req.IfVersion != protocol.UnusedVersion:
 		// The ID of an earlier attempt would have been found.
-		origin.era = brokerErr.Details.Era
+		origin.partition, origin.era = brokerErr.Details.Partition, brokerErr.Details.Era
 		return &ConflictError{Current: origin.at(brokerErr.Details.Version), err: wrapError(a.action, err)}
 	case a.maybeAppended && a.req.IfVersion != protocol.UnusedVersion:
 		return unknownOutcome(a.action, err)
 	case a.isForeign(err) || errors.Is(err, protocol.CodeVersionMismatch):
 		mismatch := protocol.NewError(protocol.CodeVersionMismatch,
-			"nothing was written, because the version is from another topic of this name, or from before a restore; read the key again")
+			"nothing was written, because the version is from another topic or partition, or from before a restore; read the key again")
 		mismatch.Details.Version = NoOffset
 		return &ConflictError{err: wrapError(a.action, mismatch)}
 	case brokerErr == nil && !permanent(err) && !errors.Is(err, ErrClosed):

@@ -100,7 +100,8 @@ func (c *Client) requestByKey(ctx context.Context, p purpose, name string, key [
 	}
 	err = c.cluster.requestOn(ctx, conn, req, resp)
 	if t == nil {
-		return keyOrigin{conn.hello.Cluster, expected.topic, expected.era}, err
+		expected.cluster = conn.hello.Cluster
+		return expected, err
 	}
 	// Any broker forwards these requests, so a response does not reveal that the leader's address is wrong.
 	if topicIsGone(err) || errors.Is(err, errLost) || address != conn.address && t.metadataAge() > leaderRefreshInterval {

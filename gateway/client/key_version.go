@@ -2,6 +2,7 @@ package client
 
 import (
 	"fmt"
+	"math"
 
 	"troupe/partitions/id"
 )
@@ -17,11 +18,12 @@ type Version struct {
 	origin keyOrigin
 }
 
-// keyOrigin is the topic to which offsets refer. The zero value is any topic.
+// keyOrigin is the partition to which offsets refer. The zero value is any topic.
 type keyOrigin struct {
-	cluster id.Cluster
-	topic   id.TopicID
-	era     uint64
+	cluster   id.Cluster
+	topic     id.TopicID
+	partition int32
+	era       uint64
 }
 
 // VersionAt returns the version of a key whose last record has the given offset, or that has no record
@@ -57,7 +59,8 @@ func (v Version) MarshalText() ([]byte, error) {
 	if !v.known {
 		return []byte{}, nil
 	}
-	return fmt.Appendf(nil, "%d@%x.%x.%x", int64(v.offset), uint64(v.origin.cluster), uint64(v.origin.topic), v.origin.era), nil
+	return fmt.Appendf(nil, "%d@%x.%x.%x.%x", int64(v.offset), uint64(v.origin.cluster), uint64(v.origin.topic),
+		v.origin.partition, v.origin.era), nil
 }
 
 // UnmarshalText decodes the result of [Version.MarshalText].
@@ -66,8 +69,9 @@ func (v *Version) UnmarshalText(text []byte) error {
 	if len(text) > 0 {
 		var offset int64
 		var cluster, topic, era uint64
-		_, _ = fmt.Sscanf(string(text), "%d@%x.%x.%x", &offset, &cluster, &topic, &era) // the comparison below finds any error
-		parsed = keyOrigin{id.Cluster(cluster), id.TopicID(topic), era}.at(Offset(offset))
+		var partition uint32
+		_, _ = fmt.Sscanf(string(text), "%d@%x.%x.%x.%x", &offset, &cluster, &topic, &partition, &era) // the comparison finds any error
+		parsed = keyOrigin{id.Cluster(cluster), id.TopicID(topic), int32(partition & math.MaxInt32), era}.at(Offset(offset))
 	}
 	if canonical, _ := parsed.MarshalText(); string(canonical) != string(text) {
 		return fmt.Errorf("client: invalid version %.64q", text)

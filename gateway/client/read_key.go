@@ -159,7 +159,7 @@ func (c *Client) readKeyWithRetry(ctx context.Context, action, topic string, key
 func (c *Client) readKeyOnce(ctx context.Context, topic string, key []byte, q KeyQuery) (*protocol.ReadKeyResponse, keyOrigin, error) {
 	expected, resp := cmp.Or(q.After.origin, q.Before.origin), new(protocol.ReadKeyResponse)
 	origin, err := c.requestByKey(ctx, forCalls, topic, key, expected, &protocol.ReadKeyRequest{
-		Topic: topic, TopicID: expected.topic, Era: expected.era, Key: append([]byte{}, key...),
+		Topic: topic, TopicID: expected.topic, Era: expected.era, Partition: expected.partition, Key: append([]byte{}, key...),
 		After: q.After.Offset(), Before: q.Before.Offset(),
 		NewestFirst: q.NewestFirst, Limit: int32(min(q.Limit, protocol.MaxKeyRecords)),
 	}, resp)
@@ -171,5 +171,5 @@ func (c *Client) readKeyOnce(ctx context.Context, topic string, key []byte, q Ke
 	case origin.topic != resp.TopicID:
 		c.topics.refresh(topic)
 	}
-	return resp, keyOrigin{origin.cluster, resp.TopicID, resp.Era}, nil
+	return resp, keyOrigin{origin.cluster, resp.TopicID, resp.Partition, resp.Era}, nil
 }

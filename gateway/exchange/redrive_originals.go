@@ -256,7 +256,7 @@ func (s *redriveStep) produceCopies(src *source, done func()) {
 			continue
 		}
 		r := partitions.Produce{Batch: b, Acks: partitions.AcksQuorum, ExpectEnd: partitions.NoExpectation}
-		r.Renamed = s.queues.broker.Catalog().Renamed(src.topic)
+		r.Renamed, r.Placement = s.queues.broker.Catalog().Renamed(src.topic), src.topic.KeyPlacement()
 		s.queues.broker.Produce(src.partition, r, func(a partitions.ProduceAnswer) {
 			if a.Err != nil {
 				src.fail(a.Err)
@@ -280,11 +280,15 @@ func (s *source) markCopied(n int) {
 }
 
 // buildCopies returns a batch with the copies of the first n letters. It is nil if the first copy
-// exceeds the topic's max.message.bytes.
+// exceeds the topic's max.message.bytes, or its index refuses the key.
 func (s *redriveStep) buildCopies(src *source) (b []byte, n int) {
 	settings, now := src.topic.Effective(), s.queues.broker.Now().Time
 	limit := s.Limits.Batches(settings.MaxBatchBytes).Bytes
 	bound := func(l *letter) int { return batch.RecordBound(l.record.Key, l.record.Value, l.record.Headers) }
+	misplaced := func(l *letter) bool { return settings.Keys.Misplaced(l.record.Key, src.partition.Number) }
+	if misplaced(src.letters[0]) { // it is older than the topic's index
+		return nil, 1
+	}
 	codec := batch.None
 	if settings.Recompress {
 		codec = settings.Compression.Codec
@@ -293,7 +297,7 @@ func (s *redriveStep) buildCopies(src *source) (b []byte, n int) {
 	}
 	builder := batch.NewBuilder(codec)
 	// Half the limit leaves room for a codec that expands its input.
-	for ; n < len(src.letters) && (n == 0 || builder.Size()+bound(src.letters[n]) <= limit/2); n++ {
+	for ; n < len(src.letters) && (n == 0 || builder.Size()+bound(src.letters[n]) <= limit/2 && !misplaced(src.letters[n])); n++ {
 		r := src.letters[n].record
 		builder.Append(now, r.Key, r.Value, r.Headers)
 	}

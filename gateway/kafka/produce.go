@@ -189,6 +189,7 @@ func (p *produceCall) append(topic *catalog.Topic, err error, req *kmsg.ProduceR
 	}
 	next := p.batch(partition, req.Records, header)
 	next.Produce.Renamed, next.Produce.Reused = p.seen.Renamed(topic), topic.Reused
+	next.Produce.Placement = admission.Limits.Placement
 	next.Undeletable = !header.Idempotent() && p.seen.State.Keeps(topic)
 	fence, transactional := next.Fence, header.Transactional()
 	stream.protect(&next)

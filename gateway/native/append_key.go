@@ -151,7 +151,7 @@ func (k *keyAppend) send(checked []byte, err error) {
 	s := k.session
 	send := func(misplaced int64, err error) {
 		var refusal *protocol.Error
-		switch k.era, refusal = s.checkEra(k.message.Era); {
+		switch k.era, refusal = s.checkOrigin(k.message.Era, k.message.Partition, k.partition); {
 		case err != nil:
 			k.fail(err)
 		case refusal != nil:
@@ -184,7 +184,7 @@ func (k *keyAppend) received(a keyindex.Response) {
 		k.reject(s.clientError(subjectPartition(topic, k.partition.Number), a.Err))
 		return
 	case a.Conflict:
-		k.reject(versionMismatch(&k.req, a.Version, k.era))
+		k.reject(k.versionMismatch(a.Version))
 		return
 	case appended:
 		tally := s.activity.Writes(s.broker.Now().Elapsed)
@@ -197,7 +197,8 @@ func (k *keyAppend) received(a keyindex.Response) {
 	k.call.send(&response{call: k.call, message: resp, brief: true})
 }
 
-func versionMismatch(q *keyindex.Request, version id.Offset, era uint64) *protocol.Error {
+func (k *keyAppend) versionMismatch(version id.Offset) *protocol.Error {
+	q := &k.req
 	reason := fmt.Sprintf("the key has version %d and not %d", version, q.Version)
 	if q.If == keyindex.IfNew {
 		reason = fmt.Sprintf("the key already exists, with version %d", version)
@@ -205,6 +206,6 @@ func versionMismatch(q *keyindex.Request, version id.Offset, era uint64) *protoc
 		reason = fmt.Sprintf("the key has no records, and not version %d", q.Version)
 	}
 	e := protocol.NewError(protocol.CodeVersionMismatch, "nothing was written, because %s", reason)
-	e.Details.Version, e.Details.Era = version, era
+	e.Details.Version, e.Details.Era, e.Details.Partition = version, k.era, k.partition.Number
 	return e
 }

@@ -92,7 +92,7 @@ func (s *Session) produce(c call, r *protocol.ProduceRequest, seen exchange.Cata
 			Partition: id.Partition{Topic: topic.ID, Number: req.Partition}, Deadline: deadline, Done: done,
 			Produce: partitions.Produce{
 				Batch: checked, Acks: partitions.Acks(r.Acks), ExpectEnd: req.ExpectEnd, Transaction: transaction,
-				Renamed: seen.Renamed(topic),
+				Renamed: seen.Renamed(topic), Placement: topic.KeyPlacement(),
 			},
 		}
 		if err = admission.CheckDueTime(s.broker, topic, checked); err == nil {

@@ -46,11 +46,12 @@ var describeKeyIndexAPI = api{
 
 var errEmptyKey = protocol.NewError(protocol.CodeInvalidRequest, "the key is missing or empty, and such keys are not indexed")
 
-// checkEra returns the present era, or an error if a request names another one.
-func (s *Session) checkEra(named uint64) (uint64, *protocol.Error) {
+// checkOrigin returns the present era, or an error if a request's offsets are from another era or partition.
+func (s *Session) checkOrigin(namedEra uint64, named int32, p id.Partition) (uint64, *protocol.Error) {
 	era := exchange.KeyEra(s.broker.Catalog())
-	if named != 0 && named != era {
-		return 0, protocol.NewError(protocol.CodeTopicRecreated, "the version is from before a restore of the brokers' disks")
+	if namedEra != 0 && (namedEra != era || named != p.Number) {
+		return 0, protocol.NewError(protocol.CodeTopicRecreated, "the version is from another partition, or from before a "+
+			"restore of the brokers' disks")
 	}
 	return era, nil
 }
@@ -93,7 +94,7 @@ func (s *Session) readKey(c call, r *protocol.ReadKeyRequest, seen exchange.Cata
 			return
 		}
 		var refusal *protocol.Error
-		if k.era, refusal = s.checkEra(r.Era); refusal != nil {
+		if k.era, refusal = s.checkOrigin(r.Era, r.Partition, k.partition); refusal != nil {
 			c.reject(refusal)
 			return
 		}

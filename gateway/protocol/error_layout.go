@@ -33,7 +33,8 @@ func (w *writer) error(e *Error) {
 		w.putStr("gateway", e.Details.Gateway)
 		w.putUint("term", uint64(e.Details.Term))
 	case detailsVersion:
-		w.fields(2)
+		w.fields(3)
+		w.putInt("partition", int64(e.Details.Partition))
 		w.putInt("version", int64(e.Details.Version))
 		w.putUint("era", e.Details.Era)
 	case detailsStore:
@@ -97,6 +98,8 @@ func (r *reader) error() *Error {
 				e.Details.LatestTime = r.timestamp()
 			case "version":
 				e.Details.Version = r.offset()
+			case "partition":
+				e.Details.Partition = int32(r.int(0, math.MaxInt32))
 			case "era":
 				e.Details.Era = r.uint(math.MaxUint64)
 			case "object_store":

@@ -142,7 +142,7 @@ const (
 	detailsLeader          // leader, gateway, term
 	detailsRecords         // record and latest_time, or missing_key; nothing if the whole batch is invalid
 	detailsStore           // object_store, if it is true
-	detailsVersion         // version
+	detailsVersion         // partition, version, era
 )
 
 // ErrorKind describes an error code.
@@ -426,9 +426,11 @@ type Details struct {
 	MissingKey bool
 	// ObjectStore is set if tiered records cannot be read, because the object store is slow or failing.
 	ObjectStore bool
-	// Version is that of a key, or NoOffset if it has no record. Era is as in ReadKeyResponse.
-	Version id.Offset
-	Era     uint64
+	// Version is that of a key, or NoOffset if it has no record. Era and Partition are as in
+	// ReadKeyResponse.
+	Version   id.Offset
+	Era       uint64
+	Partition int32
 }
 
 // maxMessageBytes bounds an error's message. A message may quote a client's input, which must not

@@ -23,8 +23,10 @@ const IDHeader = "troupe.id"
 type ReadKeyRequest struct {
 	Topic   string
 	TopicID id.TopicID // expected topic id, or 0 for any
-	Era     uint64     // of the response that the offsets are from, or 0 for any
-	Key     []byte
+	// Era and Partition are those of the response that the offsets are from. An Era of 0 accepts any.
+	Era       uint64
+	Partition int32
+	Key       []byte
 	// The records lie between the offsets After and Before, without either. NoOffset sets no bound.
 	After, Before id.Offset
 	NewestFirst   bool
@@ -58,7 +60,9 @@ type ReadKeyResponse struct {
 type AppendKeyRequest struct {
 	Topic   string
 	TopicID id.TopicID // expected topic id, or 0 for any
-	Era     uint64     // of the response that the offsets are from, or 0 for any
+	// Era and Partition are those of the response that the offsets are from. An Era of 0 accepts any.
+	Era       uint64
+	Partition int32
 	// Batch is a whole RecordBatch v2 without a producer id. All its records have the same key, which is not empty.
 	Batch []byte
 	// IfVersion, unless it is NoOffset, must be the offset of the key's last record.
@@ -121,6 +125,7 @@ func (m *ReadKeyRequest) layout() []field {
 		textField("topic", &m.Topic).required(),
 		topicIDField(&m.TopicID),
 		uintField("era", &m.Era),
+		intField("partition", &m.Partition, 0),
 		valueField("key", &m.Key, (*writer).copied, (*reader).text).required(),
 		rangeField("after", &m.After, int64(NoOffset), math.MaxInt64-1),
 		rangeField("before", &m.Before, int64(NoOffset), math.MaxInt64-1),
@@ -158,6 +163,7 @@ func (m *AppendKeyRequest) layout() []field {
 		textField("topic", &m.Topic).required(),
 		topicIDField(&m.TopicID),
 		uintField("era", &m.Era),
+		intField("partition", &m.Partition, 0),
 		valueField("batch", &m.Batch, (*writer).bin, (*reader).bin).required(),
 		offsetField("if_version", &m.IfVersion),
 		boolField("if_new", &m.IfNew),

@@ -315,10 +315,10 @@ func samples() []sample {
 		{"RevokeCertificatesResponse", &RevokeCertificatesResponse{Revocations: sampleRevocations()}},
 		{"UnrevokeCertificatesRequest", &UnrevokeCertificatesRequest{Revocations: sampleRevocations()}},
 		{"UnrevokeCertificatesResponse", &UnrevokeCertificatesResponse{}},
-		{"ReadKeyRequest", &ReadKeyRequest{Topic: "orders", TopicID: 17, Era: 2, Key: []byte("k"), After: 3, Before: 90, NewestFirst: true, Limit: 10}},
+		{"ReadKeyRequest", &ReadKeyRequest{Topic: "orders", TopicID: 17, Era: 2, Partition: 3, Key: []byte("k"), After: 3, Before: 90, NewestFirst: true, Limit: 10}},
 		{"ReadKeyResponse", &ReadKeyResponse{TopicID: 17, Era: 2, Partition: 3, Records: keyRecords(), Next: 60, More: true, Current: true,
 			Version: 60, Complete: true, Lost: true, Misplaced: 2}},
-		{"AppendKeyRequest", &AppendKeyRequest{Topic: "orders", TopicID: 17, Era: 2, Batch: []byte("batch"), IfVersion: 60, IfNew: true, DeleteKey: true}},
+		{"AppendKeyRequest", &AppendKeyRequest{Topic: "orders", TopicID: 17, Era: 2, Partition: 3, Batch: []byte("batch"), IfVersion: 60, IfNew: true, DeleteKey: true}},
 		{"AppendKeyResponse", &AppendKeyResponse{TopicID: 17, Era: 2, Partition: 3, Version: 61, Duplicate: true}},
 		{"DescribeKeyIndexRequest", &DescribeKeyIndexRequest{Topic: "orders", TopicID: 17}},
 		{"DescribeKeyIndexResponse", &DescribeKeyIndexResponse{Partitioner: "java", Partitions: []KeyIndexPartition{

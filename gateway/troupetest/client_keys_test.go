@@ -354,3 +354,26 @@ func TestLookupUsesTheIndex(t *testing.T) {
 		t.Errorf("found %v and %v, with %d bytes", found, missing, received.Load())
 	}
 }
+
+func TestClientVersionBelongsToItsPartition(t *testing.T) {
+	t.Parallel()
+	c := troupetest.Start(t).Client(t)
+	_, err := c.CreateTopic(t.Context(), "t", 6, map[string]string{"key.index": "java"})
+	record := &client.Record{Value: []byte("v")}
+	ann, annErr := c.AppendKey(t.Context(), "t", []byte("ann"), client.AppendOptions{}, record)
+	carl, carlErr := c.AppendKey(t.Context(), "t", []byte("carl"), client.AppendOptions{}, record)
+	if err := errors.Join(err, annErr, carlErr); err != nil || ann.Version.Offset() != carl.Version.Offset() {
+		t.Fatalf("got %v and %v, %v", ann, carl, err)
+	}
+	if _, err := c.AppendKey(t.Context(), "t", []byte("carl"), ifVersion(ann.Version), record); !errors.As(err, new(*client.ConflictError)) {
+		t.Errorf("an append with the version of another key: %v", err)
+	}
+	_, err = c.AppendKey(t.Context(), "t", []byte("carl"), client.AppendOptions{If: client.IfNew()}, record)
+	conflict, ok := errors.AsType[*client.ConflictError](err)
+	if !ok {
+		t.Fatalf("an append to a key that exists: %v", err)
+	}
+	if _, err := c.AppendKey(t.Context(), "t", []byte("carl"), ifVersion(conflict.Current), record); err != nil {
+		t.Errorf("an append with the version of a conflict: %v", err)
+	}
+}

@@ -79,6 +79,9 @@ func (r *Replica) Produce(p partitions.Produce, now partitions.Moment) {
 		return
 	}
 	h, err := r.admit(p)
+	if keys := r.options.Settings.Keys; err == nil && keys.Enforced() && p.Placement != keys {
+		err = errUncheckedKeys
+	}
 	if err == nil && r.options.AfterTermSkip != nil {
 		err = r.announceTermSkip(now)
 	}

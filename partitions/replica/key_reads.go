@@ -1,11 +1,14 @@
 package replica
 
 import (
+	"fmt"
+
+	"troupe/partitions"
 	"troupe/partitions/compaction"
 	"troupe/partitions/id"
 )
 
-// These methods are all that an index by key needs from a replica. They show the log, and know nothing of keys.
+// These methods are all that an index by key needs from a replica. They show the log, and read no keys.
 
 // Stable returns a Read of the committed records, from the log start to the stable offset. Its owner may copy it,
 // raise From and set MaxBytes, and run each copy. Any replica can do that, because applied entries are on its disk.
@@ -23,6 +26,9 @@ func (r *Reads) Serves() error {
 	}
 	return r.unsettled(r.applied.logStart)
 }
+
+// errUncheckedKeys keeps a broker with an old catalog from writing keys where no read would find them.
+var errUncheckedKeys = fmt.Errorf("the topic's key.index has just changed, and not all brokers know that yet: %w", partitions.ErrNotReady)
 
 // Whole reports whether the log still has every record from an offset on.
 func (r *Reads) Whole(from id.Offset) bool {

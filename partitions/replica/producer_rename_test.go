@@ -4,6 +4,7 @@ import (
 	"testing"
 
 	"troupe/partitions"
+	"troupe/partitions/batch"
 	"troupe/partitions/id"
 	"troupe/partitions/replica"
 )
@@ -57,4 +58,17 @@ func TestTransactionSpansARename(t *testing.T) {
 	q := g.send(7, 0, 0, renamed(2))
 	g.grant(11, nil)
 	g.expectAt(3, q)
+}
+
+func TestAnIndexedTopicRefusesUncheckedKeys(t *testing.T) {
+	g := newTxnGroup(t, 3, replica.Limits{})
+	placed := func(p batch.Partitioner, count int32) option {
+		return func(q *partitions.Produce) { q.Placement = batch.Placement{Partitioner: p, Partitions: count} }
+	}
+	g.expectAt(0, g.send(7, 0, 0, idempotent, placed(batch.Java, 2)))
+	g.replica().Configure(partitions.Settings{MaxBatchBytes: 1000, Keys: batch.Placement{Partitioner: batch.Java, Partitions: 2}})
+	for _, stale := range []option{placed(0, 0), placed(batch.Sarama, 2), placed(batch.Java, 1)} {
+		g.expect(partitions.ErrNotReady, g.send(7, 0, 1, idempotent, stale))
+	}
+	g.expectAt(1, g.send(7, 0, 1, idempotent, placed(batch.Java, 2)))
 }

@@ -98,6 +98,7 @@ func (s *server) propose(c *call) {
 	base := replica.Reads().ProposedEnd()
 	replica.Produce(partitions.Produce{
 		Request: c.number, Batch: c.Batch, Acks: partitions.AcksQuorum, ExpectEnd: base, Renamed: c.Renamed,
+		Placement: c.Placement,
 	}, s.runner.host.Moment())
 	if s.recent != nil && s.recent.Next() == base && replica.Reads().ProposedEnd() > base {
 		s.recent.Add(c.Batch, base)

@@ -47,8 +47,8 @@ const (
 	countFor = time.Second
 	// idleAfter is how long after the last attempt a request waits for the next one, even if the topic was clean.
 	idleAfter = 3 * time.Second
-	// settleAfter is how long a topic must have been without misplaced keys, to be counted no more. By then every
-	// broker that can still write knows of the setting.
+	// settleAfter is how long a topic must have been without misplaced keys, to be counted no more. A leader that
+	// has been counted refuses them. The time is for a new leader whose catalog is behind.
 	settleAfter = time.Minute
 )
 
@@ -96,7 +96,8 @@ func (p *Placements) Count(b Broker, t *catalog.Topic, done func(misplaced int64
 	}
 	// A recount of a clean topic fails no request, so that an unavailable partition affects only its own keys. It
 	// holds them up only after a pause, in which the count may have become very old.
-	waits, first := !c.clean() || now-c.tried >= idleAfter, len(c.waiting) == 0
+	clean, first := c.clean(), len(c.waiting) == 0
+	waits := !clean || now-c.tried >= idleAfter
 	if waits {
 		c.waiting = append(c.waiting, done)
 	} else if first {
@@ -105,7 +106,7 @@ func (p *Placements) Count(b Broker, t *catalog.Topic, done func(misplaced int64
 	p.mu.Unlock()
 	if first {
 		// A transaction from before the setting may still commit misplaced keys.
-		describe(b, t, true, func(all []keyindex.Response) { p.counted(c, now, b.Now().Elapsed, all) })
+		describe(b, t, !clean, func(all []keyindex.Response) { p.counted(c, now, b.Now().Elapsed, all) })
 	}
 	if !waits {
 		done(0, nil)

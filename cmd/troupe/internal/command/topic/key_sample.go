@@ -32,7 +32,7 @@ func sampleKeys(ctx context.Context, broker *client.Client, topic *protocol.Desc
 		}
 		left--
 		from := max(p.LogStart, p.HighWatermark-sampleOffsets)
-		fetched, err := broker.FetchBatches(ctx, topic.Topic, topic.TopicID, p.Partition, from, sampleBytes)
+		fetched, err := broker.FetchUncommittedBatches(ctx, topic.Topic, topic.TopicID, p.Partition, from, sampleBytes)
 		if err != nil {
 			continue
 		}
