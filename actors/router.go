@@ -6,6 +6,7 @@ import (
 	"sync/atomic"
 	"time"
 
+	"troupe/actors/internal/keys"
 	"troupe/actors/planner"
 	"troupe/membership"
 	"troupe/partitions"
@@ -109,7 +110,7 @@ func (r *Router) PlannerInput(state *catalog.State) *planner.Input {
 }
 
 // AlterTopic proposes new settings for a topic. It completes when this broker knows them and has
-// sent them to its partitions.
+// sent them to its partitions. For an index by key, it also waits for their leaders.
 //
 // Errors: partitions.ErrUnknownTopic, catalog.ErrInvalidName for an internal topic,
 // catalog.ErrInvalidSetting, and those of a produce to the catalog's partition.
@@ -121,7 +122,13 @@ func (r *Router) AlterTopic(c catalog.AlterTopic, done func(*catalog.Topic, erro
 	r.Propose(c, func(result catalog.Result) {
 		t := result.Topic
 		r.shared.log.Info("topic altered", "topic", string(t.Name), "id", t.ID.String(), "settings", t.Settings)
-	}, done)
+	}, func(t *catalog.Topic, err error) {
+		if _, set := c.Set[catalog.KeyIndex]; err == nil && set && t.Indexed() && len(t.Partitions) > 1 {
+			keys.AwaitLeaders(r, t, func() { done(t, nil) })
+		} else {
+			done(t, err)
+		}
+	})
 }
 
 // InitProducer returns a new producer id, with epoch 0. No id is ever returned twice.

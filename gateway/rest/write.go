@@ -386,6 +386,10 @@ func (w *write) count() (n outcomes) {
 // failure returns the response to a write in which some record has the error first.
 func (w *write) failure(first *protocol.Error) *failure {
 	n := w.count()
+	if now := w.Broker.Catalog().Topics.At(w.topic.ID); first.Code == protocol.CodeInvalidBatch && now != nil &&
+		now.KeyPlacement() != w.topic.KeyPlacement() {
+		first = protocol.NewError(protocol.CodeNotReady, "the topic's key.index has changed during the request")
+	}
 	switch {
 	case n.unknown > 0:
 		return failf(http.StatusServiceUnavailable, "OUTCOME_UNKNOWN", "of %d records, %d were written and %d may "+

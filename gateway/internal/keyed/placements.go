@@ -47,8 +47,8 @@ const (
 	countFor = time.Second
 	// idleAfter is how long after the last attempt a request waits for the next one, even if the topic was clean.
 	idleAfter = 3 * time.Second
-	// settleAfter is how long a topic must have been without misplaced keys, to be counted no more. A leader that
-	// has been counted refuses them. The time is for a new leader whose catalog is behind.
+	// settleAfter is how long a topic must have been without misplaced keys, to be counted only that often. A
+	// leader that has been counted refuses them, so only a new leader whose catalog is behind can add any.
 	settleAfter = time.Minute
 )
 
@@ -89,7 +89,7 @@ func (p *Placements) Count(b Broker, t *catalog.Topic, done func(misplaced int64
 	now := b.Now().Elapsed
 	p.mu.Lock()
 	c := p.find(b, t)
-	if n := c.misplaced; c.counted && now-c.at < countFor || c.clean() && c.at-c.cleanSince >= settleAfter {
+	if n := c.misplaced; c.counted && now-c.at < countFor || c.clean() && c.at-c.cleanSince >= settleAfter && now-c.tried < settleAfter {
 		p.mu.Unlock()
 		done(n, nil)
 		return
@@ -97,7 +97,7 @@ func (p *Placements) Count(b Broker, t *catalog.Topic, done func(misplaced int64
 	// A recount of a clean topic fails no request, so that an unavailable partition affects only its own keys. It
 	// holds them up only after a pause, in which the count may have become very old.
 	clean, first := c.clean(), len(c.waiting) == 0
-	waits := !clean || now-c.tried >= idleAfter
+	waits := !clean || now-c.tried >= idleAfter && c.at-c.cleanSince < settleAfter
 	if waits {
 		c.waiting = append(c.waiting, done)
 	} else if first {

@@ -57,7 +57,9 @@ func TestCount(t *testing.T) {
 		{idleAfter, 1, keyindex.Response{Misplaced: 4}, 4, true},
 		{settleAfter, 1, keyindex.Response{}, 0, true},
 		{settleAfter, 1, keyindex.Response{}, 0, true},
-		{settleAfter, 1, down, 0, false},
+		{settleAfter - 1, 1, down, 0, false},
+		{1, 1, keyindex.Response{Misplaced: 5}, 0, true},
+		{0, 1, down, 5, false},
 		{0, 3, keyindex.Response{Misplaced: 2}, 2, true}, // it was turned off and on
 	} {
 		b.now, b.second, b.requests, topic.KeyIndexChanges = b.now+step.wait, step.second, 0, step.changes
