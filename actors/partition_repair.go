@@ -48,6 +48,7 @@ type repairHost interface {
 	storeEntries(entries []partitions.Entry)
 	reportLost()
 	reopenRepaired()
+	fail(err error)
 }
 
 func (r *logRepair) Reset() {
@@ -237,6 +238,9 @@ func (r *logRepair) entriesGone(others []id.Node) bool {
 func (r *logRepair) entriesFilled(f filled) {
 	r.busy = false
 	switch {
+	case errors.Is(f.err, partitions.ErrPoisoned): // only reopening the log ends that
+		r.host.fail(f.err)
+		return
 	case f.err != nil:
 		r.holes = nil // scan again
 		r.log.Warn("cannot restore entries from a peer",

@@ -43,3 +43,6 @@ func TestDamagedInitialCheckpointHidesTheFirstOffset(t *testing.T) { wantPass(t,
 
 // The restored catalog has completed a move of two replicas, and all restored logs are from before it.
 func TestRestoredLogsMissAMove(t *testing.T) { wantPass(t, 120001054, 5) }
+
+// A disk error during the repair of a quarantined log poisons it.
+func TestRepairReopensAPoisonedLog(t *testing.T) { wantPass(t, 121000155, 4) }

@@ -91,15 +91,18 @@ func (l *Log) examine(index id.Index) (*SegmentRepair, error) {
 }
 
 // Fill implements partitions.Log. An error before a file is renamed into place leaves the log
-// unchanged and not poisoned.
+// unchanged and not poisoned. After a later one, it returns ErrPoisoned until the log is reopened.
 func (l *Log) Fill(entries []partitions.Entry) error {
 	l.writing.Lock()
 	defer l.unlock()
 	if err := l.checkFillable(); err != nil {
 		return err
 	}
-	if l.closed || l.poison != nil {
-		return l.writable()
+	switch {
+	case l.closed:
+		return partitions.ErrClosed
+	case l.poison != nil:
+		return fmt.Errorf("replica %d: %w: %w", l.owner, partitions.ErrPoisoned, l.poison)
 	}
 	if err := l.fenceJournal(); err != nil {
 		return err

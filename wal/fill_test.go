@@ -307,6 +307,9 @@ func TestFillFails(t *testing.T) {
 					break
 				}
 				wantErr(t, err, fsystest.ErrDisk)
+				if l.poison != nil {
+					wantErr(t, l.Fill(nil), partitions.ErrPoisoned)
+				}
 				_ = l.Close()
 				if mode&2 != 0 {
 					w.restart()

@@ -70,7 +70,7 @@ func (t *Twin) Fill(entries []partitions.Entry) error {
 		return err
 	}
 	if t.poison != nil {
-		return t.writable()
+		return fmt.Errorf("%w: %w", partitions.ErrPoisoned, t.poison)
 	}
 	terms := t.terms
 	terms.Highest = t.state.Term
