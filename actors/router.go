@@ -124,7 +124,7 @@ func (r *Router) AlterTopic(c catalog.AlterTopic, done func(*catalog.Topic, erro
 		r.shared.log.Info("topic altered", "topic", string(t.Name), "id", t.ID.String(), "settings", t.Settings)
 	}, func(t *catalog.Topic, err error) {
 		if _, set := c.Set[catalog.KeyIndex]; err == nil && set && t.Indexed() && len(t.Partitions) > 1 {
-			keys.AwaitLeaders(r, t, func() { done(t, nil) })
+			keys.AwaitLeaders(r, t, func(err error) { done(t, err) })
 		} else {
 			done(t, err)
 		}

@@ -14,7 +14,10 @@ import (
 type laggingRouter struct {
 	now, learns time.Duration
 	timers      map[time.Duration][]func()
+	state       catalog.State
 }
+
+func (r *laggingRouter) Catalog() *catalog.State { return &r.state }
 
 func (r *laggingRouter) After(d time.Duration, f func()) {
 	r.timers[r.now+d] = append(r.timers[r.now+d], f)
@@ -29,18 +32,27 @@ func (r *laggingRouter) Keys(p id.Partition, _ keyindex.Request, done func(keyin
 }
 
 func TestAwaitLeaders(t *testing.T) {
-	for _, learns := range []time.Duration{0, time.Second, time.Hour} {
-		r := &laggingRouter{learns: learns, timers: map[time.Duration][]func(){}}
-		var ended []time.Duration
-		AwaitLeaders(r, &catalog.Topic{Partitions: make([]catalog.Assignment, 3)}, func() { ended = append(ended, r.now) })
+	for _, c := range []struct {
+		learns, ends time.Duration
+		changes      uint64 // since the one that is awaited
+		err          error
+	}{{0, 0, 0, nil}, {time.Second, time.Second, 0, nil}, {time.Hour, leaderWait, 0, errLeaderUnaware}, {time.Hour, 0, 1, nil}} {
+		r := &laggingRouter{learns: c.learns, timers: map[time.Duration][]func(){}}
+		r.state.Topics = r.state.Topics.With(16, &catalog.Topic{KeyIndexChanges: c.changes})
+		calls := 0
+		AwaitLeaders(r, &catalog.Topic{ID: 16, Partitions: make([]catalog.Assignment, 3)}, func(err error) {
+			if calls++; r.now != c.ends || err != c.err {
+				t.Errorf("%+v: ended at %v with %v", c, r.now, err)
+			}
+		})
 		for ; r.now < 2*leaderWait; r.now += leaderRetry {
 			for _, f := range r.timers[r.now] {
 				f()
 			}
 			delete(r.timers, r.now)
 		}
-		if len(ended) != 1 || ended[0] != min(learns, leaderWait) || len(r.timers) > 0 {
-			t.Errorf("a leader that learns after %v: ended at %v, with %d timers left", learns, ended, len(r.timers))
+		if calls != 1 || len(r.timers) > 0 {
+			t.Errorf("%+v: ended %d times, with %d timers left", c, calls, len(r.timers))
 		}
 	}
 }
