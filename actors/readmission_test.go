@@ -223,7 +223,10 @@ func TestRestoredLogsThatMissAMoveNameTheirRecovery(t *testing.T) {
 		r.pass(5 * time.Second)
 		disks[1], disks[2] = r.lead.copyDisk(), r.second.copyDisk()
 		r.restoreDisks(how, disks...)
-		for _, b := range r.brokers {
+		for i, b := range r.brokers {
+			if i == 3 { // or the three older copies could elect a catalog without the move
+				r.pass(5 * time.Second)
+			}
 			b.start()
 		}
 		const advice = "`troupe partition recover t/0 --accept-loss`"
